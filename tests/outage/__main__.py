@@ -14,10 +14,8 @@ import itertools
 import os
 import random
 import shutil
-import signal
 import subprocess
 import sys
-import tempfile
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -25,7 +23,7 @@ from pathlib import Path
 from clients import Attempt, Browser, first_post, listen, posters
 from cluster import Cluster
 from firewall import check_firewalls
-from network import MACHINES, Failure, Network, enter_sandbox, wait_for
+from network import MACHINES, Failure, Network, run_scenario, wait_for
 
 TOOLS = "chromedriver curl ip keepalived nft node nsenter openssl pebble ss unbound unshare".split()
 # Seconds for a machine to stay away, and to settle after its return. With DNS, both must exceed the TTL.
@@ -97,7 +95,7 @@ def report(attempts: dict[str, list[Attempt]], streams: dict[str, list[float]], 
 def check(cluster: Cluster, attempts: dict[str, list[Attempt]]) -> None:
     """Every host must have each acknowledged post once, and no post twice. The web UI owes all that was typed."""
     owed = {attempt.text for made in attempts.values() for attempt in made if attempt.acknowledged}
-    owed |= {attempt.text for attempt in attempts["Chromium"]} | {"first post"}
+    owed |= {attempt.text for attempt in attempts.get("Chromium", [])} | {"first post"}
     if silent := [name for name, made in attempts.items() if not any(attempt.acknowledged for attempt in made)]:
         raise Failure(f"these clients never posted: {silent}")
     for host in MACHINES:
@@ -120,41 +118,24 @@ def measure(cluster: Cluster, seconds: float, without: list[str]) -> None:
     print(f"First post by toot over HTTPS after {time.monotonic() - began:.0f} s, `gaggle up` on each machine and")
     print(f"{len(cluster.commands)} commands: {', '.join(cluster.commands)}", flush=True)
     clients = [client for client in posters(cluster, token) if not client.name.startswith(tuple(without))]
-    browser, events = Browser(cluster), listen(token)
-    browser.call("start")
+    browser, events = None if "Chromium" in without else Browser(cluster), listen(token)
+    if browser:
+        browser.call("start")
     for index, client in enumerate(clients):
         client.start(index / len(clients))
     time.sleep(10)
     outages = cut_each_machine(cluster.network, seconds, SECONDS[cluster.way])
-    browser.call("stop")
+    if browser:
+        browser.call("stop")
     for client in clients:
         client.stopping.set()
     time.sleep(5)
-    attempts = {client.name: client.attempts for client in clients} | {"Chromium": browser.attempts()}
-    report(attempts, {"Chromium's stream": browser.call("events"), "Mastodon.py's stream": events}, outages)
+    attempts, streams = {client.name: client.attempts for client in clients}, {"Mastodon.py's stream": events}
+    if browser:
+        attempts["Chromium"], streams["Chromium's stream"] = browser.attempts(), browser.call("events")
+    report(attempts, streams, outages)
     check(cluster, attempts)
     cluster.wait_until_healthy()
-
-
-def test(binary: Path, way: str, seconds: float | None, without: list[str]) -> int:
-    """Runs one way, as the first process of the sandbox. The logs of a failure are kept."""
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    folder = Path(tempfile.mkdtemp(prefix="gaggle-outage-"))
-    os.environ.update(HOME=str(folder), TMPDIR=str(folder))
-    print(f"\n== {way} (logs in {folder})", flush=True)
-    network = Network(folder)
-    try:
-        if way == "firewall":
-            check_firewalls(Cluster(network, binary, "floating"))
-        else:
-            measure(Cluster(network, binary, way), seconds or SECONDS[way], without)
-    except Failure as failure:
-        print(f"FAILED: {failure}")
-        return 1
-    finally:
-        network.stop()
-    shutil.rmtree(folder, ignore_errors=True)
-    return 0
 
 
 def main() -> int:
@@ -174,9 +155,11 @@ def main() -> int:
         without = [f"--without={client}" for client in options.without]
         again = [sys.executable, "-B", sys.argv[0], str(options.binary), *seconds, *without]
         return int(any([subprocess.run([*again, way]).returncode for way in options.ways]))
-    enter_sandbox()
-    [way] = options.ways
-    return test(options.binary.absolute(), way, options.seconds, options.without)
+    [way], binary = options.ways, options.binary.absolute()
+    if way == "firewall":
+        return run_scenario(way, lambda network: check_firewalls(Cluster(network, binary, "floating")))
+    seconds = options.seconds or SECONDS[way]
+    return run_scenario(way, lambda network: measure(Cluster(network, binary, way), seconds, options.without))
 
 
 if __name__ == "__main__":

@@ -34,7 +34,7 @@ class Attempt:
 
 
 class Poster:
-    """Calls `post` once a second. A client with one connection waits for each call; others let the calls overlap."""
+    """Calls `post` once a second. Unless the calls may overlap, it waits for each, as one user does."""
 
     def __init__(self, name: str, post: Callable[[str], bool], *, overlaps: bool) -> None:
         self.name, self.post, self.overlaps = name, post, overlaps
@@ -174,6 +174,8 @@ def posters(cluster: Cluster, token: str) -> list[Poster]:
         Poster("curl", program(*curl, prefix="status="), overlaps=True),
         Poster("Node's fetch, new connections", Node(token, "close").post, overlaps=True),
         Poster("Mastodon.py, new connections", mastodon_py(connect), overlaps=True),
+        Poster("waiting user, curl", program(*curl, prefix="status="), overlaps=False),
+        Poster("waiting user, Mastodon.py", mastodon_py(connect), overlaps=False),
         Poster("Node's fetch, one connection", Node(token, "keep-alive").post, overlaps=False),
         Poster("Mastodon.py, one connection", mastodon_py(lambda: kept), overlaps=False),
     ]

@@ -8,7 +8,7 @@ import subprocess
 from collections import Counter
 from pathlib import Path
 
-from network import FLOATING, MACHINES, ROUTER, Network, run, wait_for
+from network import CLIENT, FLOATING, MACHINES, ROUTER, Network, run, wait_for
 
 NAME = "social.test"
 URL = f"https://{NAME}"
@@ -87,7 +87,7 @@ class Cluster:
         root, root_key, cert, key = (str(self.folder / name) for name in ("ca.pem", "ca.key", "acme.pem", "acme.key"))
         new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
         run(None, *new, "-subj", "/CN=outage root", "-out", root, "-keyout", root_key)
-        leaf = ["-addext", f"subjectAltName=IP:{ROUTER}", "-addext", "basicConstraints=CA:FALSE"]
+        leaf = ["-addext", f"subjectAltName=IP:{ROUTER},IP:{CLIENT}", "-addext", "basicConstraints=CA:FALSE"]
         run(None, *new, "-subj", "/CN=pebble", *leaf, "-CA", root, "-CAkey", root_key, "-out", cert, "-keyout", key)
         addresses = {"listenAddress": f"{ROUTER}:14000", "managementListenAddress": f"{ROUTER}:15000"}
         config = self.folder / "pebble.json"

@@ -37,6 +37,21 @@ class Scenario:
         for machine in MACHINES:
             self.network.start(machine, f"addresses-{machine}", "ip", "monitor", "address")
 
+    def usual_mistakes(self) -> None:
+        """Leaves every machine with a firewall that admits only what Gaggle needs."""
+        holder, _, standby = self._healthy()
+        moves = self._moves()
+        turn_on(standby, DEFAULT)
+        self._serves_without_a_move(moves, "a default firewall on a standby")
+        self._alarm(holder, f"{standby} cannot be reached from {holder} on {ALL_PORTS}")
+        for machine in MACHINES:
+            turn_on(machine, PORTS_ONLY)
+        self._serves_without_a_move(moves, "VRRP blocked everywhere")
+        vrrp = self._alarm(holder, f"{standby} receives no VRRP")
+        for machine in MACHINES:
+            self._follow(machine, vrrp)
+        self._healthy()
+
     def firewall_on_a_standby(self) -> None:
         holder, other, standby = self._healthy()
         moves = self._moves()

@@ -1,6 +1,8 @@
 """A network of namespaces with no route out: this process is the client, behind a router to three machines."""
 
 import os
+import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -13,6 +15,7 @@ MACHINES = {"a": "10.46.1.1", "b": "10.46.1.2", "c": "10.46.1.3"}
 FLOATING = "10.46.1.100"
 # The router also runs the resolver and the certificate authority.
 ROUTER = "10.46.0.1"
+CLIENT = "10.46.0.2"
 PATIENCE = 120
 
 T = TypeVar("T")
@@ -79,7 +82,7 @@ class Network:
         # A dead machine must be silent. Otherwise the router would report it unreachable, and spare clients the wait.
         rule = "type filter hook output priority 0; icmp type destination-unreachable drop;"
         run("router", "nft", f"table ip silence {{ chain output {{ {rule} }}; }}")
-        self.plug(None, "client", "10.46.0.2", ROUTER)
+        self.plug(None, "client", CLIENT, ROUTER)
         self.ip("router", f"addr add {ROUTER}/24 dev to-client")
         for machine, address in MACHINES.items():
             run(None, "ip", "netns", "add", machine)
@@ -123,3 +126,22 @@ class Network:
                 server.wait(10)
             except subprocess.TimeoutExpired:
                 server.kill()
+
+
+def run_scenario(name: str, scenario: Callable[[Network], None]) -> int:
+    """Runs a scenario in the sandbox, and returns the exit status. The logs of a failure are kept."""
+    enter_sandbox()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    folder = Path(tempfile.mkdtemp(prefix="gaggle-outage-"))
+    os.environ.update(HOME=str(folder), TMPDIR=str(folder))
+    print(f"\n== {name} (logs in {folder})", flush=True)
+    network = Network(folder)
+    try:
+        scenario(network)
+    except Failure as failure:
+        print(f"FAILED: {failure}")
+        return 1
+    finally:
+        network.stop()
+    shutil.rmtree(folder, ignore_errors=True)
+    return 0
