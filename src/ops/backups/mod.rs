@@ -21,6 +21,8 @@ mod parallel;
 mod plan;
 mod prune;
 pub mod scheduler;
+#[cfg(test)]
+mod tests;
 
 pub use catalog::list;
 pub use create::{Created, Job};

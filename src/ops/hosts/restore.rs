@@ -262,3 +262,32 @@ fn merge(table: &mut Table, new: Table) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::hosts::configuration::Https;
+
+    #[test]
+    fn settings_lose_the_old_machines_and_keep_their_files() {
+        let mut inventory = Inventory::default();
+        inventory.topology += "cluster = 'c'\ndata = '/old'\n[web]\nurl = 'https://old.example'\npublic = false\n\
+            [acme]\nca = '/old/ca'\n[[host]]\nname = 'x'\n[email]\npassword_file = '/old/password'\n";
+        let files = [("acme.ca", "roots"), ("email.password_file", "secret"), ("media.s3_credentials", "in the store")];
+        inventory.files.extend(files.map(|(name, text)| (name.to_owned(), text.to_owned())));
+        let table = |text: &str| text.parse::<Table>().unwrap();
+        let kept = "cluster = 'c'\nemail.password_file = 'certs/private/email.password_file'\nweb.public = false\n";
+
+        let moved = Changes::new(None, Some([192, 0, 2, 9].into()), None).unwrap();
+        let (found, secrets) = configuration(&inventory, moved).unwrap();
+        let rest = "web.url = 'https://old.example'\nweb.floating_address = '192.0.2.9'\nacme.ca = 'acme-ca.pem'";
+        assert_eq!((table(&found.settings), found.acme_ca.as_deref()), (table(&[kept, rest].concat()), Some("roots")));
+        assert_eq!(secrets, [(PathBuf::from("certs/private/email.password_file"), "secret")]);
+
+        let url = "https://new.example".to_owned();
+        let site = NewCluster { name: String::new(), url, https: Https::Proxy, floating_address: None, dns_port: None };
+        let (found, _) = configuration(&inventory, Changes::new(Some(&site), None, None).unwrap()).unwrap();
+        let rest = "web.url = 'https://new.example'\nweb.behind_proxy = true";
+        assert_eq!((table(&found.settings), found.acme_ca), (table(&[kept, rest].concat()), None));
+    }
+}

@@ -1,0 +1,125 @@
+//! The decisions, and pruning in each order with another host's backup.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+
+use super::catalog::Series;
+use super::destination::Destination;
+use super::format::{self, Backup, BackupId, Checksum, INDEX, Manifest, PRUNING};
+use super::{plan, prune};
+use gaggle_base::topology::BackupTarget;
+
+const DAY: u64 = 86_400;
+
+fn id(number: u64, day: u64, host: &str) -> BackupId {
+    BackupId { number, seconds: day * DAY, host: host.parse().unwrap() }
+}
+
+/// A series with one backup for each day and number of writes.
+fn series(name: &str, backups: &[(u64, u64)]) -> Vec<Backup> {
+    let backup = |(number, (day, writes)): (u64, &(u64, u64))| Backup {
+        series: name.to_owned(),
+        id: id(number, *day, "a"),
+        manifest: Some(Manifest { vector: [("a.1".to_owned(), *writes)].into(), ..Manifest::default() }),
+    };
+    (1..).zip(backups).map(backup).collect()
+}
+
+#[test]
+fn only_our_names_are_parsed() {
+    assert_eq!("12-19700103T000000Z-x-y".parse(), Ok(id(12, 2, "x-y")));
+    for text in ["", "012-19700103T000000Z-a", "1-19691231T000000Z-a", "1-19700103T000000Z-../a", "1-2-a"] {
+        assert!(text.parse::<BackupId>().is_err(), "{text}");
+    }
+    assert_eq!(format::parse_media_key("holiday-2026-1"), None);
+}
+
+#[test]
+fn every_changed_bit_of_an_index_is_noticed() {
+    let bytes = format::encode(&["abc"]).unwrap().into_bytes();
+    assert_eq!(format::decode(&bytes), Some(["abc".to_owned()]));
+    for bit in 0..bytes.len() * 8 {
+        let mut changed = bytes.clone();
+        changed[bit / 8] ^= 1 << (bit % 8);
+        assert_eq!(format::decode::<Vec<String>>(&changed), None);
+    }
+}
+
+#[test]
+fn a_backup_is_due_daily_and_after_a_new_key_whatever_a_wrong_clock_wrote() {
+    let backups = series("s", &[(900, 1), (10, 2)]);
+    assert_eq!(plan::current(&backups, None, 11 * DAY - 1), Some(backups[1].id));
+    assert_eq!(plan::current(&backups, None, 11 * DAY), None);
+    assert_eq!(plan::current(&backups, Some("age1new"), 10 * DAY), None);
+    assert_eq!([0, 1, 2, 99].map(|failures| plan::pause(DAY, failures, 2 * DAY - 50).as_secs()), [50, 10, 20, 3_600]);
+    let is_late = |hours: u64| plan::is_late(&[900 * DAY, DAY], Duration::ZERO, DAY + hours * 3_600);
+    assert_eq!([25, 26].map(is_late), [false, true]);
+    assert_eq!([60, 7_200].map(|seconds| plan::is_late(&[], Duration::from_secs(seconds), DAY)), [false, true]);
+}
+
+#[test]
+fn pruning_keeps_the_newest_and_what_they_lack() {
+    let expired = |backups: &[Backup], new: usize, keep| -> Vec<u64> {
+        plan::expired(backups, backups[new - 1].id, keep).iter().map(|id| id.number).collect()
+    };
+    let mut backups = series("s", &[(900, 1), (2, 2), (3, 3), (4, 4)]);
+    assert_eq!(expired(&backups, 4, 2), [2, 1]);
+    assert_eq!(expired(&backups, 3, 1), [2, 1], "another host finished a later one first");
+    backups[2].manifest = None;
+    assert_eq!(expired(&backups, 4, 2), [1], "a damaged one does not count");
+    assert_eq!(expired(&series("s", &[(1, 8), (2, 9), (3, 1), (4, 1)]), 4, 1), [3, 1], "an isolated host");
+    assert_eq!(expired(&series("s", &[(2, 9), (32, 1)]), 2, 1), [1]);
+    let unfinished = [id(1, 9, "a"), id(1, 9, "b"), id(1, 2, "b"), id(2, 9, "a")];
+    assert_eq!(unfinished.map(|one| plan::is_abandoned(one, id(2, 9, "a"))), [true, false, true, false]);
+}
+
+#[test]
+fn a_restore_chooses_only_a_backup_that_has_everything() {
+    let days = |all: &[Backup]| -> Vec<u64> { plan::candidates(all).iter().map(|one| one.id.seconds / DAY).collect() };
+    assert_eq!(days(&series("s", &[(900, 1), (2, 2)])), [2]);
+    assert_eq!(days(&series("s", &[(1, 8), (2, 9), (3, 1)])), [3, 2]);
+    assert_eq!(days(&[series("restored", &[(5, 3)]), series("lost", &[(1, 1), (2, 2)])].concat()), [5]);
+    assert_eq!(days(&[series("drill", &[(5, 1)]), series("real", &[(1, 1), (2, 2)])].concat()), [5, 2]);
+}
+
+fn write(root: &Path, key: &str, text: &str) {
+    fs::create_dir_all(root.join(key).parent().unwrap()).unwrap();
+    fs::write(root.join(key), text).unwrap();
+}
+
+/// The bits of `order` say which of six steps are the pruner's.
+#[test]
+fn a_pruner_never_deletes_a_file_that_a_backup_has_found() {
+    let (name, copy) = (format::sum("name"), Checksum { blake3: format::sum("x"), bytes: 1 });
+    let (new, marker) = (id(2, 1, "b"), id(1, 1, "a").key("s", PRUNING));
+    let (key, others) =
+        (format::media_key("s", &name, &copy), [format::media_key("s2", &name, &copy), "media/s/x".into()]);
+    let mut deletions = 0;
+    for order in (0_u32..64).filter(|order| order.count_ones() == 3) {
+        let root = tempfile::tempdir().unwrap();
+        let destination = Destination::open(&BackupTarget::Folder(root.path().into()), Path::new("")).unwrap();
+        let series = Series { destination: &destination, name: "s" };
+        others.iter().chain([&key]).for_each(|key| write(root.path(), key, "x"));
+        let (mut steps, mut unused, mut is_found) = ([0, 0], Vec::new(), false);
+        for side in (0..6).map(|bit| usize::from(order & (1 << bit) != 0)) {
+            match (side, steps[side]) {
+                (0, 0) => write(root.path(), &new.key("s", INDEX), &format::encode(&[&name]).unwrap()),
+                (0, 1) => assert_eq!(prune::stop_others(series, new).unwrap().is_zero(), steps[1] == 0),
+                (0, _) => is_found = series.media().unwrap().contains_key(&name),
+                (_, 0) => write(root.path(), &marker, ""),
+                (_, 1) => unused = prune::unused_media(series).unwrap(),
+                (_, _) => prune::media(series, &marker, &unused, &CancellationToken::new()).unwrap(),
+            }
+            steps[side] += 1;
+        }
+        assert_eq!(root.path().join(&key).exists(), is_found, "{order:06b}");
+        assert!(others.iter().all(|key| root.path().join(key).exists()));
+        deletions += u32::from(!is_found);
+        write(root.path(), &new.key("s", INDEX), "[]\ndamaged\n");
+        assert!(prune::unused_media(series).unwrap().is_empty());
+    }
+    assert!(deletions > 0);
+}
