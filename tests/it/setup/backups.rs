@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use age::secrecy::ExposeSecret;
+use data_encoding::HEXLOWER;
 use object_store::ObjectStoreExt;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -212,4 +213,21 @@ async fn media_in_a_bucket_are_backed_up_and_return_to_it() {
     let _up = new.up();
     assert_eq!(picture(&ann, &post), bytes);
     assert!(text(&ann.get(&post)["url"]).starts_with(&site));
+}
+
+/// The recorded cluster had a hand-written topology.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recorded_destination_is_restored_under_another_url() {
+    let (ports, new) = (Ports::reserve(), Machine::new(1));
+    for (key, hex) in include_str!("../../formats/destination-1.txt").lines().filter_map(|line| line.split_once(' ')) {
+        let path = new.home.path().join("from").join(key);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, HEXLOWER.decode(hex.as_bytes()).unwrap()).unwrap();
+    }
+    new.restore(&ports, &format!("from --url http://localhost:{}", ports.get(8))).await.json();
+    let _up = new.up();
+    new.gaggle("config set people.public true").await.json();
+    let post = &App::at(vec![format!("127.0.0.1:{}", ports.get(8))], "").get("/api/v1/timelines/public")[0];
+    assert_eq!(post["content"], "<p>recorded</p>");
+    assert_eq!(image::load_from_memory(&download(&post["media_attachments"][0]["url"])).unwrap().width(), 8);
 }
