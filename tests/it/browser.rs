@@ -21,6 +21,7 @@ mod config;
 mod demo;
 mod drafts;
 mod driver;
+mod everyday;
 mod first_day;
 mod jobs;
 mod late;
@@ -51,9 +52,10 @@ struct Page {
 }
 
 impl Page {
-    /// Registers the name as an ordinary user, even if it is the first.
+    /// Registers the name as an ordinary user, even if it is the first, and closes the welcome.
     fn register(driver: &Driver, door: &str, name: &'static str, password: &str) -> Self {
         let page = Self::sign_up(driver, door, name, password);
+        page.ask("document.querySelector('[data-action=close-welcome]').click()");
         page.ask("document.querySelector('[data-action=decline-offer]')?.click()");
         page.wait_until("!document.querySelector('[data-action=decline-offer]')");
         page

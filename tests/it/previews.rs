@@ -20,7 +20,7 @@ fn serve(server: &TcpListener, title: &[u8]) -> String {
 }
 
 /// Waits for the next request, responds with a header and a body, and returns the request's path.
-fn respond(server: &TcpListener, header: &str, body: &[u8]) -> String {
+pub(crate) fn respond(server: &TcpListener, header: &str, body: &[u8]) -> String {
     let (mut socket, _) = eventually("a request", || server.accept().ok());
     socket.set_nonblocking(false).unwrap();
     let head: Vec<String> =

@@ -1,29 +1,32 @@
 // What belongs to oneself, in a menu: beside the navigation, and on one's own profile, which is where phones have it.
 
 import { html } from "./vendor/preact-htm.js";
-import { leave } from "./access.js";
 import { Menu } from "./dialog.js";
+import { t } from "./lib/i18n.js";
 import { go } from "./router.js";
+import { showAppearance } from "./settings/appearance.js";
+import { leave } from "./settings/session.js";
 import { isStaff } from "./site/site.js";
 
 const OWN = [
-  ["bookmark", "Bookmarks", () => go("/bookmarks")],
-  ["like", "Likes", () => go("/favourites")],
-  ["list", "Lists", () => go("/lists")],
-  ["clock", "Scheduled posts", () => go("/scheduled")],
-  ["user", "Follow requests", () => go("/follow_requests")],
+  ["bookmark", t("Bookmarks"), () => go("/bookmarks")],
+  ["like", t("Likes"), () => go("/favourites")],
+  ["list", t("Lists"), () => go("/lists")],
+  ["clock", t("Scheduled posts"), () => go("/scheduled")],
+  ["user", t("Follow requests"), () => go("/follow_requests")],
   null,
-  ["filter", "Filters", () => go("/filters")],
-  ["settings", "Settings", () => go("/settings")],
+  ["filter", t("Filters"), () => go("/filters")],
+  ["moon", t("Theme and language"), showAppearance],
+  ["settings", t("Settings"), () => go("/settings")],
 ];
 
-const ADMIN = ["shield", "Administration", () => go("/admin")];
+const ADMIN = ["shield", t("Administration"), () => go("/admin")];
 
 const SITE = [
   null,
-  ["info", "About this site", () => go("/about")],
-  ["mesh", "Cluster status", () => go("/mesh")],
-  ["logout", "Log out", leave],
+  ["info", t("About this site"), () => go("/about")],
+  ["mesh", t("Cluster status"), () => go("/mesh")],
+  ["logout", t("Log out"), leave],
 ];
 
-export const AccountMenu = () => html`<${Menu} label="Account menu" items=${[...OWN, ...(isStaff() ? [ADMIN] : []), ...SITE]} />`;
+export const AccountMenu = () => html`<${Menu} label=${t("Account menu")} items=${[...OWN, ...(isStaff() ? [ADMIN] : []), ...SITE]} />`;

@@ -3,6 +3,7 @@
 // A process or a host may die at any time, and another one takes over. So whatever may be repeated is repeated until it is
 // answered; people are only told when that takes long.
 
+import { t } from "./lib/i18n.js";
 import { Signal } from "./signal.js";
 import { checkGateway, gateway } from "./lib/gateways.js";
 
@@ -88,7 +89,7 @@ async function attempt(count, method, path, body, headers, until) {
     throw Object.assign(new Error(`status ${response.status}`), { wait: seconds * 1_000 });
   }
   const answer = await readAnswer(response, hear);
-  if (!response.ok) throw Object.assign(new Refusal(response.status, answer.error_description ?? answer.error ?? "Something went wrong."), { code: answer.error });
+  if (!response.ok) throw Object.assign(new Refusal(response.status, answer.error_description ?? answer.error ?? t("Something went wrong.")), { code: answer.error });
   return { answer, next: nextPage(response.headers.get("Link")) };
 }
 

@@ -1,20 +1,29 @@
-// Names after `@` and hashtags after `#`, while one writes.
+// Names after `@`, hashtags after `#` and emoji after `:`, while one writes.
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, query } from "./api.js";
-import { Avatar, nameOf } from "./people.js";
+import { t } from "./lib/i18n.js";
+import { loadModule } from "./lib/on-demand.js";
+import { Avatar, richNameOf } from "./people.js";
 
 const OPTIONS_MAX = 6;
 const PAUSE = 80;
 
 /** The word at the cursor, if it begins a name or a hashtag. */
 function wordAt(text, cursor) {
+  // Two letters after a space, so that neither `:D` nor `12:30` opens the list.
+  const emoji = /(?:^|[^!-~]):(\w{2,})$/.exec(text.slice(0, cursor));
+  if (emoji) return { mark: ":", word: emoji[1], start: cursor - emoji[1].length - 1 };
   // Words of some scripts stand side by side, as in `social/model/text`.
   const found = /(?:^|[^\p{L}\p{M}\p{N}_@#/]|[\p{Script=Thai}\p{Script=Lao}\p{Script=Myanmar}\p{Script=Khmer}\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}])([@#＃])([\p{L}\p{M}\p{N}_.~·・-]+)$/u.exec(text.slice(0, cursor));
   return found && { mark: found[1] === "@" ? "@" : "#", word: found[2], start: cursor - found[2].length - 1 };
 }
 
 async function find({ mark, word }) {
+  if (mark === ":") {
+    const { findEmoji } = await loadModule(() => import("./composer/emoji-picker.js"));
+    return (await findEmoji(word)).slice(0, OPTIONS_MAX).map((emoji) => ({ ...emoji, label: `:${emoji.name}:` }));
+  }
   if (mark === "@") {
     const people = await get(`/api/v1/accounts/search?${query({ q: word, limit: OPTIONS_MAX })}`);
     return people.slice(0, OPTIONS_MAX).map((account) => ({ insert: `@${account.acct}`, account }));
@@ -46,7 +55,7 @@ export function useCompletion(text, cursor, change) {
 
   // Of what was found for the letters before, that stays which fits, until there is something better. Whoever has typed all needs no list.
   const typed = wanted.toLowerCase();
-  const fitting = of === wanted ? options : options.filter(({ insert }) => insert.toLowerCase().startsWith(typed));
+  const fitting = of === wanted ? options : options.filter(({ insert, label = insert }) => label.toLowerCase().startsWith(typed));
   const isComplete = fitting.length === 1 && fitting[0].insert.toLowerCase() === typed;
   const shown = wanted && !isComplete ? fitting : [];
   // A hashtag may be a new one: none of the list is active before an arrow key, and Enter begins a line.
@@ -73,7 +82,7 @@ export function useCompletion(text, cursor, change) {
 export function Options({ id, completion: { options, active, choose } }) {
   useEffect(() => document.getElementById(`${id}-${active}`)?.scrollIntoView({ block: "nearest" }), [active]);
   if (options.length === 0) return null;
-  return html`<ul class="options" id=${id} role="listbox" aria-label="Suggestions">
+  return html`<ul class="options" id=${id} role="listbox" aria-label=${t("Suggestions")}>
     ${options.map(
       (option, at) =>
         html`<li
@@ -86,8 +95,9 @@ export function Options({ id, completion: { options, active, choose } }) {
             choose(option);
           }}
         >
-          ${option.account && html`<${Avatar} of=${option.account} size=${28} /> <b>${nameOf(option.account)}</b>`}
-          <span class="acct">${option.insert}</span>
+          ${option.account && html`<${Avatar} of=${option.account} size=${28} /> <b>${richNameOf(option.account)}</b>`}
+          ${option.label && (option.url ? html`<img class="emoji" src=${option.url} alt="" />` : html`<span>${option.insert}</span>`)}
+          <span class="acct">${option.label ?? option.insert}</span>
         </li>`,
     )}
   </ul>`;

@@ -4,27 +4,34 @@
 
 import { html, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { get, put } from "./api.js";
-import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./composer/attach.js";
 import { Options, useCompletion } from "./completion.js";
+import { ownContent } from "./components/embeds.js";
+import { withEmoji } from "./components/emoji.js";
+import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
+import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./composer/attach.js";
+import { LanguageSelect, defaultLanguage } from "./composer/language.js";
+import { ScheduleButton, ScheduleField, schedule } from "./composer/schedule.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
-import { ownContent } from "./components/embeds.js";
 import { icon } from "./icons.js";
+import { locale, t } from "./lib/i18n.js";
 import { CHARS_MAX, postLength } from "./lib/length.js";
+import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames } from "./lib/mentions.js";
+import { onDemand } from "./lib/on-demand.js";
+import { mediaParams, sweep } from "./lib/uploads.js";
 import { draftKey, me } from "./me.js";
 import { discardRefused, send } from "./outbox.js";
-import { Avatar, nameOf } from "./people.js";
+import { Avatar, richNameOf } from "./people.js";
 import { PollButton, PollFields, isSendable, pollText } from "./polls/poll.js";
 import { keepPost, notice, signalOf } from "./posts.js";
-import { ScheduleButton, ScheduleField, schedule } from "./composer/schedule.js";
 import { Signal, useSignal } from "./signal.js";
-import { mediaParams, sweep } from "./lib/uploads.js";
-import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
 
 /** The field counts an emoji twice, so it takes more: the service says what is too long. */
 const WARNING_CHARS_MAX = 200;
 /** Below each of these, what is left is read out. At each letter it would be in the way. */
 const CHARS_FEW = [0, 20, 100];
+
+const EmojiPicker = onDemand(() => import("./composer/emoji-picker.js"));
 
 const drafts = new Map();
 
@@ -77,10 +84,10 @@ const editorFor = (question, purpose, onDone = closeDialog, quoted = undefined) 
 /** Opens a dialog to write a post in. `text` is what it begins with if nothing was begun. */
 export function write(text = "") {
   begin(text);
-  openDialog("New post", () => editorFor());
+  openDialog(t("New post"), () => editorFor());
 }
 
-export const reply = (id) => openDialog("Reply", () => editorFor(id));
+export const reply = (id) => openDialog(t("Reply"), () => editorFor(id));
 
 /**
  * Opens a dialog to quote a post. The quote starts no wider than that post.
@@ -89,14 +96,14 @@ export const reply = (id) => openDialog("Reply", () => editorFor(id));
 export function quote({ id, visibility }) {
   const purpose = `quote ${id}`;
   beginWith(purpose, "", "", isWider(defaultVisibility(), visibility) ? visibility : "");
-  openDialog("Quote", () => editorFor(undefined, purpose, closeDialog, id));
+  openDialog(t("Quote"), () => editorFor(undefined, purpose, closeDialog, id));
 }
 
 const changeOf = ({ key }) => `refused ${key}`;
 
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
-  for (const part of ["", " warning", " visibility", " media", " poll", " time"]) draftOf(changeOf(item) + part).set("");
+  for (const part of ["", " warning", " visibility", " media", " poll", " time", " language"]) draftOf(changeOf(item) + part).set("");
   discardRefused(item.key);
   sweep();
 }
@@ -108,8 +115,9 @@ export function dropRefused(item) {
 export function writeAgain(item) {
   const { text, warning, visibility, reply: parent } = item;
   const reading = parent ? get(`/api/v1/statuses/${parent}`).then(keepPost, () => null) : Promise.resolve();
-  openAnswer("Edit and retry", reading, (question) => {
+  openAnswer(t("Edit and retry"), reading, (question) => {
     beginWith(changeOf(item), text, warning, visibility, item.media, JSON.stringify(item.poll));
+    draftOf(`${changeOf(item)} language`).set(item.language ?? "");
     const onDone = () => {
       dropRefused(item);
       closeDialog();
@@ -121,7 +129,7 @@ export function writeAgain(item) {
 /** Opens a post as it is now: it may have been changed elsewhere since it was read. */
 export function edit(id) {
   const reading = Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
-  openAnswer("Edit post", reading, ([status, { text }]) => {
+  openAnswer(t("Edit post"), reading, ([status, { text }]) => {
     beginWith(editOf(status), text, status.spoiler_text, "", mediaOfStatus(status), pollText(status));
     return html`<${Edit} status=${status} text=${text} />`;
   });
@@ -134,14 +142,15 @@ function Edit({ status, text }) {
     [draftOf(`${editOf(status)} warning`), status.spoiler_text],
     [draftOf(`${editOf(status)} media`), mediaText(mediaOfStatus(status))],
     [draftOf(`${editOf(status)} poll`), pollText(status)],
+    [draftOf(`${editOf(status)} language`), ""],
   ];
   const [isChanged, setChanged] = useState(() => parts.some(([draft, posted]) => draft.value !== posted));
   const undo = () => {
     for (const [draft, posted] of parts) draft.set(posted);
     setChanged(false);
   };
-  const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>Discard changes</button>`;
-  return html`${isChanged && html`<p class="hint">You have unsaved changes. ${button}</p>`}
+  const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>${t("Discard changes")}</button>`;
+  return html`${isChanged && html`<p class="hint">${t("You have unsaved changes.")} ${button}</p>`}
     <${Compose} key=${String(isChanged)} edit=${status} isFocused onDone=${closeDialog} />`;
 }
 
@@ -149,12 +158,12 @@ function Edit({ status, text }) {
 function Quoted({ id }) {
   const status = useSignal(signalOf(id));
   if (!status) return null;
-  const { account, content: text, spoiler_text: warning, visibility } = status.reblog ?? status;
+  const { account, content: text, spoiler_text: warning, visibility, emojis } = status.reblog ?? status;
   return html`<blockquote>
     <${Avatar} of=${account} size=${28} />
     <div>
-      <b>${nameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibility} />
-      <div class="text" dir="auto">${warning || content(ownContent({ content: text }))}</div>
+      <b>${richNameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibility} />
+      <div class="text" dir="auto">${warning ? withEmoji(warning, emojis) : content(ownContent({ content: text }), emojis)}</div>
     </div>
   </blockquote>`;
 }
@@ -167,23 +176,23 @@ function Count({ length }) {
       <circle cx="10" cy="10" r="8" />
       <circle cx="10" cy="10" r="8" pathLength="100" stroke-dasharray=${`${Math.min(100, length / 10)} 100`} />
     </svg>
-    <span aria-hidden="true">${left.toLocaleString()}</span>
-    <span class="spoken" role="status">${few === 0 ? "Too long" : few && `Fewer than ${few} characters left`}</span>
+    <span aria-hidden="true">${left.toLocaleString(locale)}</span>
+    <span class="spoken" role="status">${few === 0 ? t("Too long") : few && t("Fewer than {count} characters left", { count: few })}</span>
   </span>`;
 }
 
 const purposeOf = (changed, parent) => (changed ? editOf(changed) : parent ? `reply ${parent}` : "post");
 
 /**
- * An editor. Without `reply` or `edit` it writes a new post. `purpose` names the draft. `prefill` is the text that it starts with, and `only`
- * a visibility that cannot be changed.
+ * An editor. Without `reply` or `edit` it writes a new post. `purpose` names the draft. `to` lists the recipients in a chat, and `only`
+ * is a visibility that cannot be changed.
  */
 export function Compose({
   reply: parent,
   edit: changed,
   quote: quoted,
   purpose = purposeOf(changed, parent),
-  prefill = "",
+  to,
   only = changed?.visibility,
   isFocused = false,
   onDone,
@@ -192,7 +201,7 @@ export function Compose({
   const [typed, warning] = [useSignal(draft), useSignal(warningDraft)];
   const repliedTo = useSignal(signalOf(parent));
   // Prefilled mentions become a draft only once the user types.
-  const start = parent ? replyMentions(repliedTo) : prefill;
+  const start = parent && !to ? replyMentions(repliedTo) : "";
   const [isEmptied, setEmptied] = useState(false);
   const text = typed || (isEmptied ? "" : start);
   const visibilityDraft = draftOf(`${purpose} visibility`);
@@ -213,6 +222,10 @@ export function Compose({
   };
   const timeDraft = draftOf(`${purpose} time`);
   const time = useSignal(timeDraft);
+  const languageDraft = draftOf(`${purpose} language`);
+  const language = useSignal(languageDraft) || (changed ? changed.language : defaultLanguage());
+  const [isPicking, setPicking] = useState(false);
+  const [wasFocused, setFocused] = useState(false);
   const [isWarning, setWarning] = useState(Boolean(warning));
   const area = useRef();
   const about = useRef();
@@ -221,12 +234,24 @@ export function Compose({
   const [cursor, setCursor] = useState(0);
   const [isBusy, setBusy] = useState(false);
   const list = `options ${purpose} ${isFocused}`.replaceAll(" ", "-");
-  const completion = useCompletion(text, cursor, (now, at) => {
+  const replaceText = (now, at) => {
     setText(now);
     area.current.value = now;
     area.current.setSelectionRange(at, at);
     setCursor(at);
-  });
+  };
+  const completion = useCompletion(text, cursor, replaceText);
+  const closePicker = () => {
+    setPicking(false);
+    area.current.focus();
+  };
+  const insertEmoji = (emoji) => {
+    const [before, after] = [text.slice(0, area.current.selectionStart), text.slice(area.current.selectionEnd)];
+    // Apps show a custom emoji only if it is a word of its own.
+    const inserted = emoji.startsWith(":") ? `${/\S$/.test(before) ? " " : ""}${emoji} ` : emoji;
+    closePicker();
+    replaceText(before + inserted + after, before.length + inserted.length);
+  };
   const { options, active } = completion;
 
   useLayoutEffect(() => {
@@ -245,17 +270,21 @@ export function Compose({
   }, [isWarning]);
 
   // The service makes spaces of a tab, and counts them, and the warning, too.
-  const written = text.trim().replaceAll("\t", "    ");
+  const body = text.trim().replaceAll("\t", "    ");
+  const written = [...(to ?? []).map(({ acct }) => `@${acct}`), body].join(" ").trim();
+  const unknown = useUnknownNames(text === start ? "" : text);
+  const isMisaddressed = visibility === "direct" && !parent && !changed && unknownRecipient(written, unknown);
+  const outsiders = to ? mentionsIn(body).filter((name) => !unknown.includes(name) && ![...to, me.value].some(({ acct }) => acct.toLowerCase() === name)) : [];
   const shown = isWarning ? warning.trim() : "";
   const length = postLength(written, shown);
-  const canSend = (hasMedia || (written ? written !== start.trim() : shown && !parent)) && length <= CHARS_MAX && isSendable(poll) && !isBusy;
+  const canSend = (hasMedia || (body ? body !== start.trim() : shown && !parent)) && length <= CHARS_MAX && isSendable(poll) && !isBusy && !isMisaddressed;
   const submit = async (event) => {
     event.preventDefault();
     if (!canSend) return;
     if (changed) {
-      const { id, language } = changed;
+      const { id } = changed;
       const until = untilClosed();
-      until.onabort = () => notice.set("Your edit may not have been saved. Edit the post again to recover your draft.");
+      until.onabort = () => notice.set(t("Your edit may not have been saved. Edit the post again to recover your draft."));
       setBusy(true);
       try {
         const now = { status: written, spoiler_text: shown, visibility, language, poll, ...(await mediaParams(media)) };
@@ -269,7 +298,7 @@ export function Compose({
     } else if (time) {
       setBusy(true);
       try {
-        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, poll, quoted_status_id: quoted, ...(await mediaParams(media)) });
+        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, language, poll, quoted_status_id: quoted, ...(await mediaParams(media)) });
       } catch (error) {
         return notice.set(error.message);
       } finally {
@@ -277,21 +306,22 @@ export function Compose({
       }
       timeDraft.set("");
     } else {
-      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted });
+      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted, language });
     }
     mediaDraft.set("");
     pollDraft.set("");
+    languageDraft.set("");
     draft.set("");
     setEmptied(false);
     // The editor in a thread keeps a visibility that was narrowed for its next reply.
     visibilityDraft.set(parent && !onDone && isWider(usual, visibility) ? visibility : "");
     // The editor in a thread stays, and so does its warning.
-    const kept = parent && !onDone ? shown : "";
+    const kept = parent && !onDone && !to ? shown : "";
     warningDraft.set(kept);
     setWarning(Boolean(kept));
     setCursor(0);
     // The button cannot be pressed again before there is a text.
-    if (event.submitter?.matches(":focus-visible")) area.current.focus();
+    if (to || event.submitter?.matches(":focus-visible")) area.current.focus();
     onDone?.();
   };
   const onKeyDown = (event) => {
@@ -301,17 +331,22 @@ export function Compose({
       // Else the key also presses what has the focus once the dialog is closed.
       event.preventDefault();
       area.current.form.requestSubmit();
-    } else if (!completion.onKeyDown(event) && event.key === "Escape" && !isFocused) area.current.blur();
+    } else if (completion.onKeyDown(event)) return;
+    else if (event.key === "Escape" && !isFocused) area.current.blur();
+    // A phone's keyboard has no Shift+Enter for a new line.
+    else if (to && event.key === "Enter" && !event.shiftKey && !matchMedia("(pointer: coarse)").matches) {
+      event.preventDefault();
+      area.current.form.requestSubmit();
+    }
   };
   const onInput = ({ target }) => {
     setText(target.value);
     setCursor(target.selectionStart);
   };
   // A reply begins behind the warning of what it answers.
-  const wasFocused = useRef(false);
   const onFocus = () => {
-    if (parent && !warning && !wasFocused.current) beginWith(purpose, "", signalOf(parent).value?.spoiler_text);
-    wasFocused.current = true;
+    if (parent && !to && !warning && !wasFocused) beginWith(purpose, "", signalOf(parent).value?.spoiler_text);
+    setFocused(true);
   };
   // The browser would send the form.
   const leaveWarning = (event) => {
@@ -319,9 +354,9 @@ export function Compose({
     event.preventDefault();
     area.current.focus();
   };
-  const question = changed ? "Post text" : parent ? "Your reply" : visibility === "direct" ? "@mention people and write your message" : "What's on your mind?";
+  const question = changed ? t("Post text") : to ? t("Write a message") : parent ? t("Your reply") : visibility === "direct" ? t("@mention people and write your message") : t("What's on your mind?");
 
-  return html`<form class="compose" onSubmit=${submit} ...${fileHandlers(mediaDraft)}>
+  return html`<form class="compose ${wasFocused || typed || media || poll || time || isWarning ? "" : "idle"}" onSubmit=${submit} ...${fileHandlers(mediaDraft)}>
     <${Avatar} of=${me.value} />
     <div class="writing">
       ${
@@ -334,8 +369,8 @@ export function Compose({
           dir="auto"
           value=${warning}
           maxlength=${2 * WARNING_CHARS_MAX}
-          placeholder="Write your warning here"
-          aria-label="Content warning text"
+          placeholder=${t("Write your warning here")}
+          aria-label=${t("Content warning text")}
           enterkeyhint="next"
           onKeyDown=${leaveWarning}
           onInput=${({ target }) => warningDraft.set(target.value.trimStart())}
@@ -363,27 +398,34 @@ export function Compose({
       <${DraftAttachments} draft=${mediaDraft} />
       ${poll && html`<${PollFields} draft=${pollDraft} poll=${poll} isEdit=${Boolean(changed?.poll)} />`}
       ${time && html`<${ScheduleField} draft=${timeDraft} />`}
-      <${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />
+      ${isPicking && html`<${EmojiPicker} onPick=${insertEmoji} onClose=${closePicker} />`}
+      ${unknown.length > 0 && html`<p class="audience-hint widened" role="status" data-about="unknown">${unknown.map(noSuchAccount).join(" ")}</p>`}
+      ${outsiders.map((name) => html`<p class="audience-hint widened" role="status">${t("@{name} will get this message too, in a separate conversation.", { name })}</p>`)}
+      ${!to && html`<${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />`}
     </div>
     <footer>
       <${AttachButton} draft=${mediaDraft} />
+      <button type="button" class="icon-button attach" data-action="emoji" aria-label=${t("Emoji")} title=${t("Emoji")} aria-pressed=${String(isPicking)} onClick=${() => setPicking(!isPicking)}>
+        ${icon("smile")}
+      </button>
       <${PollButton} draft=${pollDraft} />
       <button
         type="button"
         class="icon-button attach"
         data-action="warn"
-        aria-label="Content warning"
+        aria-label=${t("Content warning")}
         aria-pressed=${String(isWarning)}
-        title="Hide the post behind a content warning"
+        title=${t("Hide the post behind a content warning")}
         onClick=${() => setWarning(!isWarning)}
       >
         ${icon("warning")}
       </button>
       ${!only && html`<${ScheduleButton} draft=${timeDraft} />`}
-      <${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />
+      ${!to && html`<${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />`}
+      <${LanguageSelect} value=${language ?? ""} onChange=${(now) => languageDraft.set(now)} />
       <${Count} length=${length} />
       <button class="button" data-action="send" disabled=${!canSend}>
-        ${changed ? "Save" : time ? "Schedule" : parent ? "Reply" : visibility === "direct" ? "Send" : "Post"}
+        ${changed ? t("Save") : time ? t("Schedule") : parent && !to ? t("Reply") : visibility === "direct" ? t("Send") : t("Post")}
       </button>
     </footer>
   </form>`;

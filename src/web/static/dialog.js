@@ -2,6 +2,7 @@
 
 import { html, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { icon } from "./icons.js";
+import { t } from "./lib/i18n.js";
 import { place } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 
@@ -91,7 +92,7 @@ export function Dialogs({ children }) {
   >
     <header>
       <h2 tabindex=${dialog.isLate && "-1"} autofocus=${dialog.isLate}>${dialog.label}</h2>
-      <button class="icon-button" aria-label="Close" onClick=${closeDialog}>${icon("close")}</button>
+      <button class="icon-button" aria-label=${t("Close")} onClick=${closeDialog}>${icon("close")}</button>
     </header>
     ${dialog.draw()} ${children}
   </dialog>`;
@@ -107,7 +108,7 @@ export function confirm(question, action, onYes) {
     question,
     () =>
       html`<div class="choices">
-        <button class="quiet-button" autofocus onClick=${closeDialog}>Cancel</button>
+        <button class="quiet-button" autofocus onClick=${closeDialog}>${t("Cancel")}</button>
         <button class="button danger" data-action="confirm" onClick=${yes}>${action}</button>
       </div>`,
   );
@@ -121,13 +122,15 @@ export function Menu({ label, items }) {
   const [isOpen, setOpen] = useState(false);
   const [isAbove, setAbove] = useState(false);
   const element = useRef();
-  // Where it would reach beyond the window, it opens upwards, if there is room, or moves to the right.
+  // Where it would reach beyond the window, it opens upwards, if there is room, or moves sideways.
   useLayoutEffect(() => {
     const { top, bottom } = element.current.getBoundingClientRect();
     const menu = element.current.lastElementChild;
-    const { height, left } = menu.getBoundingClientRect();
-    setAbove(isOpen && bottom + height > innerHeight - BOTTOM && top > height);
-    if (isOpen && left < 0) menu.style.right = `${left}px`;
+    const { height, left, right } = menu.getBoundingClientRect();
+    const end = element.current.closest(".chat")?.getBoundingClientRect().bottom ?? innerHeight - BOTTOM;
+    setAbove(isOpen && bottom + height > end && top > height);
+    const area = (element.current.closest(".chat") ?? document.body).getBoundingClientRect();
+    if (isOpen) menu.style.translate = `${Math.max(Math.ceil(area.left - left), Math.min(0, area.right - right))}px`;
   }, [isOpen]);
   const close = () => {
     setOpen(false);

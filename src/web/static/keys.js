@@ -3,24 +3,25 @@
 import { html } from "./vendor/preact-htm.js";
 import { write } from "./compose.js";
 import { openDialog } from "./dialog.js";
+import { rich, t } from "./lib/i18n.js";
 import { me } from "./me.js";
 import { go } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 
 const KEYS = [
-  ["j", "Next post"],
-  ["k", "Previous post"],
-  ["Enter", "Open post"],
-  ["n", "New post"],
-  ["r", "Reply"],
-  ["l", "Like"],
-  ["b", "Boost"],
-  ["s", "Bookmark"],
-  ["/", "Search"],
-  [".", "Go to top and show new posts"],
-  ["Ctrl Enter", "Send"],
-  ["Esc", "Close"],
-  ["?", "Show keyboard shortcuts"],
+  ["j", t("Next post")],
+  ["k", t("Previous post")],
+  ["Enter", t("Open post")],
+  ["n", t("New post")],
+  ["r", t("Reply")],
+  ["l", t("Like")],
+  ["b", t("Boost")],
+  ["s", t("Bookmark")],
+  ["/", t("Search")],
+  [".", t("Go to top and show new posts")],
+  ["Ctrl Enter", t("Send")],
+  ["Esc", t("Close")],
+  ["?", t("Show keyboard shortcuts")],
 ];
 
 const KEPT = "single-keys";
@@ -32,13 +33,13 @@ addEventListener("storage", ({ key, newValue }) => key === KEPT && isOn.set(newV
 
 export const SingleKeys = () =>
   html`<label>
-    <input type="checkbox" name=${KEPT} checked=${useSignal(isOn)} onChange=${({ target }) => isOn.set(target.checked)} /> Enable
-    single-key shortcuts, such as <kbd>l</kbd> to like a post
+    <input type="checkbox" name=${KEPT} checked=${useSignal(isOn)} onChange=${({ target }) => isOn.set(target.checked)} />${" "}
+    ${rich("Enable single-key shortcuts, such as {key} to like a post", { key: html`<kbd>l</kbd>` })}
   </label>`;
 
 export const showKeys = () =>
   openDialog(
-    "Keyboard shortcuts",
+    t("Keyboard shortcuts"),
     () =>
       html`<dl class="keys">
         ${KEYS.map(

@@ -2,6 +2,8 @@
 
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from "./vendor/preact-htm.js";
 import { getPage } from "./api.js";
+import { Placeholders } from "./components/placeholders.js";
+import { t } from "./lib/i18n.js";
 import { follow } from "./live.js";
 import { forgetPost, keepPost, originalOf, recount, written } from "./posts.js";
 import { isCalm, isReturn, place } from "./router.js";
@@ -269,7 +271,7 @@ export function useOwnPosts(list, isWanted = () => true) {
 }
 
 /** Lets an element in gently. */
-function Arrival({ isNew, children }) {
+function Arrival({ isNew, isJoined, children }) {
   const element = useRef();
   useLayoutEffect(() => {
     const { current } = element;
@@ -277,12 +279,21 @@ function Arrival({ isNew, children }) {
     const from = { marginTop: `-${current.offsetHeight}px`, opacity: 0 };
     current.animate([from, { marginTop: 0, opacity: 1 }], { duration: 280, easing: "ease-out" });
   }, []);
-  return html`<div class="item" ref=${element}>${children}</div>`;
+  return html`<div class="item ${isJoined ? "joined" : ""}" ref=${element}>${children}</div>`;
 }
 
-/** A list on the screen. `render` draws an item by its id. */
-export function Feed({ list, label, empty, render, noun = "post" }) {
-  const { ids, waiting, isApart, next, isBusy, error } = useSignal(list.state);
+const NEWS = {
+  post: (count) => t("{count} new post|{count} new posts", { count }),
+  notification: (count) => t("{count} new notification|{count} new notifications", { count }),
+  account: (count) => t("{count} new account|{count} new accounts", { count }),
+  request: (count) => t("{count} new request|{count} new requests", { count }),
+};
+
+/** A list on the screen. `render` draws an item by its id, `isWanted` selects the items, and `arrange` makes rows of them. */
+export function Feed({ list, label, empty, render, noun = "post", isWanted = () => true, arrange = (ids) => ids.map((id) => ({ id })) }) {
+  const { isApart, next, isBusy, error, ...state } = useSignal(list.state);
+  // Behind a gap there may be wanted items, even if none of those that wait is one.
+  const [ids, waiting] = [state.ids.filter(isWanted), isApart ? state.waiting : state.waiting.filter(isWanted)];
   const end = useRef();
   useLayoutEffect(() => {
     list.isShown = true;
@@ -306,8 +317,8 @@ export function Feed({ list, label, empty, render, noun = "post" }) {
     document.querySelector("main article")?.focus({ preventScroll: true });
   };
   // What came in by itself is seen, but has to be read out, too.
-  const count = waiting.length || list.arrived.size;
-  const news = count > 0 && `${count}${isApart ? "+" : ""} new ${noun}${count > 1 ? "s" : ""}`;
+  const count = waiting.length || [...list.arrived].filter(isWanted).length;
+  const news = count > 0 && NEWS[noun](isApart ? `${count}+` : count);
   return html`
     <div class="waiting" role="status">
       ${
@@ -317,10 +328,10 @@ export function Feed({ list, label, empty, render, noun = "post" }) {
       }
     </div>
     <div class="feed" role=${ids.length > 0 ? "feed" : "group"} aria-label=${label} aria-busy=${String(isBusy)}>
-      ${ids.map((id) => html`<${Arrival} key=${id} isNew=${list.arrived.has(id)}>${render(id)}<//>`)}
+      ${arrange(ids).map(({ id, isJoined }) => html`<${Arrival} key=${id} isJoined=${isJoined} isNew=${list.arrived.has(id)}>${render(id)}<//>`)}
     </div>
     ${ids.length === 0 && !next && !isBusy && !error && html`<div class="empty">${empty}</div>`}
     ${error && html`<p class="empty" role="alert">${error}</p>`}
-    <div class="end" ref=${end}>${isBusy && html`<span class="busy" aria-hidden="true"></span>`}</div>
+    <div class="end" ref=${end}>${isBusy && html`<${Placeholders} rows=${ids.length > 0 ? 1 : 5} />`}</div>
   `;
 }

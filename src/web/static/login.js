@@ -1,10 +1,12 @@
 // Logging in and registering.
 
 import { html, useState } from "./vendor/preact-htm.js";
-import { PasswordField } from "./access.js";
 import { get } from "./api.js";
+import { PasswordField } from "./components/password.js";
+import { rich, t } from "./lib/i18n.js";
 import { logIn, loggedOut, signUp } from "./me.js";
 import { go, place } from "./router.js";
+import { showAppearance } from "./settings/appearance.js";
 import { Signal, useSignal } from "./signal.js";
 import { SiteIcon, Tagline } from "./site/site.js";
 import { Choice } from "./top.js";
@@ -28,7 +30,7 @@ export function Login({ children }) {
   const [chosen, setNew] = useState(invite || place.value.path === "/signup" ? true : null);
   const [isBusy, setBusy] = useState(false);
   const isOldLink = place.value.query.has("old-link");
-  const [error, setError] = useState(isOldLink ? "This login link has expired or was already used. Log in below, or request a new link." : "");
+  const [error, setError] = useState(isOldLink ? t("This login link has expired or was already used. Log in below, or request a new link.") : "");
   const [needsSecondFactor, setNeedsSecondFactor] = useState(false);
   const [hasApplied, setApplied] = useState(false);
   const instance = useSignal(service);
@@ -68,68 +70,69 @@ export function Login({ children }) {
     setError("");
   };
 
-  return html`<section class="login" aria-label="Log in">
+  return html`<section class="login" aria-label=${t("Log in")}>
     <div class="welcome">
       <${SiteIcon} />
       <h1 tabindex="-1">${instance?.title ?? "Gaggle"}</h1>
       <${Tagline} />
+      <button class="link" data-action="appearance" onClick=${showAppearance}>${t("Theme and language")}</button>
     </div>
     <form class="form" onSubmit=${submit}>
       ${
         instance &&
         !isNew &&
         (isDeepLink || !isPublic(instance)) &&
-        html`<p data-about="why">${isPublic(instance) ? "Log in to see this page." : "This site is private. Only its members can see posts and profiles."}</p>`
+        html`<p data-about="why">${isPublic(instance) ? t("Log in to see this page.") : t("This site is private. Only its members can see posts and profiles.")}</p>`
       }
-      ${canRegister && html`<${Choice} options=${{ "Log in": false, "Create account": true }} chosen=${isNew} onChoose=${choose} />`}
+      ${canRegister && html`<${Choice} options=${{ [t("Log in")]: false, [t("Create account")]: true }} chosen=${isNew} onChoose=${choose} />`}
       ${isNew && !invite && rules && !rules.enabled && html`<p>${rules.message}</p>`}
       ${
         isNew &&
         needsInvite &&
-        html`<label>Invite code <input name="invite" required defaultValue=${invite} autocapitalize="none" spellcheck=${false} /></label>`
+        html`<label>${t("Invite code")} <input name="invite" required defaultValue=${invite} autocapitalize="none" spellcheck=${false} /></label>`
       }
       <label>
-        ${isNew ? "Username (no spaces or accents)" : "Username"}
+        ${isNew ? t("Username (no spaces or accents)") : t("Username")}
         <input name="username" required autocomplete="username" autocapitalize="none" spellcheck=${false} />
       </label>
       <${PasswordField}
-        label=${isNew && isPasswordOptional ? "Password (optional; needed to log in on other devices)" : "Password"}
+        label=${isNew && isPasswordOptional ? t("Password (optional; needed to log in on other devices)") : t("Password")}
         isNew=${isNew}
         required=${isNew && !isPasswordOptional}
       />
       ${
         isNew &&
         (rules?.email_enabled || needsApproval) &&
-        html`<label>E-mail address (optional, not shown to other users) <input name="email" type="email" autocomplete="email" /></label>`
+        html`<label>${t("E-mail address (optional, not shown to other users)")} <input name="email" type="email" autocomplete="email" /></label>`
       }
       ${
         isNew &&
         needsApproval &&
-        html`<label>Why do you want to join? A moderator reviews each sign-up. <textarea name="reason" rows="3" maxlength="420"></textarea></label>`
+        html`<label>${t("Why do you want to join? A moderator reviews each sign-up.")} <textarea name="reason" rows="3" maxlength="420"></textarea></label>`
       }
-      ${isNew && instance?.rules.length > 0 && html`<p class="hint">By creating an account, you agree to the <a href="/about">rules</a>.</p>`}
+      ${isNew && instance?.rules.length > 0 && html`<p class="hint">${rich("By creating an account, you agree to the {link}.", { link: html`<a href="/about">${t("rules")}</a>` })}</p>`}
       ${
         !isNew &&
         needsSecondFactor &&
-        html`<label>Two-factor code <input name="otp_attempt" ref=${focus} required autocomplete="one-time-code" autocapitalize="none" spellcheck=${false} /></label>`
+        html`<label>${t("Two-factor code")} <input name="otp_attempt" ref=${focus} required autocomplete="one-time-code" autocapitalize="none" spellcheck=${false} /></label>`
       }
-      ${!isNew && html`<button type="button" class="link forgot" data-action="forgot" onClick=${() => location.assign("/forgot")}>Forgot password?</button>`}
+      ${!isNew && html`<button type="button" class="link forgot" data-action="forgot" onClick=${() => location.assign("/forgot")}>${t("Forgot password?")}</button>`}
       ${
         !isNew &&
         html`<details open=${(Boolean(error) && !needsSecondFactor) || undefined}>
-          <summary>Log in without a password</summary>
+          <summary>${t("Log in without a password")}</summary>
           <label>
-            <span>Login code from <code>gaggle device add</code></span>
+            <span>${rich("Login code from {command}", { command: html`<code>gaggle device add</code>` })}</span>
             <input name="code" autocomplete="one-time-code" autocapitalize="none" spellcheck=${false} />
           </label>
           <p class="hint">
-            You can also ask the server administrator for a login link${instance?.contact.email && `: ${instance.contact.email}`}.
+            ${t("You can also ask the server administrator for a login link.")} ${instance?.contact.email}
           </p>
         </details>`
       }
       ${(error || reason) && html`<p role="alert" class=${hasApplied && !error ? "hint" : undefined}>${error || reason}</p>`}
       <button class="button" data-action=${isNew ? "register" : "log-in"} disabled=${isBusy}>
-        ${isNew ? "Create account" : "Log in"}
+        ${isNew ? t("Create account") : t("Log in")}
       </button>
     </form>
   </section>

@@ -1,49 +1,58 @@
 // The page: it opens the place that the address names, and keeps what is live in step.
 
 import "./needs.js";
-import { isOwnOrigin } from "./lib/gateways.js";
 import { html, render, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
-import { Settings, askToSwitch, goOnLeaving } from "./access.js";
 import { AccountMenu } from "./account.js";
 import { isReached, leaveDead } from "./api.js";
+import { ViewPlaceholder } from "./components/placeholders.js";
+import { SearchField } from "./components/search-field.js";
+import { VisibilityMark } from "./components/visibility.js";
 import { Compose, dropRefused, write, writeAgain } from "./compose.js";
-import { useUnreadConversations, watchConversations } from "./messages/conversations.js";
 import { Dialogs } from "./dialog.js";
+import { keepForOffline } from "./home/offline.js";
+import { HOME, HomeSwitches, HomeTimeline } from "./home/view.js";
 import { icon } from "./icons.js";
 import { listen, showKeys } from "./keys.js";
+import { isOwnOrigin } from "./lib/gateways.js";
+import { rich, t } from "./lib/i18n.js";
+import { onDemand } from "./lib/on-demand.js";
+import { keepPostsCurrent } from "./lib/refresh.js";
 import { Feed, listAt, useList, useOwnPosts } from "./lists.js";
 import { follow, isLive } from "./live.js";
 import { Login, findService, isPublic, service } from "./login.js";
 import { findMe, leaving, me, setMe } from "./me.js";
-import { Mesh } from "./mesh.js";
-import { Messages } from "./messages/view.js";
+import { useUnreadConversations, watchConversations } from "./messages/conversations.js";
 import { Notifications, countUnread, isNoted, shownCount, takeNotification, unread } from "./notifications.js";
-import { onDemand } from "./lib/on-demand.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
+import { FollowRequests } from "./personal/requests.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
-import { Profile } from "./profile.js";
-import { FollowRequests } from "./personal/requests.js";
 import { place, start, useArrival } from "./router.js";
-import { Search, SearchField } from "./search.js";
+import { showAppearance } from "./settings/appearance.js";
+import { askToSwitch, goOnLeaving } from "./settings/session.js";
 import { useSignal } from "./signal.js";
-import { AdminOffer, Announcements, SiteIcon, isAdmin, isStaff, loadSite, site, takeAnnouncementEvent } from "./site/site.js";
-import { Tag } from "./tag.js";
-import { Thread } from "./thread.js";
+import { Announcements } from "./site/announcements.js";
+import { AdminOffer, SiteIcon, isAdmin, isStaff, loadSite, site, takeAnnouncementEvent } from "./site/site.js";
 import { Top } from "./top.js";
-import { VisibilityMark } from "./components/visibility.js";
 
-const HOME = "/api/v1/timelines/home";
+const view = (load, name) => onDemand(load, name, ViewPlaceholder);
 
-const About = onDemand(() => import("./site/about.js"));
-const Administration = onDemand(() => import("./admin/view.js"));
-const Explore = onDemand(() => import("./explore/view.js"));
-const Filters = onDemand(() => import("./personal/filters.js"));
+const About = view(() => import("./site/about.js"));
+const Administration = view(() => import("./admin/view.js"));
+const Explore = view(() => import("./explore/view.js"));
+const Filters = view(() => import("./personal/filters.js"));
+const Lists = view(() => import("./personal/lists.js"));
+const Mesh = view(() => import("./mesh.js"), "Mesh");
+const Messages = view(() => import("./messages/view.js"));
+const NotificationPolicy = view(() => import("./personal/policy.js"));
+const Profile = view(() => import("./profile.js"), "Profile");
+const ScheduledPosts = view(() => import("./composer/scheduled.js"));
+const Search = view(() => import("./search.js"), "Search");
+const Settings = view(() => import("./access.js"), "Settings");
+const Tag = view(() => import("./tag.js"), "Tag");
+const Thread = view(() => import("./thread.js"), "Thread");
 const Incidents = onDemand(() => import("./status/banner.js"));
-const Lists = onDemand(() => import("./personal/lists.js"));
-const NotificationPolicy = onDemand(() => import("./personal/policy.js"));
-const ScheduledPosts = onDemand(() => import("./composer/scheduled.js"));
 const Waiting = onDemand(() => import("./admin/waiting.js"));
 
 /** A list of posts with a title. */
@@ -60,24 +69,21 @@ function Timeline({ title, path, stream, empty, isMine }) {
 }
 
 function Home() {
-  const list = useList(HOME, { isKept: true });
-  const empty = html`<p>Your home timeline is empty. Follow people to fill it, or browse the <a href="/everybody">public timeline</a>.</p>
-    <${Suggestions} />`;
   return html`
-    <${Top} title="Home" />
+    <${Top} title=${t("Home")} />
     <${AdminOffer} />${isStaff() && html`<${Waiting} />`}<${Announcements} />
     <div class="compose-here"><${Compose} /></div>
-    <${Feed} list=${list} label="Home" empty=${empty} render=${(id) => html`<${Post} id=${id} />`} />
+    <${HomeSwitches} /><${HomeTimeline} />
   `;
 }
 
 const Everybody = () =>
   html`<${Timeline}
-    title="Public timeline"
+    title=${t("Public timeline")}
     path="/api/v1/timelines/public"
     stream="public"
     isMine=${(status) => status.visibility === "public" && !isAnswer(status)}
-    empty="No posts yet. Be the first!"
+    empty=${t("No posts yet. Be the first!")}
   />`;
 
 const never = () => false;
@@ -85,62 +91,62 @@ const never = () => false;
 /** What one has marked. */
 const MARKED = {
   "/bookmarks": {
-    title: "Bookmarks",
+    title: t("Bookmarks"),
     path: "/api/v1/bookmarks",
-    empty: "No bookmarks yet. Posts you bookmark appear here, and only you can see them.",
+    empty: t("No bookmarks yet. Posts you bookmark appear here, and only you can see them."),
   },
-  "/favourites": { title: "Likes", path: "/api/v1/favourites", empty: "No likes yet. Posts you like appear here." },
+  "/favourites": { title: t("Likes"), path: "/api/v1/favourites", empty: t("No likes yet. Posts you like appear here.") },
 };
 
 /** What an address shows, and what it is called in the window's title. */
 function open({ path, query, key }, account, mayRead, isKnown) {
-  if (!isKnown) return ["Welcome", null];
-  if (path === "/about") return ["About", html`<${About} />`];
-  if (!mayRead) return ["Welcome", html`<${Login} />`];
+  if (!isKnown) return [t("Welcome"), html`<${ViewPlaceholder} />`];
+  if (path === "/about") return [t("About"), html`<${About} />`];
+  if (!mayRead) return [t("Welcome"), html`<${Login} />`];
   const [, name, part] = /^\/@([^/]+)(?:\/(.+))?$/.exec(path.toLowerCase()) ?? [];
   // A permanent link has a case-sensitive slug instead of a numeric id.
   const [, slug] = /^\/@[^/]+\/([0-9a-f]{32}[-_][\w-]+)$/.exec(path) ?? [];
-  if (slug) return ["Post", html`<${Thread} key=${slug} id=${slug} />`];
-  if (/^\d+$/.test(part)) return ["Post", html`<${Thread} key=${part} id=${part} />`];
+  if (slug) return [t("Thread"), html`<${Thread} key=${slug} id=${slug} />`];
+  if (/^\d+$/.test(part)) return [t("Thread"), html`<${Thread} key=${part} id=${part} />`];
   if (name) return [`@${name}`, html`<${Profile} key=${name} name=${name} part=${part} />`];
   const [, tag] = /^\/tags\/([^/]+)$/.exec(path) ?? [];
   if (tag) return [`#${tag}`, html`<${Tag} key=${tag} name=${tag} />`];
   switch (path) {
     case "/everybody":
-      return ["Public timeline", html`<${Everybody} />`];
+      return [t("Public timeline"), html`<${Everybody} />`];
     case "/explore":
-      return ["Explore", html`<${Explore} />`];
+      return [t("Explore"), html`<${Explore} />`];
     case "/search":
-      return ["Search", html`<${Search} key=${key} text=${query.get("q") ?? ""} />`];
+      return [t("Search"), html`<${Search} key=${key} text=${query.get("q") ?? ""} />`];
   }
-  if (!account) return ["Welcome", html`<${Login}><${Everybody} /><//>`];
-  if (/^\/admin(\/|$)/.test(path)) return ["Administration", html`<${Administration} />`];
+  if (!account) return [t("Welcome"), html`<${Login}><${Everybody} /><//>`];
+  if (/^\/admin(\/|$)/.test(path)) return [t("Administration"), html`<${Administration} />`];
   const marked = MARKED[path];
   if (marked) return [marked.title, html`<${Timeline} key=${path} isMine=${never} ...${marked} />`];
   switch (path) {
     case "/notifications":
-      return ["Notifications", html`<${Notifications} />`];
+      return [t("Notifications"), html`<${Notifications} />`];
     case "/notifications/requests":
-      return ["Filtered notifications", html`<${NotificationPolicy} />`];
+      return [t("Filtered notifications"), html`<${NotificationPolicy} />`];
     case "/lists":
-      return ["Lists", html`<${Lists} key=${String(query)} query=${query} />`];
+      return [t("Lists"), html`<${Lists} key=${String(query)} query=${query} />`];
     case "/filters":
-      return ["Filters", html`<${Filters} />`];
+      return [t("Filters"), html`<${Filters} />`];
     case "/conversations":
-      return ["Messages", html`<${Messages} />`];
+      return [t("Messages"), html`<${Messages} key=${String(query)} query=${query} />`];
     case "/follow_requests":
-      return ["Follow requests", html`<${FollowRequests} />`];
+      return [t("Follow requests"), html`<${FollowRequests} />`];
     case "/scheduled":
-      return ["Scheduled posts", html`<${ScheduledPosts} />`];
+      return [t("Scheduled posts"), html`<${ScheduledPosts} />`];
     case "/mesh":
-      return ["Cluster status", html`<${Mesh} />`];
+      return [t("Cluster status"), html`<${Mesh} />`];
     case "/settings":
-      return ["Settings", html`<${Settings} />`];
+      return [t("Settings"), html`<${Settings} />`];
     case "/":
     case "/signup":
-      return ["Home", html`<${Home} />`];
+      return [t("Home"), html`<${Home} />`];
     default:
-      return ["Page not found", html`<${Top} title="Page not found" /><p class="empty"><a href="/">Back to Home</a></p>`];
+      return [t("Page not found"), html`<${Top} title=${t("Page not found")} /><p class="empty"><a href="/">${t("Back to Home")}</a></p>`];
   }
 }
 
@@ -152,38 +158,38 @@ function NavLink({ to, sign, text, badge = 0 }) {
       ${icon(sign)} ${badge > 0 && html`<span class="badge" aria-hidden="true">${shownCount(badge)}</span>`}
     </span>
     <span class="label">${text}</span>
-    ${badge > 0 && html`<span class="spoken">, ${shownCount(badge)} unread</span>`}
+    ${badge > 0 && html`<span class="spoken">, ${t("{count} unread", { count: shownCount(badge) })}</span>`}
   </a>`;
 }
 
 function Navigation({ account, mayRead, name }) {
   const count = useSignal(unread);
   const messages = useUnreadConversations();
-  return html`<nav class="main-nav" aria-label="Main">
+  return html`<nav class="main-nav" aria-label=${t("Main")}>
     <a class="brand" href="/" aria-label=${name}><${SiteIcon} /> <span class="label" dir="auto">${name}</span></a>
-    ${account && html`<${NavLink} to="/" sign="home" text="Home" />`}
+    ${account && html`<${NavLink} to="/" sign="home" text=${t("Home")} />`}
     ${
       mayRead &&
-      html`<${NavLink} to="/everybody" sign="globe" text="Public timeline" />
-        <span class="wide"><${NavLink} to="/explore" sign="trend" text="Explore" /></span>
-        <${NavLink} to="/search" sign="search" text="Search" />
-        ${!account && html`<${NavLink} to="/" sign="user" text="Log in" />`}`
+      html`<${NavLink} to="/everybody" sign="globe" text=${t("Public timeline")} />
+        <span class="wide"><${NavLink} to="/explore" sign="trend" text=${t("Explore")} /></span>
+        <${NavLink} to="/search" sign="search" text=${t("Search")} />
+        ${!account && html`<${NavLink} to="/" sign="user" text=${t("Log in")} />`}`
     }
     ${
       account &&
       html`
-        <${NavLink} to="/notifications" sign="bell" text="Notifications" badge=${count} />
-        <${NavLink} to="/conversations" sign="mail" text="Messages" badge=${messages} />
-        <span class="wide"><${NavLink} to="/lists" sign="list" text="Lists" /></span>
-        <span class="wide"><${NavLink} to="/bookmarks" sign="bookmark" text="Bookmarks" /></span>
-        <span class="wide"><${NavLink} to="/mesh" sign="mesh" text="Cluster status" /></span>
-        <span class="wide"><${NavLink} to="/settings" sign="settings" text="Settings" /></span>
-        ${isStaff() && html`<span class="wide"><${NavLink} to="/admin" sign="shield" text="Administration" /></span>`}
-        <button class="button write" title="New post" data-action="write" onClick=${() => write()}>
-          ${icon("edit")} <span class="label">New post</span>
+        <${NavLink} to="/notifications" sign="bell" text=${t("Notifications")} badge=${count} />
+        <${NavLink} to="/conversations" sign="mail" text=${t("Messages")} badge=${messages} />
+        <span class="wide"><${NavLink} to="/lists" sign="list" text=${t("Lists")} /></span>
+        <span class="wide"><${NavLink} to="/bookmarks" sign="bookmark" text=${t("Bookmarks")} /></span>
+        <span class="wide"><${NavLink} to="/mesh" sign="mesh" text=${t("Cluster status")} /></span>
+        <span class="wide"><${NavLink} to="/settings" sign="settings" text=${t("Settings")} /></span>
+        ${isStaff() && html`<span class="wide"><${NavLink} to="/admin" sign="shield" text=${t("Administration")} /></span>`}
+        <button class="button write" title=${t("New post")} data-action="write" onClick=${() => write()}>
+          ${icon("edit")} <span class="label">${t("New post")}</span>
         </button>
         <div class="account">
-          <a href="/@${account.acct}" title="Your profile" data-place="profile">
+          <a href="/@${account.acct}" title=${t("Your profile")} data-place="profile">
             <${Avatar} of=${account} size=${36} />
             <span class="label"><b>${richNameOf(account)}</b><br /><span class="acct">@${account.acct}</span></span>
           </a>
@@ -220,13 +226,13 @@ function Connection() {
   const isOpen = useSignal(isLive);
   const isSaid = useLasting(!isFine || !isOpen);
   const isWaiting = useOutbox().some((item) => !item.refusal);
-  const kept = useSignal(leaving) ? " You will be logged out once the connection is back." : isWaiting ? " Your changes are saved and will be sent automatically." : "";
+  const kept = useSignal(leaving) ? ` ${t("You will be logged out once the connection is back.")}` : isWaiting ? ` ${t("Your changes are saved and will be sent automatically.")}` : "";
   // Behind a proxy, a door cannot tell that it was asked at another address. There, nothing is live.
   useEffect(() => void (isSaid && findService()), [isSaid]);
   const home = new URL(useSignal(service)?.configuration.urls.about ?? location).origin;
-  const moved = !isOwnOrigin(home) && html`<p>The address of this server is <a href=${home}>${home}</a></p>`;
+  const moved = !isOwnOrigin(home) && html`<p>${rich("The address of this server is {link}", { link: html`<a href=${home}>${home}</a>` })}</p>`;
   return html`<div class="connection" role="status">
-    ${moved || (isSaid && html`<p><span class="busy" aria-hidden="true"></span> Reconnecting…${kept}</p>`)}
+    ${moved || (isSaid && html`<p><span class="busy" aria-hidden="true"></span> ${t("Reconnecting…")}${kept}</p>`)}
   </div>`;
 }
 
@@ -237,7 +243,7 @@ function OnTheirWay() {
   return waiting.map(
     ({ key, text, visibility }) =>
       html`<section class="refused on-its-way" role="status" key=${key}>
-        <p><span class="busy" aria-hidden="true"></span> <b>Sending…</b> <${VisibilityMark} value=${visibility} /></p>
+        <p><span class="busy" aria-hidden="true"></span> <b>${t("Sending…")}</b> <${VisibilityMark} value=${visibility} /></p>
         <blockquote dir="auto">${text}</blockquote>
       </section>`,
   );
@@ -249,11 +255,11 @@ function Refused() {
   return refused.map(
     (item) =>
       html`<section class="refused" role="alert" key=${item.key}>
-        <p><b>Your post could not be sent:</b> ${item.refusal} <${VisibilityMark} value=${item.visibility} /></p>
+        <p><b>${t("Your post could not be sent:")}</b> ${item.refusal} <${VisibilityMark} value=${item.visibility} /></p>
         <blockquote dir="auto">${item.text}</blockquote>
         <div class="choices">
-          <button class="quiet-button" onClick=${() => dropRefused(item)}>Discard</button>
-          <button class="button" onClick=${() => writeAgain(item)}>Edit and retry</button>
+          <button class="quiet-button" onClick=${() => dropRefused(item)}>${t("Discard")}</button>
+          <button class="button" onClick=${() => writeAgain(item)}>${t("Edit and retry")}</button>
         </div>
       </section>`,
   );
@@ -276,6 +282,7 @@ function useLive(account) {
     if (!account) return;
     const home = listAt(HOME);
     deliver();
+    const stopKeeping = keepForOffline(home);
     const unwatch = written.watch((status) => home.add(status.id, { isOwn: true }));
     const leave = follow("user", (event, payload) => {
       if (event === "notification") takeNotification(payload);
@@ -290,6 +297,7 @@ function useLive(account) {
     const unwatchShunned = shunned.watch(() => deliver().then(look));
     return () => {
       removeEventListener("focus", look);
+      stopKeeping();
       unwatchShunned();
       unwatch();
       leave();
@@ -328,12 +336,12 @@ function App() {
     before.current = account;
   }, [account?.id]);
   return html`
-    <a class="skip" href="#main" onClick=${toTitle}>Skip to content</a>
+    <a class="skip" href="#main" onClick=${toTitle}>${t("Skip to content")}</a>
     <${Navigation} account=${account} mayRead=${mayRead} name=${name} />
     <main id="main" key=${account?.id} data-place=${here.path}>${isAdmin() && here.path !== "/mesh" && html`<${Incidents} />`}<${Refused} /><${OnTheirWay} />${body}</main>
-    <aside aria-label="Sidebar">
+    <aside aria-label=${t("Sidebar")}>
       ${mayRead && here.path !== "/search" && html`<${SearchField} />`} ${account && html`<${Suggestions} key=${account.id} isBeside />`}
-      <footer><a href="/about">About</a> · <button class="plain" onClick=${showKeys}>Keyboard shortcuts</button>${account && html` · <a href="/mesh">Cluster status</a>`}</footer>
+      <footer><a href="/about">${t("About")}</a> · <button class="plain" onClick=${showAppearance}>${t("Theme and language")}</button> · <button class="plain" onClick=${showKeys}>${t("Keyboard shortcuts")}</button>${account && html` · <a href="/mesh">${t("Cluster status")}</a>`}</footer>
     </aside>
     <${SessionCheck} /><${Dialogs}><${Connection} /><${Notice} /><//>
   `;
@@ -342,6 +350,7 @@ function App() {
 const app = document.getElementById("app");
 start();
 listen();
+keepPostsCurrent();
 const { session } = app.dataset;
 // No door has answered, and the page was kept from another time. The browser may still have connections to a machine that is gone.
 if (!session) await leaveDead();
@@ -351,6 +360,7 @@ else if (session || me.value) findMe();
 // A kept page does not say whether somebody is logged in.
 else findMe("");
 loadSite();
+app.replaceChildren();
 render(html`<${App} />`, app);
 // Browsers allow it only where nobody in between can change it: with TLS, or on this machine.
 navigator.serviceWorker?.register("/service.js").catch(() => {});

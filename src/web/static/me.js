@@ -2,8 +2,10 @@
 
 import { Refusal, get, post, speakFor } from "./api.js";
 import { closeDialog } from "./dialog.js";
+import { t } from "./lib/i18n.js";
 import { forgetLists } from "./lists.js";
 import { hangUp } from "./live.js";
+import { forgetAllPosts } from "./posts.js";
 import { Signal } from "./signal.js";
 
 const KEPT = "me";
@@ -35,6 +37,7 @@ export function setMe(account) {
   if (account?.id !== me.value?.id) {
     closeDialog();
     forgetLists();
+    forgetAllPosts();
     hangUp();
     setLeaving(null);
     scrollTo({ top: 0 });
@@ -61,7 +64,7 @@ async function fetchMe() {
 }
 
 /** Asks who it is. The account of last time is shown meanwhile. If it is nobody, that is the reason. */
-export async function findMe(reason = "You have been logged out.") {
+export async function findMe(reason = t("You have been logged out.")) {
   try {
     const account = await fetchMe();
     loggedOut.set("");

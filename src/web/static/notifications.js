@@ -2,18 +2,18 @@
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, post } from "./api.js";
-import { plain } from "./content.js";
 import { ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { attachmentSummary } from "./components/gallery.js";
+import { plain } from "./content.js";
 import { Menu, confirm, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
+import { rich, t } from "./lib/i18n.js";
 import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, People, richNameOf } from "./people.js";
-import { filtersOf } from "./personal/actions.js";
-import { Post, addressOf } from "./post.js";
-import { keepPerson, keepPost, notice, recount, shunned, signalOf } from "./posts.js";
 import { RequestState, RequestsLink } from "./personal/requests.js";
+import { Post, addressOf, isFilteredOut } from "./post.js";
+import { keepPerson, keepPost, notice, recount, shunned, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 import { Ago } from "./time.js";
@@ -82,12 +82,13 @@ function markRead(list) {
   if (newest) post("/api/v1/markers", { notifications: { last_read_id: newest } }).catch(() => {});
 }
 
+/** Each kind's icon and sentence. `count` is the number of accounts that `name` stands for. */
 const KINDS = {
-  favourite: { sign: "like", text: "liked your post" },
-  reblog: { sign: "boost", text: "boosted your post" },
-  follow: { sign: "user", text: "followed you" },
-  follow_request: { sign: "user", text: "requested to follow you" },
-  poll: { sign: "poll", text: "ran a poll that has ended" },
+  favourite: { sign: "like", text: (values) => rich("{name} liked your post|{name} liked your post", values) },
+  reblog: { sign: "boost", text: (values) => rich("{name} boosted your post|{name} boosted your post", values) },
+  follow: { sign: "user", text: (values) => rich("{name} followed you", values) },
+  follow_request: { sign: "user", text: (values) => rich("{name} requested to follow you", values) },
+  poll: { sign: "poll", text: (values) => rich("{name} ran a poll that has ended", values) },
 };
 
 /** Likes and boosts of one post stand together, under the newest of them. */
@@ -102,18 +103,26 @@ function grouped(ids) {
 }
 
 /** Leads to all who did the same. */
-function Others({ people, what }) {
-  const label = `People who ${what}`;
+function Others({ people, label }) {
   const show = () => openDialog(label, () => html`<${People} accounts=${people} label=${label} />`);
-  const text = people.length === 2 ? "1 other" : `${people.length - 1} others`;
-  return html`and <button class="link" data-action="others" onClick=${show}>${text}</button> ${what}`;
+  return html`<button class="link" data-action="others" onClick=${show}>${t("{count} other|{count} others", { count: people.length - 1 })}</button>`;
 }
+
+const Warning = ({ of: { action, text }, at, more }) =>
+  html`<article class="notification warned" tabindex="0">
+    ${icon("warning")}
+    <p>
+      <b>${action === "silence" ? t("The moderators have limited who sees your posts") : t("You have a warning from the moderators")}</b> <span class="when"><${Ago} at=${at} /></span>
+      <span class="request-state" dir="auto">${text}</span>
+    </p>
+    <${Menu} label=${t("Notification options")} items=${more} />
+  </article>`;
 
 /** The ids of the notifications that were dismissed since the page was loaded. */
 const dismissed = new Set();
 
 function Notification({ ids }) {
-  const { type, account, status, created_at: at } = notifications.get(ids[0]);
+  const { type, account, status, created_at: at, moderation_warning: warning } = notifications.get(ids[0]);
   const isThere = useSignal(signalOf(status?.id));
   const [isDismissed, setDismissed] = useState(dismissed.has(ids[0]));
   if ((status && !isThere) || isDismissed) return null;
@@ -122,24 +131,25 @@ function Notification({ ids }) {
       () => (document.querySelector("main h1")?.focus({ preventScroll: true }), ids.forEach((id) => dismissed.add(id)), setDismissed(true)),
       (error) => notice.set(error.message),
     );
-  const more = [["close", "Dismiss notification", dismiss]];
+  const more = [["close", t("Dismiss notification"), dismiss]];
+  if (warning) return html`<${Warning} of=${warning} at=${at} more=${more} />`;
   if (["mention", "quote", "status"].includes(type)) return html`<${Post} id=${status.id} more=${more} />`;
-  if (status && filtersOf(isThere).some((filter) => filter.filter_action === "hide")) return null;
-  const { sign, text: what } = KINDS[type] ?? { sign: "bell", text: type };
+  if (status && isFilteredOut(isThere)) return null;
+  const { sign, text } = KINDS[type] ?? { sign: "bell", text: ({ name }) => [name, " ", type] };
   const people = [...new Map(ids.map((id) => notifications.get(id).account).map((one) => [one.id, one])).values()];
-  const text = people.length > 1 ? html`<${Others} people=${people} what=${what} />` : what;
+  const first = html`<a class="name" href="/@${account.acct}">${richNameOf(account)}</a>${account.display_name && html` <span class="acct">@${account.acct}</span>`}`;
+  const others = html`<${Others} people=${people} label=${type === "reblog" ? t("Boosted by") : t("Liked by")} />`;
+  const name = people.length > 1 ? rich("{first} and {others}", { first, others }) : first;
   const label = `notification-${ids[0]}`;
   return html`<article class="notification ${sign}" tabindex="0" data-post=${status?.id} aria-labelledby=${label}>
     ${icon(sign)}
     <${AvatarLink} of=${account} size=${36} />
     <p id=${label}>
-      <a class="name" href="/@${account.acct}">${richNameOf(account)}</a> ${
-        account.display_name && html`<span class="acct">@${account.acct}</span>`
-      } ${text} <span class="when"><${Ago} at=${at} /></span>
+      ${text({ name, count: people.length })} <span class="when"><${Ago} at=${at} /></span>
       ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</a>`}
       ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
     </p>
-    <${Menu} label="Notification options" items=${more} />
+    <${Menu} label=${t("Notification options")} items=${more} />
   </article>`;
 }
 
@@ -147,7 +157,7 @@ function Notification({ ids }) {
 function FilteredLink() {
   const [count, setCount] = useState(0);
   useEffect(() => void get("/api/v2/notifications/policy").then(({ summary }) => setCount(summary.pending_notifications_count), () => {}), []);
-  return count > 0 && html`<a class="view-link" href="/notifications/requests">${icon("filter")} ${count} filtered notification${count > 1 && "s"}</a>`;
+  return count > 0 && html`<a class="view-link" href="/notifications/requests">${icon("filter")} ${t("{count} filtered notification|{count} filtered notifications", { count })}</a>`;
 }
 
 async function clearAll() {
@@ -159,8 +169,8 @@ async function clearAll() {
 }
 
 const OPTIONS = [
-  ["filter", "Filtered notifications", () => go("/notifications/requests")],
-  ["trash", "Clear all", () => confirm("Clear all notifications?", "Clear", () => clearAll().catch((error) => notice.set(error.message)))],
+  ["filter", t("Filtered notifications"), () => go("/notifications/requests")],
+  ["trash", t("Clear all"), () => confirm(t("Clear all notifications?"), t("Clear"), () => clearAll().catch((error) => notice.set(error.message)))],
 ];
 
 export function Notifications() {
@@ -176,16 +186,16 @@ export function Notifications() {
     return () => document.removeEventListener("visibilitychange", look);
   }, [ids[0]]);
   return html`
-    <${Top} title="Notifications"><${Menu} label="Options for all notifications" items=${OPTIONS} /><//>
-    <${Choice} options=${{ All: false, Mentions: true }} chosen=${onlyMentions} onChoose=${setOnlyMentions} />
+    <${Top} title=${t("Notifications")}><${Menu} label=${t("Options for all notifications")} items=${OPTIONS} /><//>
+    <${Choice} options=${{ [t("All")]: false, [t("Mentions")]: true }} chosen=${onlyMentions} onChoose=${setOnlyMentions} />
     <${RequestsLink} /><${FilteredLink} />
     <${Feed}
       key=${list.path}
       list=${list}
-      label="Notifications"
+      label=${t("Notifications")}
       noun="notification"
       render=${(id) => groups.has(id) && html`<${Notification} ids=${groups.get(id)} />`}
-      empty="No notifications yet. Mentions, replies, likes, boosts and new followers appear here."
+      empty=${t("No notifications yet. Mentions, replies, likes, boosts and new followers appear here.")}
     />
   `;
 }

@@ -3,11 +3,13 @@
 // the like may be repeated, until one tab has the answer.
 
 import { Refusal, post, remove } from "./api.js";
+import { defaultVisibility } from "./components/visibility.js";
+import { t } from "./lib/i18n.js";
+import { mentionsIn, noSuchAccount, unknownAmong, unknownRecipient } from "./lib/mentions.js";
+import { mediaParams, sweep } from "./lib/uploads.js";
 import { findMe, me } from "./me.js";
 import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
-import { mediaParams, sweep } from "./lib/uploads.js";
-import { defaultVisibility } from "./components/visibility.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
 const KEPT = "outbox2 ";
@@ -62,12 +64,12 @@ function add(item) {
 }
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply, visibility, media, poll, quote }) {
+export function send({ text, warning, reply, visibility, media, poll, quote, language }) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
   const isSame = (item) =>
     item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility;
   const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify([item.media, item.poll, item.quote]) === JSON.stringify([media, poll, quote]));
-  add({ text, warning, reply, visibility, media, poll, quote, ...(refused && { key: refused.key }) });
+  add({ text, warning, reply, visibility, media, poll, quote, language, ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -105,7 +107,7 @@ async function deliverOne(item, until) {
     // It waits until the person logs in again.
     if (me.value?.id !== by) return;
     const isAlone = error.status === 404 && item.reply;
-    const refusal = isAlone ? "The post you replied to is no longer available." : error instanceof Refusal ? error.message : "Something went wrong.";
+    const refusal = isAlone ? t("The post you replied to is no longer available.") : error instanceof Refusal ? error.message : t("Something went wrong.");
     if (item.path) {
       notice.set(refusal);
       return finish(key, null);
@@ -113,18 +115,22 @@ async function deliverOne(item, until) {
     // Another tab may have told so already, and the person may have discarded it there.
     if (!localStorage.getItem(KEPT + key)) return;
     keep({ ...item, refusal });
-    notice.set("Your post could not be sent. You can edit and retry it at the top of the page.");
+    notice.set(t("Your post could not be sent. You can edit and retry it at the top of the page."));
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote }, until) {
-  const item = { status: text, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, ...(await mediaParams(media)) };
+async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, language }, until) {
+  const unknown = visibility === "direct" && !reply && unknownRecipient(text, await unknownAmong(mentionsIn(text)));
+  if (unknown) throw new Refusal(422, noSuchAccount(unknown));
+  const item = { status: text, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   keepPost(status);
   recount(reply);
   recount(quote);
   discard(key);
   written.set(status);
+  // Home hides messages by default.
+  if (visibility === "direct" && location.pathname === "/") notice.set(t("Sent. You can find it under Messages."));
   if (media) sweep();
 }
 
@@ -187,7 +193,7 @@ export async function deletePost(id) {
   const answer = await deleting;
   if (!answer) return signal.set(before);
   recount(before?.in_reply_to_id);
-  if (answer.wasUnknown) notice.set("This post was not found. If it reappears, delete it again.");
+  if (answer.wasUnknown) notice.set(t("This post was not found. If it reappears, delete it again."));
 }
 
 /** A tab that was closed, or has no connection, leaves to the others after this time what it has begun. */

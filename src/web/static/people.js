@@ -2,10 +2,11 @@
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
+import { withEmoji } from "./components/emoji.js";
 import { plain } from "./content.js";
 import { confirm } from "./dialog.js";
-import { withEmoji } from "./components/emoji.js";
 import { icon } from "./icons.js";
+import { t } from "./lib/i18n.js";
 import { invalidateListsOf, readListsAnew } from "./lists.js";
 import { me } from "./me.js";
 import { act } from "./outbox.js";
@@ -21,7 +22,9 @@ export const richNameOf = (account) => withEmoji(nameOf(account), account.emojis
 export const bothNamesOf = (account) => `${nameOf(account)} @${account.acct}`;
 
 export const LockMark = ({ of }) =>
-  of.locked && html`<span class="lock-mark" role="img" aria-label="Locked account" title="Locked account: followers need approval">${icon("lock")}</span>`;
+  of.locked && html`<span class="lock-mark" role="img" aria-label=${t("Locked account")} title=${t("Locked account: followers need approval")}>${icon("lock")}</span>`;
+
+export const BotMark = ({ of }) => of.bot && html`<span class="tag">${t("Bot")}</span>`;
 
 export const Avatar = ({ of, size = 44 }) =>
   html`<img class="avatar" src=${of.avatar_static} alt="" width=${size} height=${size} loading="lazy" />`;
@@ -31,7 +34,7 @@ export const AvatarLink = ({ of, size }) =>
   html`<a class="avatar-link" href="/@${of.acct}" tabindex="-1" aria-hidden="true"><${Avatar} of=${of} size=${size} /></a>`;
 
 export const confirmBlock = ({ acct }, block) =>
-  confirm(`Block @${acct}? You will unfollow them. They cannot follow you, reply to you or see your posts while logged in.`, "Block", block);
+  confirm(t("Block @{name}? You will unfollow them. They cannot follow you, reply to you or see your posts while logged in.", { name: acct }), t("Block"), block);
 
 /** What there is between oneself and a person, as the last change has left it. */
 export const changed = new Signal(null);
@@ -63,7 +66,7 @@ export function FollowButton({ account, relation, onChange }) {
     if (!blocking) onChange({ ...relation, following: isFollow && !account.locked, requested: isFollow && account.locked });
     onChange((await relate(account, action)) ?? relation);
   };
-  const text = blocking ? "Unblock" : following ? "Following" : requested ? "Cancel request" : account.locked ? "Request to follow" : "Follow";
+  const text = blocking ? t("Unblock") : following ? t("Following") : requested ? t("Cancel request") : account.locked ? t("Request to follow") : t("Follow");
   return html`<button
     class=${following || requested || blocking ? "quiet-button" : "button"}
     data-action="follow"
@@ -75,7 +78,7 @@ export function FollowButton({ account, relation, onChange }) {
   </button>`;
 }
 
-const readRelations = (ids) => get(`/api/v1/accounts/relationships?${ids.map((id) => `id[]=${id}`).join("&")}`);
+export const readRelations = (ids) => get(`/api/v1/accounts/relationships?${ids.map((id) => `id[]=${id}`).join("&")}`);
 
 /** What there is between oneself and these people, by their ids. */
 export function useRelations(accounts) {
@@ -99,7 +102,7 @@ export function PersonRow({ account, relation, onChange, children }) {
   return html`<article class="person" tabindex="-1" aria-label=${bothNamesOf(account)}>
     <${AvatarLink} of=${account} />
     <div class="who">
-      <a class="name" href="/@${account.acct}">${richNameOf(account)}</a> <span class="acct">@${account.acct} <${LockMark} of=${account} /></span>
+      <a class="name" href="/@${account.acct}">${richNameOf(account)}</a> <span class="acct">@${account.acct} <${LockMark} of=${account} /><${BotMark} of=${account} /></span>
       ${account.note && html`<p class="excerpt" dir="auto">${withEmoji(plain(account.note), account.emojis)}</p>`}
     </div>
     <${FollowButton} account=${account} relation=${relation} onChange=${onChange} />${children}
@@ -141,8 +144,8 @@ function Strangers() {
   const accounts = found.filter(({ id }) => !gone.includes(id));
   if (accounts.length === 0) return null;
   return html`<section class="panel" aria-labelledby="suggestions">
-    <h2 id="suggestions">Who to follow</h2>
-    <${People} accounts=${accounts} label="People to follow" />
-    <p><a href="/search">Profile directory</a></p>
+    <h2 id="suggestions">${t("Who to follow")}</h2>
+    <${People} accounts=${accounts} label=${t("People to follow")} />
+    <p><a href="/search">${t("Profile directory")}</a></p>
   </section>`;
 }

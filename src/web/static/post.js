@@ -2,33 +2,36 @@
 
 import { html, useMemo, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
-import { edit, reply } from "./compose.js";
-import { content } from "./content.js";
-import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
 import { Card, Quote, ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { Gallery } from "./components/gallery.js";
+import { reactionItems } from "./components/reactions.js";
+import { VisibilityMark, canBoost } from "./components/visibility.js";
+import { edit, quote, reply } from "./compose.js";
+import { content } from "./content.js";
+import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
+import { locale, rich, t } from "./lib/i18n.js";
 import { Login } from "./login.js";
 import { me } from "./me.js";
+import { chatOf } from "./messages/conversations.js";
 import { deletePost, flip, foresee, useOutbox } from "./outbox.js";
-import { AvatarLink, bothNamesOf, confirmBlock, nameOf, relate, richNameOf } from "./people.js";
+import { AvatarLink, BotMark, bothNamesOf, confirmBlock, nameOf, relate, richNameOf } from "./people.js";
 import { filtersOf, threadItem } from "./personal/actions.js";
 import { Poll } from "./polls/poll.js";
 import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
 import { quoteItems } from "./quotes/quotes.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
-import { moderationItems } from "./site/site.js";
+import { moderationItems } from "./site/moderation.js";
 import { Ago, fullTime } from "./time.js";
-import { VisibilityMark, canBoost } from "./components/visibility.js";
 
 export const addressOf = (status) => `/@${status.account.acct}/${status.id}`;
 
-const count = new Intl.NumberFormat(undefined, { notation: "compact" });
+const count = new Intl.NumberFormat(locale, { notation: "compact" });
 
 /** Whoever is not logged in does that first, and stays where the post is. */
-const asMe = (act) => () => (me.value ? act() : openDialog("Log in", () => html`<${Login} />`));
+const asMe = (act) => () => (me.value ? act() : openDialog(t("Log in"), () => html`<${Login} />`));
 
 function Action({ name, label, isOn, number, act }) {
   const pressed = isOn === undefined ? {} : { "aria-pressed": String(isOn) };
@@ -51,66 +54,71 @@ function shun(account, action) {
   goOn((article) => article.dataset.author === account.acct);
   relate(account, action);
   forgetPostsOf(account);
-  notice.set(`@${account.acct} is ${action === "mute" ? "muted" : "blocked"}. You can undo this in Settings.`);
+  notice.set(action === "mute" ? t("@{name} is muted. You can undo this in Settings.", { name: account.acct }) : t("@{name} is blocked. You can undo this in Settings.", { name: account.acct }));
 }
 
-function menuOf(status) {
+export function menuOf(status) {
   const { id, account } = status;
   const copy = () =>
-    navigator.clipboard?.writeText(status.url).then(() => notice.set("Link copied."));
-  const items = [["link", "Copy link", copy], ...quoteItems(status)];
+    navigator.clipboard?.writeText(status.url).then(() => notice.set(t("Link copied.")));
+  const items = [["link", t("Copy link"), copy], ...reactionItems(status), ...quoteItems(status)];
   if (!me.value) return items;
   if (account.id !== me.value.id) {
     return [
       ...items,
       threadItem(status),
       null,
-      ["mute", `Mute @${account.acct}`, () => shun(account, "mute")],
-      ["block", `Block @${account.acct}`, () => confirmBlock(account, () => shun(account, "block"))],
+      ["mute", t("Mute @{name}", { name: account.acct }), () => shun(account, "mute")],
+      ["block", t("Block @{name}", { name: account.acct }), () => confirmBlock(account, () => shun(account, "block"))],
       ...moderationItems(account, status),
     ];
   }
   return [
     ...items,
-    ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? "Unpin from profile" : "Pin to profile", () => flip(status, "pin")]]),
+    ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? t("Unpin from profile") : t("Pin to profile"), () => flip(status, "pin")]]),
     threadItem(status),
     null,
-    ["edit", "Edit", () => edit(id)],
-    ["trash", "Delete", () => confirm("Delete this post?", "Delete", () => (goOn(), deletePost(id)))],
+    ["edit", t("Edit"), () => edit(id)],
+    ["trash", t("Delete"), () => confirm(t("Delete this post?"), t("Delete"), () => (goOn(), deletePost(id)))],
   ];
 }
 
 function Actions({ status, more }) {
   const { id } = status;
-  return html`<div class="actions" role="group" aria-label="Actions">
-    <${Action} name="reply" label="Reply" number=${status.replies_count} act=${() => reply(id)} />
+  return html`<div class="actions" role="group" aria-label=${t("Actions")}>
+    <${Action} name="reply" label=${t("Reply")} number=${status.replies_count} act=${() => reply(id)} />
     ${
       canBoost(status)
         ? html`<${Action}
             name="boost"
-            label="Boost"
+            label=${t("Boost")}
             isOn=${status.reblogged}
             number=${status.reblogs_count}
             act=${() => flip(status, "boost")}
           />`
         : html`<span class="action absent"></span>`
     }
+    ${
+      (me.value ? status.quote_approval.current_user === "automatic" : status.quote_approval.automatic.includes("public"))
+        ? html`<${Action} name="quote" label=${t("Quote")} number=${status.quotes_count} act=${() => quote(status)} />`
+        : html`<span class="action absent"></span>`
+    }
     <${Action}
       name="like"
-      label="Like"
+      label=${t("Like")}
       isOn=${status.favourited}
       number=${status.favourites_count}
       act=${() => flip(status, "like")}
     />
-    <${Action} name="bookmark" label="Bookmark" isOn=${status.bookmarked} act=${() => flip(status, "bookmark")} />
-    <${Menu} label="More" items=${[...more, ...menuOf(status)]} />
+    <${Action} name="bookmark" label=${t("Bookmark")} isOn=${status.bookmarked} act=${() => flip(status, "bookmark")} />
+    <${Menu} label=${t("More")} items=${[...more, ...menuOf(status)]} />
   </div>`;
 }
 
 /** Shows what a post said before it was changed, the latest first. */
 const showVersions = ({ id }) =>
   openAnswer(
-    "Edit history",
+    t("Edit history"),
     get(`/api/v1/statuses/${id}/history`),
     (versions) =>
       html`<div class="versions">
@@ -124,14 +132,14 @@ const showVersions = ({ id }) =>
       </div>`,
   );
 
-const Edited = ({ status }) =>
+export const Edited = ({ status }) =>
   html`<button
     class="plain edited"
     data-action="versions"
-    title=${`Edited ${fullTime(status.edited_at)}. View edit history`}
+    title=${t("Edited {date}. View edit history", { date: fullTime(status.edited_at) })}
     onClick=${() => showVersions(status)}
   >
-    edited
+    ${t("edited")}
   </button>`;
 
 /** What comes before the post itself: why it is here. */
@@ -140,17 +148,16 @@ function Reason({ id, boost, status, isPinned }) {
     const { acct } = boost.account;
     const name = nameOf(boost.account);
     // Anybody may take the same display name.
-    return html`<p class="reason" id=${id}>
-      ${icon("boost")} <a href="/@${acct}"><bdi>${richNameOf(boost.account)}</bdi>${name !== acct && ` @${acct}`}</a> boosted
-    </p>`;
+    const link = html`<a href="/@${acct}"><bdi>${richNameOf(boost.account)}</bdi>${name !== acct && html` <bdi>@${acct}</bdi>`}</a>`;
+    return html`<p class="reason" id=${id}>${icon("boost")} ${rich("{name} boosted", { name: link })}</p>`;
   }
-  return isPinned && (status.pinned || status.account.id !== me.value?.id) ? html`<p class="reason" id=${id}>${icon("pin")} Pinned</p>` : null;
+  return isPinned && (status.pinned || status.account.id !== me.value?.id) ? html`<p class="reason" id=${id}>${icon("pin")} ${t("Pinned")}</p>` : null;
 }
 
 function ReplyTo({ id, status, isSpoken }) {
   const to = status.in_reply_to_account_id;
   const name = useSignal(nameWith(to));
-  const text = to === status.account.id ? "Continued thread" : to === me.value?.id ? "Replying to you" : name ? `Replying to @${name}` : "Reply";
+  const text = to === status.account.id ? t("Continued thread") : to === me.value?.id ? t("Replying to you") : name ? t("Replying to @{name}", { name }) : t("Reply");
   return html`<p class=${isSpoken ? "spoken" : "reply-to"} id=${id}>${icon("reply")} ${text}</p>`;
 }
 
@@ -158,9 +165,9 @@ function ReplyTo({ id, status, isSpoken }) {
 const LINES_MAX = 20;
 
 /** The text; behind its warning, if it has one. */
-function Text({ status, id, mayFold = false }) {
+export function Text({ status, id, mayFold = false }) {
   const filters = mayFold ? filtersOf(status).map((filter) => filter.title) : [];
-  const warning = filters.length > 0 ? `Filtered: ${filters.join(", ")}` : status.spoiler_text;
+  const warning = filters.length > 0 ? t("Filtered: {names}", { names: filters.join(", ") }) : status.spoiler_text;
   const [isOpen, setOpen] = useState(false);
   const [isWhole, setWhole] = useState(false);
   const isFolded = mayFold && !isWhole && status.content.split(/<br|<p/).length > LINES_MAX + 1;
@@ -179,7 +186,7 @@ function Text({ status, id, mayFold = false }) {
     >
       ${content(ownContent(status), status.emojis)}
     </div>
-    ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>Read more</button>`}
+    ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>${t("Read more")}</button>`}
     <${Gallery} status=${status} />
     ${status.poll && (status.id ? html`<${Poll} status=${status} />` : html`<ul>${status.poll.options.map(({ title }) => html`<li dir="auto">${title}</li>`)}</ul>`)}
     ${status.quote && html`<${Quote} quote=${status.quote} />`}
@@ -189,7 +196,7 @@ function Text({ status, id, mayFold = false }) {
     <p class="warning" id=${id} dir="auto">
       <span>${withEmoji(warning, status.emojis)}</span>
       <button class="quiet-button" data-action="unfold" aria-expanded=${String(isOpen)} onClick=${() => setOpen(!isOpen)}>
-        ${isOpen ? "Show less" : "Show more"}
+        ${isOpen ? t("Show less") : t("Show more")}
       </button>
     </p>
     ${isOpen && filters.length > 0 && status.spoiler_text && html`<p class="warning" dir="auto">${status.spoiler_text}</p>`}
@@ -201,7 +208,7 @@ function Text({ status, id, mayFold = false }) {
 const openThread = (status) => (event) => {
   if (event.target.closest("a, button, video, audio, [role=menu], .poll label") || getSelection().toString()) return;
   if (event.ctrlKey || event.metaKey) window.open(addressOf(status), "_blank", "noopener");
-  else go(addressOf(status));
+  else go(chatOf(status) ?? addressOf(status));
 };
 
 /**
@@ -216,10 +223,12 @@ export function Post({ id, place = "", isPinned = false, more = [] }) {
   return useMemo(() => outer && status && draw({ outer, status, place, isPinned, more }), seen);
 }
 
+export const isFilteredOut = (status) => filtersOf(status).some((filter) => filter.filter_action === "hide");
+
 function draw({ outer, status, place, isPinned, more }) {
   const { account } = status;
   const isMain = place === "main";
-  if (!isMain && filtersOf(status).some((filter) => filter.filter_action === "hide")) return null;
+  if (!isMain && isFilteredOut(status)) return null;
   // In a thread, the place of an answer shows it to those who see it.
   const tellsParent = status.in_reply_to_account_id && (!place || place === "below");
   const [reason, audience, parent, text] = ["reason", "audience", "parent", "text"].map((part) => `${part}-${outer.id}`);
@@ -237,6 +246,7 @@ function draw({ outer, status, place, isPinned, more }) {
     <${AvatarLink} of=${account} />
     <header>
       <a class="name" href="/@${account.acct}">${richNameOf(account)}</a>
+      <${BotMark} of=${account} />
       <span class="acct">@${account.acct}</span>
       ${!isMain && status.edited_at && html`<${Edited} status=${status} /><span class="when" aria-hidden="true">·</span>`}
       ${!isMain && html`<a class="when" href=${addressOf(status)}><${Ago} at=${status.created_at} /></a>`}
@@ -252,6 +262,7 @@ function draw({ outer, status, place, isPinned, more }) {
         <${VisibilityMark} id=${audience} value=${status.visibility} />
       </p>`
     }
+    ${isMain && html`<p class="counts">${reactionItems(status).map(([kind, text, show]) => html`<button class="plain" data-list=${kind} onClick=${show}>${text}</button>`)}</p>`}
     <${Actions} status=${status} more=${more} />
   </article>`;
 }

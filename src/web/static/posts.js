@@ -20,6 +20,7 @@ const NO_POST = new Signal(null);
 export const signalOf = (id) => posts.get(id) ?? NO_POST;
 /** The post that a boost shows; any other item is itself. */
 export const originalOf = (id) => posts.get(id)?.value?.reblog?.id ?? id;
+export const isKnownPost = (id) => posts.has(id);
 export const personOf = (acct) => people.get(acct.toLowerCase());
 
 export function keepPerson(account) {
@@ -70,15 +71,27 @@ export function forgetPost(id) {
 /** So many posts are asked for at once. */
 const SEVERAL = 40;
 
+/** Reads the posts with these ids. Those that the user cannot see are omitted. */
+export async function readPosts(ids) {
+  const found = [];
+  for (let at = 0; at < ids.length; at += SEVERAL) {
+    found.push(...(await get(`/api/v1/statuses?${ids.slice(at, at + SEVERAL).map((id) => `id[]=${id}`).join("&")}`)));
+  }
+  return found;
+}
+
 /** After a time in which nothing was heard, any post may have been edited or deleted. */
 export async function readPostsAnew() {
   const ids = [...posts.keys()].filter((id) => posts.get(id).value).reverse();
   while (ids.length > 0) {
     const asked = ids.splice(0, SEVERAL);
-    const found = (await get(`/api/v1/statuses?${asked.map((id) => `id[]=${id}`).join("&")}`)).map(keepPost);
-    for (const id of asked) if (!found.includes(id)) posts.get(id).set(null);
+    const found = (await readPosts(asked)).map(keepPost);
+    for (const id of asked) if (!found.includes(id)) posts.get(id)?.set(null);
   }
 }
+
+/** Another account must not find the posts that this one could see. */
+export const forgetAllPosts = () => posts.clear();
 
 /** The ids of people who were muted or blocked since the page was loaded. */
 export const shunned = new Signal([]);

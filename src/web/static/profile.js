@@ -3,23 +3,26 @@
 import { html, useEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { AccountMenu } from "./account.js";
 import { get, patch, query } from "./api.js";
+import { withEmoji } from "./components/emoji.js";
+import { Placeholders } from "./components/placeholders.js";
 import { write } from "./compose.js";
 import { content } from "./content.js";
 import { Menu, closeDialog, confirm, openAnswer, useForm } from "./dialog.js";
-import { withEmoji } from "./components/emoji.js";
 import { icon } from "./icons.js";
+import { locale, rich, t } from "./lib/i18n.js";
 import { Feed, useAnswer, useList, useOwnPosts } from "./lists.js";
 import { me, setMe } from "./me.js";
-import { writeMessage } from "./messages/view.js";
+import { chatWith } from "./messages/conversations.js";
 import { pins } from "./outbox.js";
-import { Avatar, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, richNameOf, useRelations } from "./people.js";
+import { Avatar, BotMark, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, richNameOf, useRelations } from "./people.js";
 import { Featured, accountItems, timedMuteItem } from "./personal/actions.js";
+import { RequestButtons } from "./personal/requests.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
+import { go } from "./router.js";
 import { ProfilePictures, isUploaded } from "./settings/profile-pictures.js";
-import { RequestButtons } from "./personal/requests.js";
 import { useSignal } from "./signal.js";
-import { moderationItems } from "./site/site.js";
+import { moderationItems } from "./site/moderation.js";
 import { monthOf } from "./time.js";
 import { Top } from "./top.js";
 
@@ -47,7 +50,7 @@ function Edit({ account, onChange }) {
     begun = null;
     setRestored(false);
   };
-  const button = html`<button type="reset" class="link" data-action="discard-edit">Discard changes</button>`;
+  const button = html`<button type="reset" class="link" data-action="discard-edit">${t("Discard changes")}</button>`;
   // Apps can add more than four fields, which saving must not drop.
   const rows = [...Array(Math.max(4, source.fields.length)).keys()];
   const { onSubmit, isBusy, error } = useForm(async (form, until) => {
@@ -66,29 +69,29 @@ function Edit({ account, onChange }) {
     closeDialog();
   });
   return html`<form class="form" ref=${restoreBegun} onInput=${keepBegun} onReset=${discard} onSubmit=${onSubmit}>
-    ${isRestored && html`<p class="hint">You have unsaved changes. ${button}</p>`}
+    ${isRestored && html`<p class="hint">${t("You have unsaved changes.")} ${button}</p>`}
     <${ProfilePictures} onChange=${onChange} />
     <label>
-      Display name
+      ${t("Display name")}
       <input name="display_name" dir="auto" maxlength=${2 * NAME_MAX} defaultValue=${account.display_name} placeholder=${account.username} />
     </label>
-    <label>Bio <textarea name="note" dir="auto" rows="4" defaultValue=${source.note}></textarea></label>
+    <label>${t("Bio")} <textarea name="note" dir="auto" rows="4" defaultValue=${source.note}></textarea></label>
     <fieldset>
-      <legend>Extra fields, such as your website</legend>
+      <legend>${t("Extra fields, such as your website")}</legend>
       ${rows.map((at) => {
         const { name = "", value = "" } = source.fields[at] ?? {};
         return html`<div class="pair">
           <input
             name=${`name ${at}`}
             maxlength=${2 * FIELD_MAX}
-            aria-label=${`Field ${at + 1} label`}
-            placeholder="Label"
+            aria-label=${t("Field {number} label", { number: at + 1 })}
+            placeholder=${t("Label")}
             defaultValue=${name}
           />
           <input
             name=${`value ${at}`}
             maxlength=${2 * FIELD_MAX}
-            aria-label=${`Field ${at + 1} content`}
+            aria-label=${t("Field {number} content", { number: at + 1 })}
             placeholder="https://"
             defaultValue=${value}
           />
@@ -96,13 +99,13 @@ function Edit({ account, onChange }) {
       })}
     </fieldset>
     ${error && html`<p role="alert">${error}</p>`}
-    <div class="choices"><button class="button" data-action="save" disabled=${isBusy}>Save</button></div>
+    <div class="choices"><button class="button" data-action="save" disabled=${isBusy}>${t("Save")}</button></div>
   </form>`;
 }
 
-const editProfile = (onChange) =>
+export const editProfile = (onChange) =>
   openAnswer(
-    "Edit profile",
+    t("Edit profile"),
     get("/api/v1/accounts/verify_credentials"),
     (account) => html`<${Edit} account=${account} onChange=${onChange} />`,
   );
@@ -113,16 +116,16 @@ function menuOf(account, relation) {
   };
   const block = () => confirmBlock(account, () => change("block"));
   const removeFollower = () =>
-    confirm(`Remove @${account.acct} from your followers? They will no longer see your followers-only posts.`, "Remove", () =>
+    confirm(t("Remove @{name} from your followers? They will no longer see your followers-only posts.", { name: account.acct }), t("Remove"), () =>
       change("remove_from_followers"),
     );
   return [
-    ["edit", `Mention @${account.acct}`, () => write(`@${account.acct} `)],
+    ["edit", t("Mention @{name}", { name: account.acct }), () => write(`@${account.acct} `)],
     ...accountItems(account, relation),
     null,
-    ...(relation.followed_by ? [["user", "Remove follower", removeFollower]] : []),
-    ...(relation.muting ? [["mute", "Unmute", () => change("unmute")]] : [["mute", "Mute", () => change("mute")], timedMuteItem(account, relation)]),
-    relation.blocking ? ["block", "Unblock", () => change("unblock")] : ["block", "Block", block],
+    ...(relation.followed_by ? [["user", t("Remove follower"), removeFollower]] : []),
+    ...(relation.muting ? [["mute", t("Unmute"), () => change("unmute")]] : [["mute", t("Mute"), () => change("mute")], timedMuteItem(account, relation)]),
+    relation.blocking ? ["block", t("Unblock"), () => change("unblock")] : ["block", t("Block"), block],
     ...moderationItems(account),
   ];
 }
@@ -136,10 +139,10 @@ function Head({ account, setAccount, relation, setRelation }) {
     if (change) setAccount((known) => ({ ...known, followers_count: Math.max(0, known.followers_count + change) }));
     counted.current = relation?.following;
   }, [relation?.following]);
-  return html`<section class="profile" aria-label="Profile">
+  return html`<section class="profile" aria-label=${t("Profile")}>
     ${
       relation?.requested_by &&
-      html`<div class="request-banner"><p>@${account.acct} has requested to follow you.</p><${RequestButtons} account=${account} /></div>`
+      html`<div class="request-banner"><p>${t("@{name} has requested to follow you.", { name: account.acct })}</p><${RequestButtons} account=${account} /></div>`
     }
     <div class="banner">${isUploaded(account.header) && html`<img src=${account.header_static} alt="" />`}</div>
     <div class="row">
@@ -148,27 +151,28 @@ function Head({ account, setAccount, relation, setRelation }) {
       ${
         isMe &&
         html`<${AccountMenu} />
-          <button class="quiet-button" data-action="edit-profile" onClick=${() => editProfile(setAccount)}>Edit profile</button>`
+          <button class="quiet-button" data-action="edit-profile" onClick=${() => editProfile(setAccount)}>${t("Edit profile")}</button>`
       }
-      ${!isMe && relation && html`<${Menu} label="More" items=${menuOf(account, relation)} />`}
+      ${!isMe && relation && html`<${Menu} label=${t("More")} items=${menuOf(account, relation)} />`}
       ${
         !isMe &&
         relation &&
         !relation.blocking &&
         !relation.blocked_by &&
-        html`<button class="quiet-button" data-action="message" aria-label=${`Message @${account.acct}`} onClick=${() => writeMessage(account)}>
-          ${icon("mail")} <span class="long">Message</span>
+        html`<button class="quiet-button" data-action="message" aria-label=${t("Message @{name}", { name: account.acct })} onClick=${() => go(chatWith([account]))}>
+          ${icon("mail")} <span class="long">${t("Message")}</span>
         </button>`
       }
       <${FollowButton} account=${account} relation=${relation} onChange=${setRelation} />
     </div>
     <h2>${richNameOf(account)}<${LockMark} of=${account} /></h2>
     <p class="acct">
-      @${account.acct} ${relation?.followed_by && html`<span class="tag">Follows you</span>`}
-      ${relation?.muting && html`<span class="tag">Muted</span>`}
+      <bdi>@${account.acct}</bdi> ${relation?.followed_by && html`<span class="tag">${t("Follows you")}</span>`}
+      ${relation?.muting && html`<span class="tag">${t("Muted")}</span>`}
+      <${BotMark} of=${account} />
       ${account.roles?.map((role) => html`<span class="tag">${role.name}</span>`)}
     </p>
-    ${relation?.note && html`<p class="hint" dir="auto">Your note: ${relation.note}</p>`}
+    ${relation?.note && html`<p class="hint" dir="auto">${t("Your note: {note}", { note: relation.note })}</p>`}
     <div class="text" dir="auto">${content(account.note, account.emojis)}</div>
     ${
       account.fields.length > 0 &&
@@ -183,11 +187,11 @@ function Head({ account, setAccount, relation, setRelation }) {
       </dl>`
     }
     <p class="counts">
-      <a href="/@${account.acct}/following"><b>${account.following_count.toLocaleString()}</b> following</a>
-      <a href="/@${account.acct}/followers"
-        ><b>${account.followers_count.toLocaleString()}</b> follower${account.followers_count === 1 ? "" : "s"}</a
-      >
-      <span>Joined ${monthOf(account.created_at)}</span>
+      <a href="/@${account.acct}/following">${rich("{number} following", { number: html`<b>${account.following_count.toLocaleString(locale)}</b>` })}</a>
+      <a href="/@${account.acct}/followers">
+        ${rich("{number} follower|{number} followers", { count: account.followers_count, number: html`<b>${account.followers_count.toLocaleString(locale)}</b>` })}
+      </a>
+      <span>${t("Joined {date}", { date: monthOf(account.created_at) })}</span>
     </p>
     <${Featured} account=${account} />
   </section>`;
@@ -210,21 +214,21 @@ function Posts({ account, withReplies, onlyMedia, tagged }) {
   return html`
     ${
       pinned.length > 0 &&
-      html`<div class="feed" role="feed" aria-label="Pinned posts">
+      html`<div class="feed" role="feed" aria-label=${t("Pinned posts")}>
         ${pinned.map((id) => html`<div key=${id} class="item"><${Post} id=${id} isPinned /></div>`)}
       </div>`
     }
-    <${Feed} key=${list.path} list=${list} label=${`Posts by ${nameOf(account)}`} render=${render} empty="No posts yet." />
+    <${Feed} key=${list.path} list=${list} label=${t("Posts by {name}", { name: nameOf(account) })} render=${render} empty=${t("No posts yet.")} />
   `;
 }
 
 function Related({ account, kind }) {
   const list = useList(`/api/v1/accounts/${account.id}/${kind}`, { keep: keepPerson });
-  const empty = kind === "followers" ? "No followers yet." : "Not following anyone yet.";
+  const empty = kind === "followers" ? t("No followers yet.") : t("Not following anyone yet.");
   return html`<${Feed}
     key=${list.path}
     list=${list}
-    label=${kind}
+    label=${kind === "followers" ? t("Followers") : t("Follows")}
     noun="account"
     render=${(acct) => html`<${PersonOf} acct=${acct} />`}
     empty=${empty}
@@ -238,14 +242,14 @@ export function Profile({ name, part }) {
   useEffect(() => {
     get(`/api/v1/accounts/lookup?${query({ acct: name })}`).then(
       (found) => (keepPerson(found), setAccount(found)),
-      (refusal) => setError(refusal.status === 404 ? `Account @${name} was not found.` : refusal.message),
+      (refusal) => setError(refusal.status === 404 ? t("Account @{name} was not found.", { name }) : refusal.message),
     );
   }, []);
-  const top = html`<${Top} title=${account ? nameOf(account) : `@${name}`} hasBack />`;
+  const top = html`<${Top} title=${account ? richNameOf(account) : `@${name}`} hasBack />`;
   if (error)
     return html`${top}
       <p class="empty" role="alert">${error}</p>`;
-  if (!account) return top;
+  if (!account) return html`${top}<${Placeholders} />`;
   const tab = (text, address, isOpen) =>
     html`<a href=${`/@${account.acct}${address}`} aria-current=${isOpen ? "page" : undefined}>${text}</a>`;
   const relation = relations[account.id];
@@ -254,17 +258,17 @@ export function Profile({ name, part }) {
   return html`
     ${top}
     <${Head} account=${account} setAccount=${setAccount} relation=${relation} setRelation=${setRelation} />
-    <nav class="tabs" aria-label="Profile">
-      ${tab("Posts", "", !part)} ${tab("Posts and replies", "/with_replies", part === "with_replies")}
-      ${tab("Media", "/media", part === "media")}
+    <nav class="tabs" aria-label=${t("Profile")}>
+      ${tab(t("Posts"), "", !part)} ${tab(t("Posts and replies"), "/with_replies", part === "with_replies")}
+      ${tab(t("Media"), "/media", part === "media")}
       ${tagged && tab(`#${tagged}`, `/${part}`, true)}
-      ${isList && tab(part === "followers" ? "Followers" : "Following", `/${part}`, true)}
+      ${isList && tab(part === "followers" ? t("Followers") : t("Follows"), `/${part}`, true)}
     </nav>
     ${
       isList
         ? html`<${Related} key=${account.id + part} account=${account} kind=${part} />`
         : relation?.blocking || relation?.muting
-          ? html`<p class="empty">You have ${relation.blocking ? "blocked" : "muted"} @${account.acct}, so their posts are hidden.</p>`
+          ? html`<p class="empty">${relation.blocking ? t("You have blocked @{name}, so their posts are hidden.", { name: account.acct }) : t("You have muted @{name}, so their posts are hidden.", { name: account.acct })}</p>`
           : html`<${Posts} key=${account.id + part} account=${account} withReplies=${part === "with_replies" || part === "media"} onlyMedia=${part === "media"} tagged=${tagged} />`
     }
   `;

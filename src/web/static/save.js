@@ -2,6 +2,7 @@
 
 import { html, useState } from "./vendor/preact-htm.js";
 import { getPage } from "./api.js";
+import { locale, t } from "./lib/i18n.js";
 import { me } from "./me.js";
 import { notice } from "./posts.js";
 
@@ -26,12 +27,12 @@ export function Save() {
   const [progress, setProgress] = useState("");
   const { id, acct } = me.value;
   const about = `/api/v1/accounts/${id}`;
-  const tell = (what) => (count) => setProgress(`${count.toLocaleString()} ${what}…`);
+  const tell = (count) => setProgress(`${t("Exporting…")} ${count.toLocaleString(locale)}`);
   const save = async () => {
-    setProgress("Exporting…");
+    setProgress(t("Exporting…"));
     try {
-      const posts = await readAll(`${about}/statuses?exclude_reblogs=true&limit=40`, tell("posts"));
-      const people = await readAll(`${about}/following?limit=80`, tell("accounts"));
+      const posts = await readAll(`${about}/statuses?exclude_reblogs=true&limit=40`, tell);
+      const people = await readAll(`${about}/following?limit=80`, tell);
       download(`${acct}.json`, { name: acct, follows: people.map((one) => one.acct), posts });
     } catch (refusal) {
       notice.set(refusal.message);
@@ -40,7 +41,7 @@ export function Save() {
   };
   return html`<span role="status">
     <button class="quiet-button" data-action="save-posts" disabled=${progress !== ""} onClick=${save}>
-      ${progress && html`<span class="busy" aria-hidden="true"></span>`} ${progress || "Posts and follows as JSON"}
+      ${progress && html`<span class="busy" aria-hidden="true"></span>`} ${progress || t("Posts and follows as JSON")}
     </button>
   </span>`;
 }

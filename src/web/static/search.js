@@ -1,54 +1,38 @@
 // Search: people, hashtags and posts.
 
-import { html, useEffect, useRef, useState } from "./vendor/preact-htm.js";
+import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, query } from "./api.js";
-import { icon } from "./icons.js";
+import { Placeholders } from "./components/placeholders.js";
+import { SearchField } from "./components/search-field.js";
+import { t } from "./lib/i18n.js";
 import { useAnswer } from "./lists.js";
+import { me } from "./me.js";
 import { People } from "./people.js";
 import { Post } from "./post.js";
 import { keepPerson, keepPost, notice } from "./posts.js";
 import { go } from "./router.js";
 
-const PAUSE = 200;
-
-/** The field. Enter leads to the page with all that is found. */
-export function SearchField({ text = "", isLive = false, onRepeat }) {
-  const field = useRef();
-  const timer = useRef();
-  // The address may have changed, but never while somebody types.
-  useEffect(() => {
-    if (field.current !== document.activeElement) field.current.value = text;
-  }, [text]);
-  useEffect(() => () => clearTimeout(timer.current), []);
-  const search = () => go(`/search?${query({ q: field.current.value.trim() })}`, { replace: isLive });
-  const submit = (event) => {
-    event.preventDefault();
-    clearTimeout(timer.current);
-    if (onRepeat && field.current.value.trim() === text) onRepeat();
-    else search();
-  };
-  const onInput = () => {
-    if (!isLive) return;
-    clearTimeout(timer.current);
-    timer.current = setTimeout(search, PAUSE);
-  };
-  return html`<form class="search" role="search" onSubmit=${submit}>
-    ${icon("search")}
-    <input
-      ref=${field}
-      type="search"
-      name="q"
-      defaultValue=${text}
-      placeholder="Search"
-      aria-label="Search people, hashtags and posts"
-      autocomplete="off"
-      onInput=${onInput}
-    />
-  </form>`;
-}
-
 /** Posts that are asked for at a time. */
 const PAGE = 30;
+
+/** The operators that the buttons below the field add to the query. */
+const OPERATORS = { "from:me": t("My posts"), "has:media": t("Media"), "has:link": t("Links"), "has:poll": t("Polls"), "is:reply": t("Replies") };
+
+function Operators({ text }) {
+  const words = text.split(/\s+/).filter(Boolean);
+  const toggle = (word) => {
+    document.querySelector("main [type=search]").blur();
+    const now = words.includes(word) ? words.filter((one) => one !== word) : [...words, word];
+    go(`/search?${query({ q: now.join(" ") })}`, { replace: true });
+  };
+  return html`<div class="switches" role="group" aria-label=${t("Narrow the search")}>
+    ${Object.entries(OPERATORS)
+      .filter(([word]) => me.value || word !== "from:me")
+      .map(([word, label]) => html`<button data-operator=${word} aria-pressed=${String(words.includes(word))} onClick=${() => toggle(word)}>${label}</button>`)}
+  </div>`;
+}
+
+const EXAMPLES = ["from:NAME", "language:de", "before:2026-12-31", "after:2026-01-01", "-is:reply"];
 
 export function Search({ text }) {
   const [found, setFound] = useAnswer("search", null);
@@ -81,41 +65,43 @@ export function Search({ text }) {
   const isEmpty = found && accounts.length + statuses.length + hashtags.length === 0;
   return html`
     <header class="top">
-      <h1 tabindex="-1" class="spoken">Search</h1>
+      <h1 tabindex="-1" class="spoken">${t("Search")}</h1>
       <${SearchField} text=${text} isLive onRepeat=${() => setRepeats(repeats + 1)} />
     </header>
+    <${Operators} text=${text} />
+    ${text && !found && html`<${Placeholders} />`}
     ${
       !text &&
-      html`<p class="empty">Search for people, hashtags and posts.</p>
+      html`<p class="empty operators">${t("Search for people, hashtags and posts. You can also type:")}<br />${EXAMPLES.map((one) => html`<code>${one}</code> `)}</p>
         <${Directory} />`
     }
-    <p class="spoken" role="status">${found && !isEmpty && `Results: ${accounts.length + hashtags.length + statuses.length}`}</p>
-    ${isEmpty && html`<div class="empty" role="status">${found.error ?? `No results for “${text}”.`}</div>`}
+    <p class="spoken" role="status">${found && !isEmpty && t("Results: {count}", { count: accounts.length + hashtags.length + statuses.length })}</p>
+    ${isEmpty && html`<div class="empty" role="status">${found.error ?? t("No results for “{text}”.", { text })}</div>`}
     ${
       accounts.length > 0 &&
       html`<section>
-        <h2>People</h2>
-        <${People} key=${text} accounts=${accounts} label="People" />
+        <h2>${t("People")}</h2>
+        <${People} key=${text} accounts=${accounts} label=${t("People")} />
       </section>`
     }
     ${
       hashtags.length > 0 &&
       html`<section>
-        <h2>Hashtags</h2>
+        <h2>${t("Hashtags")}</h2>
         <p class="chips">${hashtags.map(({ name }) => html`<a key=${name} href="/tags/${name}">#${name}</a>`)}</p>
       </section>`
     }
     ${
       statuses.length > 0 &&
       html`<section>
-        <h2>Posts</h2>
-        <div class="feed" role="feed" aria-label="Matching posts">
+        <h2>${t("Posts")}</h2>
+        <div class="feed" role="feed" aria-label=${t("Matching posts")}>
           ${statuses.map(({ id }) => html`<div key=${id} class="item"><${Post} id=${id} /></div>`)}
         </div>
         ${
           found.hasMore &&
           html`<p class="empty">
-            <button class="quiet-button" data-action="more" onClick=${() => more().catch(({ message }) => notice.set(message))}>Load more</button>
+            <button class="quiet-button" data-action="more" onClick=${() => more().catch(({ message }) => notice.set(message))}>${t("Load more")}</button>
           </p>`
         }
       </section>`
@@ -139,9 +125,9 @@ function Directory() {
   useEffect(() => void (accounts.length === 0 && read()), []);
   if (accounts.length === 0) return null;
   return html`<section>
-    <a class="trend" href="/explore"><b>Explore</b><span class="acct">Popular posts, hashtags and links</span></a>
-    <h2>Profile directory</h2>
-    <${People} accounts=${accounts} label="Profile directory" />
-    ${hasMore && html`<p class="empty"><button class="quiet-button" onClick=${read}>Load more</button></p>`}
+    <a class="trend" href="/explore"><b>${t("Explore")}</b><span class="acct">${t("Popular posts, hashtags and links")}</span></a>
+    <h2>${t("Profile directory")}</h2>
+    <${People} accounts=${accounts} label=${t("Profile directory")} />
+    ${hasMore && html`<p class="empty"><button class="quiet-button" onClick=${read}>${t("Load more")}</button></p>`}
   </section>`;
 }

@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { Menu } from "./dialog.js";
+import { t } from "./lib/i18n.js";
 import { Feed, useList } from "./lists.js";
 import { me } from "./me.js";
 import { act } from "./outbox.js";
@@ -27,16 +28,16 @@ export function Tag({ name }) {
           aria-pressed=${String(tag.following)}
           onClick=${change}
         >
-          ${tag.following ? "Following" : "Follow"}
+          ${tag.following ? t("Following") : t("Follow")}
         </button>
-        <${Menu} label="Hashtag options" items=${[["pin", tag.featuring ? "Remove from profile" : "Feature on profile", feature]]} />`
+        <${Menu} label=${t("Hashtag options")} items=${[["pin", tag.featuring ? t("Remove from profile") : t("Feature on profile"), feature]]} />`
       }
     <//>
     <${Feed}
       list=${list}
       label=${`#${name}`}
       render=${(id) => html`<${Post} id=${id} />`}
-      empty=${`No posts with #${name} yet.`}
+      empty=${t("No posts with #{name} yet.", { name })}
     />
   `;
 }

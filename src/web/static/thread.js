@@ -2,20 +2,26 @@
 
 import { html, useEffect, useLayoutEffect } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
+import { Placeholders } from "./components/placeholders.js";
 import { Compose, isBegun } from "./compose.js";
-import { useMarkShownRead } from "./messages/conversations.js";
+import { icon } from "./icons.js";
+import { rich, t } from "./lib/i18n.js";
+import { repeatWhileVisible } from "./lib/refresh.js";
 import { useAnswer } from "./lists.js";
 import { follow } from "./live.js";
 import { me } from "./me.js";
-import { nameOf } from "./people.js";
+import { chatOf, useMarkShownRead } from "./messages/conversations.js";
+import { richNameOf } from "./people.js";
 import { Post } from "./post.js";
-import { forgetPost, keepPost, recount, signalOf, written } from "./posts.js";
+import { forgetPost, isKnownPost, keepPost, recount, signalOf, written } from "./posts.js";
 import { go, isReturn } from "./router.js";
 import { useSignal } from "./signal.js";
 import { Top } from "./top.js";
 
 const DEPTH_MAX = 4;
-const GONE = "This post is not available. It may have been deleted, or you may not have permission to see it.";
+/** No stream delivers every reply that the user may see, such as an unlisted one by an account that the user does not follow. */
+const REREAD_EVERY = 10_000;
+const GONE = t("This post is not available. It may have been deleted, or you may not have permission to see it.");
 
 /** How deep each answer stands below the post. */
 function depths(main, below) {
@@ -42,7 +48,10 @@ function Answer({ id }) {
   `;
 }
 
-const entry = (status) => ({ id: keepPost(status), parent: status.in_reply_to_id });
+/** Leaves known posts alone: the response may be older than a like or a delete. */
+const keepIfNew = (status) => (isKnownPost(status.id) ? status.id : keepPost(status));
+
+const entry = (status, keep = keepPost) => ({ id: keep(status), parent: status.in_reply_to_id });
 
 export function Thread({ id }) {
   const [{ above, below, isRead, error }, setThread] = useAnswer("thread", { above: [], below: [], isRead: false });
@@ -60,14 +69,14 @@ export function Thread({ id }) {
       arrived.push(entry(status));
       add(arrived.at(-1));
     };
-    const read = async () => {
+    const read = async (keep = keepPost) => {
       const { length } = arrived;
       try {
         const [context, post] = await Promise.all([get(`/api/v1/statuses/${id}/context`), get(`/api/v1/statuses/${id}`)]);
         if (isLeft) return;
         // A post that two hosts took has the earlier id of the two, once they know of each other.
-        if (keepPost(post) !== id && !isBegun(id)) return go(`/@${post.account.acct}/${post.id}`, { replace: true });
-        setThread({ above: context.ancestors.map(keepPost), below: context.descendants.map(entry), isRead: true });
+        if (keep(post) !== id && !isBegun(id)) return go(`/@${post.account.acct}/${post.id}`, { replace: true });
+        setThread({ above: context.ancestors.map(keep), below: context.descendants.map((one) => entry(one, keep)), isRead: true });
         // What was read may be older than what came meanwhile.
         arrived.slice(length).forEach(add);
       } catch (error) {
@@ -78,7 +87,8 @@ export function Thread({ id }) {
         setThread({ above: [], below: [], isRead: true, error: isGone ? null : error.message });
       }
     };
-    read();
+    const first = read();
+    const stopRereading = repeatWhileVisible(REREAD_EVERY, () => first.then(() => read(keepIfNew)));
     const unwatch = written.watch(take);
     const leave = follow("public:replies", (event, payload) => {
       if (event === "open") read();
@@ -98,6 +108,7 @@ export function Thread({ id }) {
     const leaveOwn = me.value ? ["user", "direct"].map((stream) => follow(stream, takeOwn)) : [];
     return () => {
       isLeft = true;
+      stopRereading();
       unwatch();
       leave();
       for (const leave of leaveOwn) leave();
@@ -115,11 +126,13 @@ export function Thread({ id }) {
   const main = signalOf(id).value;
   const deep = depths(id, below);
   return html`
-    <${Top} title=${main ? `Post by ${nameOf(main.account)}` : "Post"} hasBack />
+    <${Top} title=${main ? rich("Post by {name}", { name: richNameOf(main.account) }) : t("Thread")} hasBack />
+    ${main && chatOf(main) && html`<a class="view-link" href=${chatOf(main)}>${icon("mail")} ${t("Open conversation")}</a>`}
     ${error && html`<p class="empty" role="alert">${error}</p>`}
-    <div class="feed thread" role="group" aria-label="Thread">
+    <div class="feed thread" role="group" aria-label=${t("Thread")}>
       ${above.map((one) => html`<${Post} key=${one} id=${one} place="above" />`)}
       <${Post} key=${id} id=${id} place="main" />
+      ${!isRead && html`<${Placeholders} key="loading" rows=${2} />`}
       ${isRead && !error && html`<${Answer} key=${`reply ${id}`} id=${id} />`}
       ${ordered(id, below).map(
         (one) => html`<div key=${one.id} class="item depth-${deep.get(one.id)}"><${Post} id=${one.id} place="below" /></div>`,

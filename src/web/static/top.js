@@ -2,9 +2,10 @@
 
 import { html } from "./vendor/preact-htm.js";
 import { icon } from "./icons.js";
+import { t } from "./lib/i18n.js";
 import { goBack } from "./router.js";
 
-const Back = () => html`<button class="icon-button" aria-label="Back" onClick=${goBack}>${icon("back")}</button>`;
+const Back = () => html`<button class="icon-button" aria-label=${t("Back")} onClick=${goBack}>${icon("back")}</button>`;
 
 /** `hasBack`: people come here from somewhere, and go back there. */
 export const Top = ({ title, hasBack = false, children }) => html`<header class="top">

@@ -30,8 +30,6 @@ const SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/assets.rs"
 
 /// The assets as they are served. Comments would be a sixth of the first page load, so our scripts and styles lose them.
 static FILES: LazyLock<Vec<(&str, Vec<u8>)>> = LazyLock::new(|| {
-    let is_own_code =
-        |name: &str| matches!(name.rsplit('.').next(), Some("css" | "js")) && !name.starts_with("vendor/");
     let served = |&(name, bytes): &(&'static str, &[u8])| match std::str::from_utf8(bytes) {
         Ok(code) if is_own_code(name) => (name, without_comments(code).into_bytes()),
         Ok(_) | Err(_) => (name, bytes.to_vec()),
@@ -39,8 +37,12 @@ static FILES: LazyLock<Vec<(&str, Vec<u8>)>> = LazyLock::new(|| {
     SOURCES.iter().map(served).collect()
 });
 
-/// Removes the comments that begin a line, and keeps the line numbers. It does not parse, so no line inside a template
-/// literal may begin with `//` or `/*`.
+fn is_own_code(name: &str) -> bool {
+    matches!(name.rsplit('.').next(), Some("css" | "js")) && !name.starts_with("vendor/")
+}
+
+/// Removes indentation and the comments that begin a line, and keeps the line numbers. It does not parse, so no line
+/// inside a template literal may begin with `//` or `/*`.
 fn without_comments(code: &str) -> String {
     let (mut kept, mut is_in_block) = (String::new(), false);
     for line in code.lines() {
@@ -50,7 +52,7 @@ fn without_comments(code: &str) -> String {
             is_in_block = rest.is_none();
             kept.push_str(rest.unwrap_or_default());
         } else if !start.starts_with("//") {
-            kept.push_str(line);
+            kept.push_str(start);
         }
         kept.push('\n');
     }
@@ -101,8 +103,19 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 /// `index.html`, with the placeholders filled in that are the same for every request.
 static PAGE: LazyLock<String> = LazyLock::new(|| {
     let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
+    let first = static_imports("main.js");
+    let is_on_demand = |name: &&str| {
+        let is_first = first.contains(*name) || ["main.js", "page.css", "service.js"].contains(name);
+        is_own_code(name) && !is_first && !name.starts_with("locales/")
+    };
     let links = html! {
-        @for name in static_imports("main.js") { link rel="modulepreload" href={ "/static/" (VERSION_MARK) "/" (name) }; }
+        @for name in &first { link rel="modulepreload" href={ "/static/" (VERSION_MARK) "/" (name) }; }
+        // The page does not load these. The service worker caches them afterwards, so that every view opens offline.
+        template {
+            @for name in FILES.iter().map(|(name, _)| *name).filter(is_on_demand) {
+                link rel="prefetch" href={ "/static/" (VERSION_MARK) "/" (name) };
+            }
+        }
     };
     text.replace(MODULES_MARK, &links.into_string()).replace(VERSION_MARK, &VERSION)
 });

@@ -29,7 +29,7 @@ impl Page {
 fn set_the_site_up(ann: &Page) {
     ann.wait_for("[data-action=accept-offer]");
     let loaded =
-        "return performance.getEntriesByType('resource').filter(({ name }) => /\\/admin[-.]/.test(name)).length";
+        "return performance.getEntriesByType('resource').filter(({ name }) => /\\/admin\\//.test(name)).length";
     assert_eq!(ann.ask(loaded), 0, "the admin views load on demand");
     ann.check_accessibility("admin-offer");
     ann.click("[data-action=accept-offer]");

@@ -14,7 +14,7 @@ const TRANSFERRED: &str =
     "return [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')]
     .reduce((sum, { encodedBodySize }) => sum + encodedBodySize + 300, 0)";
 
-fn check_size(page: &Page, view: &str) {
+pub(super) fn check_size(page: &Page, view: &str) {
     let bytes = page.ask(TRANSFERRED).as_u64().unwrap();
     println!("the first load of {view} transfers {bytes} bytes");
     assert!((50_000..=FIRST_LOAD_BYTES_MAX).contains(&bytes), "{view}: {bytes} bytes");

@@ -34,7 +34,7 @@ fn check_poll(ann: &Page, bob: &Page, gateway: &str) {
 
 fn check_quote(ann: &Page, bob: &Page, gateway: &str) {
     bob.click("main .post [data-action=like]");
-    bob.choose("main .post", "quote");
+    bob.click("main .post [data-action=quote]");
     bob.write("dialog textarea", "Please vote #drinks");
     bob.click("dialog [data-action=send]");
     shows(bob, "main .post .quote", "What shall we drink?");
@@ -70,7 +70,7 @@ fn check_scheduled(bob: &Page) {
         bob.click("dialog [data-action=send]");
         bob.wait_until("!document.querySelector('dialog')");
     };
-    bob.choose("main [data-author=ann]", "quote");
+    bob.click("main [data-author=ann] [data-action=quote]");
     schedule("Last call");
     bob.click("[data-action=write]");
     bob.click("dialog [data-action=poll]");

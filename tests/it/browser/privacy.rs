@@ -102,15 +102,15 @@ fn check_follow_request(ann: &Page, bob: &Page, gateway: &str) {
 fn check_messages(ann: &Page, bob: &Page) {
     const BADGE: &str = "document.querySelector('nav [href=\"/conversations\"] .badge')";
     bob.click(".profile [data-action=message]");
-    assert_eq!(composer(bob, "dialog"), json!(["@ann ", "direct"]));
-    bob.write("dialog textarea", "why?");
-    bob.click("dialog [data-action=send]");
+    bob.write("main textarea", "why?");
+    bob.click("main [data-action=send]");
     ann.wait_until(&format!("{BADGE}?.innerText === '1'"));
     for page in [ann, bob] {
         navigate(page, "/conversations");
         page.wait_until("document.querySelector('.conversation .excerpt')?.innerText.includes('why?')");
     }
     ann.ask("document.querySelector('.conversation.unread .excerpt').click()");
+    ann.choose(".message", "reply");
     assert_eq!(mark_and_boost(ann, "why?"), json!(["Direct", false]));
     ann.wait_until(&format!("!{BADGE} && !(await (await fetch('/api/v1/conversations')).json())[0].unread"));
     assert_eq!(composer(ann, ".thread"), json!(["@bob ", "direct"]));

@@ -29,7 +29,7 @@ fn check_post(ann: &Page, bob: &Page, door: &str) {
     answer(ann, &answer(bob, "", "who comes?"), "I do");
     ann.open(door);
     ann.wait_until("document.querySelector('main .reply-to')?.innerText.includes('bob')");
-    let told = "const post = document.querySelector('main .post');
+    let told = "const post = document.querySelector('main .post[data-author=ann]');
         const parts = post.getAttribute('aria-describedby').split(' ').map((id) => document.getElementById(id));
         return [post.ariaLabel.split(',')[0], ...parts.filter(Boolean).map((part) => part.innerText.trim())]";
     assert_eq!(ann.ask(told), json!(["ann @ann", "Replying to @bob", "I do"]));

@@ -1,10 +1,9 @@
-// The list of accounts: suspending them, and changing their roles.
+// The list of accounts: warning, silencing, suspending and deleting them, and changing their roles.
 
 import { html, useState } from "../vendor/preact-htm.js";
-import { askForResetLink } from "./invites.js";
-import { Action, Listing, attempt } from "./parts.js";
 import { post, put, query, remove } from "../api.js";
 import { Menu, closeDialog, openDialog, useForm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { Avatar, richNameOf } from "../people.js";
 import { notice } from "../posts.js";
@@ -12,12 +11,15 @@ import { place } from "../router.js";
 import { focusTitle, isAdmin } from "../site/site.js";
 import { monthOf } from "../time.js";
 import { Choice } from "../top.js";
+import { askForResetLink } from "./invites.js";
+import { Listing, attempt } from "./parts.js";
 
 /**
  * @typedef {object} AdminAccount
  * @property {string} id
  * @property {string} username
  * @property {string} created_at
+ * @property {boolean} silenced
  * @property {boolean} suspended
  * @property {{ name: string }} role
  * @property {import("../lib/entities.js").Account & { statuses_count: number }} account
@@ -28,100 +30,149 @@ const rankOf = ({ role }) => ["", "Moderator", "Admin"].indexOf(role.name);
 
 /** @typedef {{ of: AdminAccount, reportId?: string, onChange: () => unknown }} AccountProps */
 
-/** @param {AccountProps} props */
-function SuspendForm({ of: { id, username }, reportId, onChange }) {
-  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
-    await post(`/api/v1/admin/accounts/${id}/action`, { type: "suspend", report_id: reportId, text: new FormData(form).get("reason") });
-    closeDialog();
-    focusTitle();
-    notice.set(`@${username} is suspended.`);
-    onChange();
-  });
-  return html`<form class="form" onSubmit=${onSubmit}>
-    <p>The account can no longer be used, and its posts are hidden. You can undo this.</p>
-    <label>Reason for the log (optional) <input name="reason" maxlength="500" dir="auto" /></label>
-    ${error && html`<p role="alert">${error}</p>`}
-    <button class="button danger" data-action="confirm" disabled=${isBusy}>Suspend</button>
-  </form>`;
-}
-
-/** @type {(props: AccountProps) => void} */
-const askToSuspend = (props) => openDialog(`Suspend @${props.of.username}?`, () => html`<${SuspendForm} ...${props} />`);
-
-/** @type {(account: AdminAccount) => Promise<unknown>} */
-const unsuspend = ({ id }) => post(`/api/v1/admin/accounts/${id}/unsuspend`);
+/**
+ * What a moderator can do to an account.
+ * @typedef {object} Measure
+ * @property {string} name
+ * @property {string} sign The icon.
+ * @property {string} label
+ * @property {string} done
+ * @property {(text?: unknown) => Promise<unknown>} send
+ * @property {string} [effect] The explanation in the dialog. A measure without one applies at once.
+ * @property {string} [field] The label of the dialog's text.
+ */
 
 /** @type {(account: AdminAccount) => boolean} */
 const outranks = (account) => rankOf(account) < rankOf(me.value);
 
-/**
- * Suspends an account or ends its suspension, if the user's role allows that.
- * @param {AccountProps} props
- */
-export function SuspendButton(props) {
-  const { username, suspended } = props.of;
-  if (!outranks(props.of)) return null;
-  return suspended
-    ? html`<${Action} name="unsuspend" send=${() => unsuspend(props.of)} done=${`@${username} is active again.`} onDone=${props.onChange}>Unsuspend @${username}<//>`
-    : html`<button class="quiet-button" data-action="suspend" onClick=${() => askToSuspend(props)}>Suspend @${username}</button>`;
+/** @type {(props: AccountProps) => Measure[]} The measures that the account's state and the user's role allow. */
+function measuresFor({ of, reportId }) {
+  if (!outranks(of)) return [];
+  const [path, name] = [`/api/v1/admin/accounts/${of.id}`, of.username];
+  /** @type {(type: string) => Measure["send"]} */
+  const action = (type) => (text) => post(`${path}/action`, { type, text, report_id: reportId });
+  const warn = {
+    name: "warn",
+    sign: "warning",
+    label: t("Warn @{name}", { name }),
+    effect: t("The user gets your message as a notification. Nothing else changes."),
+    field: t("Message to the user"),
+    done: t("@{name} has been warned.", { name }),
+    send: action("none"),
+  };
+  const silence = {
+    name: "silence",
+    sign: "mute",
+    label: t("Silence @{name}", { name }),
+    effect: t("The account's posts leave the public timelines. Its followers still see them. You can undo this."),
+    field: t("Message to the user"),
+    done: t("@{name} is silenced.", { name }),
+    send: action("silence"),
+  };
+  const suspend = {
+    name: "suspend",
+    sign: "block",
+    label: t("Suspend @{name}", { name }),
+    effect: t("The account can no longer be used, and its posts are hidden. You can undo this. An admin can then delete it."),
+    field: t("Reason for the log (optional)"),
+    done: t("@{name} is suspended.", { name }),
+    send: action("suspend"),
+  };
+  const erase = {
+    name: "delete-account",
+    sign: "trash",
+    label: t("Delete @{name}", { name }),
+    effect: t("Delete @{name} and all its posts? This cannot be undone.", { name }),
+    done: t("@{name} is deleted.", { name }),
+    send: () => remove(path),
+  };
+  const unsilence = { name: "unsilence", sign: "undo", label: t("Unsilence @{name}", { name }), done: t("@{name} is no longer silenced.", { name }), send: () => post(`${path}/unsilence`) };
+  const unsuspend = { name: "unsuspend", sign: "check", label: t("Unsuspend @{name}", { name }), done: t("@{name} is active again.", { name }), send: () => post(`${path}/unsuspend`) };
+  if (of.suspended) return isAdmin() ? [unsuspend, erase] : [unsuspend];
+  return [warn, of.silenced ? unsilence : silence, suspend];
 }
+
+/** @param {{ measure: Measure, onChange: () => unknown }} props */
+function MeasureForm({ measure: { name, label, effect, field, done, send }, onChange }) {
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
+    await send(new FormData(form).get("reason"));
+    closeDialog();
+    focusTitle();
+    notice.set(done);
+    onChange();
+  });
+  return html`<form class="form" onSubmit=${onSubmit}>
+    <p>${effect}</p>
+    ${field && html`<label>${field} <input name="reason" maxlength="500" dir="auto" required=${name === "warn"} /></label>`}
+    ${error && html`<p role="alert">${error}</p>`}
+    <button class="button danger" data-action="confirm" disabled=${isBusy}>${label}</button>
+  </form>`;
+}
+
+/** @type {(measure: Measure, onChange: () => unknown) => () => unknown} */
+const take = (measure, onChange) => () =>
+  measure.effect ? openDialog(measure.label, () => html`<${MeasureForm} measure=${measure} onChange=${onChange} />`) : attempt(measure.send(), measure.done).then(onChange);
+
+/** @param {AccountProps} props */
+export const AccountButtons = (props) =>
+  measuresFor(props).map((measure) => html`<button class="quiet-button" data-action=${measure.name} onClick=${take(measure, props.onChange)}>${measure.label}</button>`);
 
 /** @param {AccountProps} props */
 function RoleForm({ of: { id, username, role }, onChange }) {
   const { onSubmit, isBusy } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     const [chosen, path] = [new FormData(form).get("role"), `/api/gaggle/admin/roles/${id}`];
-    if (!(await attempt(chosen ? put(path, { role: chosen }) : remove(path), `The role of @${username} is saved.`))) return;
+    if (!(await attempt(chosen ? put(path, { role: chosen }) : remove(path), t("The role of @{name} is saved.", { name: username })))) return;
     closeDialog();
     onChange();
   });
-  const roles = { "": "User", moderator: "Moderator: handles reports and accounts", admin: "Admin: also changes the site and roles" };
+  const roles = { "": t("User"), moderator: t("Moderator: handles reports and accounts"), admin: t("Admin: also changes the site and roles") };
   return html`<form class="form" onSubmit=${onSubmit}>
     ${Object.entries(roles).map(
       ([value, text]) =>
         html`<label class="check"><input type="radio" name="role" value=${value} defaultChecked=${value === role.name.toLowerCase()} /> ${text}</label>`,
     )}
-    <button class="button" data-action="confirm" disabled=${isBusy}>Save</button>
+    <button class="button" data-action="confirm" disabled=${isBusy}>${t("Save")}</button>
   </form>`;
 }
 
 /** @type {(account: AdminAccount, reload: () => unknown) => unknown[]} The menu of an account's row. */
 function itemsOf(account, reload) {
-  const { id, username, suspended } = account;
-  const askRole = () => openDialog(`Role of @${username}`, () => html`<${RoleForm} of=${account} onChange=${reload} />`);
-  const restore = () => attempt(unsuspend(account), `@${username} is active again.`).then(reload);
+  const { id, username } = account;
+  const askRole = () => openDialog(t("Role of @{name}", { name: username }), () => html`<${RoleForm} of=${account} onChange=${reload} />`);
   return [
-    isAdmin() && id !== me.value.id && ["shield", "Change role", askRole],
-    isAdmin() && outranks(account) && ["link", "Reset link", () => askForResetLink(account)],
-    outranks(account) && (suspended ? ["check", "Unsuspend", restore] : ["block", "Suspend", () => askToSuspend({ of: account, onChange: reload })]),
+    isAdmin() && id !== me.value.id && ["shield", t("Change role"), askRole],
+    isAdmin() && outranks(account) && ["link", t("Reset link"), () => askForResetLink(account)],
+    ...measuresFor({ of: account, onChange: reload }).map((measure) => [measure.sign, measure.label, take(measure, reload)]),
   ].filter(Boolean);
 }
 
 /** @type {(account: AdminAccount, reload: () => unknown) => unknown} */
 function render(account, reload) {
-  const { username, role, suspended } = account;
+  const { username, role, silenced, suspended } = account;
   const items = itemsOf(account, reload);
   return html`<div class="admin-account" data-account=${username}>
     <${Avatar} of=${account.account} size=${40} />
     <div>
       <p>
         <b><bdi>${richNameOf(account.account)}</bdi></b> ${suspended ? `@${username}` : html`<a href="/@${username}">@${username}</a>`}${" "}
-        ${role.name && html`<span class="tag">${role.name}</span>`} ${suspended && html`<span class="tag">Suspended</span>`}
+        ${role.name && html`<span class="tag">${role.name}</span>`} ${suspended && html`<span class="tag">${t("Suspended")}</span>`}${" "}
+        ${silenced && html`<span class="tag">${t("Silenced")}</span>`}
       </p>
-      <p class="acct">Joined ${monthOf(account.created_at)} · Posts: ${account.account.statuses_count}</p>
+      <p class="acct">${t("Joined {date}", { date: monthOf(account.created_at) })} · ${t("Posts: {count}", { count: account.account.statuses_count })}</p>
     </div>
-    ${items.length > 0 && html`<${Menu} label="Actions for @${username}" items=${items} />`}
+    ${items.length > 0 && html`<${Menu} label=${t("Actions for @{name}", { name: username })} items=${items} />`}
   </div>`;
 }
 
-const FILTERS = { All: "", Staff: "staff", Suspended: "suspended" };
+const FILTERS = { [t("All")]: "", [t("Staff")]: "staff", [t("Silenced")]: "silenced", [t("Suspended")]: "suspended" };
 
 export default function Accounts() {
   const [name, setName] = useState(place.value.query.get("q") ?? "");
   const [filter, setFilter] = useState("");
   const path = `/api/v1/admin/accounts?${query({ limit: 40, username: name, [filter]: filter && true })}`;
   return html`<div class="form admin-search">
-      <label>Find by username <input type="search" name="account" value=${name} autocapitalize="none" onInput=${(/** @type {any} */ event) => setName(event.target.value)} /></label>
+      <label>${t("Find by username")} <input type="search" name="account" value=${name} autocapitalize="none" onInput=${(/** @type {any} */ event) => setName(event.target.value)} /></label>
     </div>
     <${Choice} options=${FILTERS} chosen=${filter} onChoose=${setFilter} />
-    <${Listing} path=${path} empty="No accounts match." render=${render} />`;
+    <${Listing} path=${path} empty=${t("No accounts match.")} render=${render} />`;
 }

@@ -1,12 +1,13 @@
 // The admin view for letting people in: sign-ups that await approval, invites, and reset links.
 
 import { html } from "../vendor/preact-htm.js";
-import { attempt, useLoaded } from "./parts.js";
 import { post, put, remove } from "../api.js";
 import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { isAdmin } from "../site/site.js";
 import { shortTime } from "../time.js";
+import { attempt, useLoaded } from "./parts.js";
 
 const INVITES = "/api/gaggle/admin/invites";
 
@@ -18,16 +19,16 @@ const INVITES = "/api/gaggle/admin/invites";
 function showLink(title, { url, expires_at }) {
   /** @param {{ target: HTMLInputElement }} event */
   const select = ({ target }) => target.select();
-  const copy = () => attempt(navigator.clipboard.writeText(url), "Link copied.");
+  const copy = () => attempt(navigator.clipboard.writeText(url), t("Link copied."));
   openDialog(
     title,
     () =>
       html`<div class="form">
-        <label>Link <input name="link" readonly autofocus value=${url} onFocus=${select} /></label>
-        <p class="hint">It is valid until ${shortTime(expires_at)}, and is not shown again.</p>
+        <label>${t("Link")} <input name="link" readonly autofocus value=${url} onFocus=${select} /></label>
+        <p class="hint">${t("It is valid until {date}, and is not shown again.", { date: shortTime(expires_at) })}</p>
         <div class="choices">
-          <button class="quiet-button" data-action="done" onClick=${closeDialog}>Close</button>
-          ${navigator.clipboard && html`<button class="button" onClick=${copy}>Copy link</button>`}
+          <button class="quiet-button" data-action="done" onClick=${closeDialog}>${t("Close")}</button>
+          ${navigator.clipboard && html`<button class="button" onClick=${copy}>${t("Copy link")}</button>`}
         </div>
       </div>`,
   );
@@ -35,8 +36,8 @@ function showLink(title, { url, expires_at }) {
 
 /** @param {{ id: string, username: string }} account */
 export function askForResetLink({ id, username }) {
-  const create = () => attempt(post(`/api/gaggle/admin/accounts/${id}/reset_link`).then((link) => showLink(`Reset link for @${username}`, link)), "");
-  confirm(`Reset @${username}? This logs the account out everywhere, and removes its password, two-factor authentication and e-mail address.`, "Create reset link", create);
+  const create = () => attempt(post(`/api/gaggle/admin/accounts/${id}/reset_link`).then((link) => showLink(t("Reset link for @{name}", { name: username }), link)), "");
+  confirm(t("Reset @{name}? This logs the account out everywhere, and removes its password, two-factor authentication and e-mail address.", { name: username }), t("Create reset link"), create);
 }
 
 /** Comes before the invites, because these people are waiting. */
@@ -45,7 +46,7 @@ function SignUps() {
   const [instance, reloadInstance] = useLoaded("/api/v2/instance");
   if (!pending || !instance) return null;
   /** @param {{ target: HTMLInputElement }} event */
-  const onRequired = ({ target }) => attempt(put("/api/gaggle/admin/approval", { required: target.checked }), "Saved.").then(reloadInstance);
+  const onRequired = ({ target }) => attempt(put("/api/gaggle/admin/approval", { required: target.checked }), t("Saved.")).then(reloadInstance);
   /** @type {(id: string, action: string, text: string) => () => Promise<void>} */
   const decide = (id, action, text) => () => attempt(post(`/api/v1/admin/accounts/${id}/${action}`), text).then(reload);
   /** @param {Record<string, string>} account */
@@ -57,19 +58,19 @@ function SignUps() {
         ${reason && html`<p dir="auto">${reason}</p>`}
       </div>
       <div class="admin-actions">
-        <button class="quiet-button" aria-label="Reject @${username}" onClick=${decide(id, "reject", "Sign-up rejected.")}>Reject</button>
-        <button class="button" data-action="approve" aria-label="Approve @${username}" onClick=${decide(id, "approve", "Sign-up approved.")}>Approve</button>
+        <button class="quiet-button" aria-label=${t("Reject @{name}", { name: username })} onClick=${decide(id, "reject", t("Sign-up rejected."))}>${t("Reject")}</button>
+        <button class="button" data-action="approve" aria-label=${t("Approve @{name}", { name: username })} onClick=${decide(id, "approve", t("Sign-up approved."))}>${t("Approve")}</button>
       </div>
     </li>`;
   return html`<section class="settings" data-about="sign-ups">
-    <h2>Sign-ups</h2>
+    <h2>${t("Sign-ups")}</h2>
     <div class="form">
       <label class="check">
         <input type="checkbox" name="approval" checked=${instance.registrations.approval_required} disabled=${!isAdmin()} onChange=${onRequired} />
-        People without an invite may apply, and need approval
+        ${t("People without an invite may apply, and need approval")}
       </label>
     </div>
-    ${pending.length > 0 ? html`<ul class="admin-list">${pending.map(row)}</ul>` : html`<p>No sign-ups await approval.</p>`}
+    ${pending.length > 0 ? html`<ul class="admin-list">${pending.map(row)}</ul>` : html`<p>${t("No sign-ups await approval.")}</p>`}
   </section>`;
 }
 
@@ -79,22 +80,22 @@ function InviteForm({ byEmail, onCreated }) {
     const invite = await post(INVITES, Object.fromEntries(new FormData(form)), {}, until);
     if (byEmail) {
       closeDialog();
-      notice.set("The invite is being sent.");
-    } else showLink("Invite link", invite);
+      notice.set(t("The invite is being sent."));
+    } else showLink(t("Invite link"), invite);
     onCreated();
   });
   return html`<form class="form" onSubmit=${onSubmit}>
     ${
       byEmail
-        ? html`<label>E-mail address <input name="email" type="email" required autofocus /></label>`
-        : html`<label>Note (optional) <input name="note" maxlength="100" autofocus /></label>
-            <label>Number of uses <input name="max_uses" type="number" min="1" max="1000" defaultValue="1" required /></label>`
+        ? html`<label>${t("E-mail address")} <input name="email" type="email" required autofocus /></label>`
+        : html`<label>${t("Note (optional)")} <input name="note" maxlength="100" autofocus /></label>
+            <label>${t("Number of uses")} <input name="max_uses" type="number" min="1" max="1000" defaultValue="1" required /></label>`
     }
-    <label>Days until it expires <input name="days" type="number" min="1" max="365" defaultValue="7" required /></label>
+    <label>${t("Days until it expires")} <input name="days" type="number" min="1" max="365" defaultValue="7" required /></label>
     ${error && html`<p role="alert">${error}</p>`}
     <div class="choices">
-      <button type="button" class="quiet-button" onClick=${closeDialog}>Cancel</button>
-      <button class="button" data-action="confirm" disabled=${isBusy}>${byEmail ? "Send invite" : "Create link"}</button>
+      <button type="button" class="quiet-button" onClick=${closeDialog}>${t("Cancel")}</button>
+      <button class="button" data-action="confirm" disabled=${isBusy}>${byEmail ? t("Send invite") : t("Create link")}</button>
     </div>
   </form>`;
 }
@@ -103,26 +104,26 @@ export default function Invites() {
   const [found, reload, error] = useLoaded(INVITES);
   if (!found) return error && html`<p class="empty" role="alert">${error}</p>`;
   /** @param {boolean} byEmail */
-  const create = (byEmail) => () => openDialog("New invite", () => html`<${InviteForm} byEmail=${byEmail} onCreated=${reload} />`);
+  const create = (byEmail) => () => openDialog(t("New invite"), () => html`<${InviteForm} byEmail=${byEmail} onCreated=${reload} />`);
   /** @param {Record<string, any>} invite */
   const row = ({ id, note, uses, max_uses, created_at, expires_at }) => {
-    const name = note || `Invite of ${shortTime(created_at)}`;
-    const revoke = () => confirm(`Revoke “${name}”?`, "Revoke", () => attempt(remove(`${INVITES}/${id}`), "Invite revoked.").then(reload));
+    const name = note || t("Invite of {date}", { date: shortTime(created_at) });
+    const revoke = () => confirm(t("Revoke “{name}”?", { name }), t("Revoke"), () => attempt(remove(`${INVITES}/${id}`), t("Invite revoked.")).then(reload));
     return html`<li key=${id}>
       <div>
         <b dir="auto">${name}</b>
-        <p class="acct">Used ${uses} of ${max_uses} · Expires ${shortTime(expires_at)}</p>
+        <p class="acct">${t("Used {count} of {total}", { count: uses, total: max_uses })} · ${t("Expires {date}", { date: shortTime(expires_at) })}</p>
       </div>
-      <div class="admin-actions"><button class="quiet-button" data-action="revoke" aria-label="Revoke ${name}" onClick=${revoke}>Revoke</button></div>
+      <div class="admin-actions"><button class="quiet-button" data-action="revoke" aria-label=${t("Revoke {name}", { name })} onClick=${revoke}>${t("Revoke")}</button></div>
     </li>`;
   };
   return html`<${SignUps} />
     <section class="settings" data-about="invites">
-      <h2>Invites</h2>
+      <h2>${t("Invites")}</h2>
       <p class="choices">
-        ${found.can_send_email && html`<button class="quiet-button" onClick=${create(true)}>Invite by e-mail</button>`}
-        <button class="button" data-action="new-invite" onClick=${create(false)}>New invite link</button>
+        ${found.can_send_email && html`<button class="quiet-button" onClick=${create(true)}>${t("Invite by e-mail")}</button>`}
+        <button class="button" data-action="new-invite" onClick=${create(false)}>${t("New invite link")}</button>
       </p>
-      ${found.invites.length > 0 ? html`<ul class="admin-list">${found.invites.map(row)}</ul>` : html`<p>There are no open invites.</p>`}
+      ${found.invites.length > 0 ? html`<ul class="admin-list">${found.invites.map(row)}</ul>` : html`<p>${t("There are no open invites.")}</p>`}
     </section>`;
 }

@@ -1,51 +1,56 @@
 // The audit log: who did what.
 
 import { html } from "../vendor/preact-htm.js";
-import { Handle, Listing } from "./parts.js";
+import { rich, t } from "../lib/i18n.js";
 import { shortTime } from "../time.js";
+import { Handle, Listing } from "./parts.js";
 
-/** @type {Record<string, string>} The words for each action. The account that it concerns follows them. */
+/** @type {Record<string, (names: { by: unknown, name: unknown }) => unknown>} The sentence for each action. */
 const ACTIONS = {
-  add_emoji: "added an emoji",
-  approve_account: "approved the sign-up of",
-  assign_report: "took a report about",
-  change_icon: "changed the icon",
-  change_setting: "changed a setting",
-  classify_report: "reclassified a report about",
-  create_announcement: "published an announcement",
-  create_invite: "created an invite",
-  create_reset_link: "created a reset link for",
-  delete_announcement: "deleted an announcement",
-  edit_announcement: "edited an announcement",
-  end_approval: "stopped requiring approval of sign-ups",
-  grant_role: "gave a role to",
-  reject_account: "rejected a sign-up",
-  remove_emoji: "removed an emoji",
-  remove_icon: "restored the built-in icon",
-  remove_post: "removed a post by",
-  reopen_report: "reopened a report about",
-  require_approval: "required approval of sign-ups",
-  resolve_report: "resolved a report about",
-  restore_post: "restored a post by",
-  review_account: "reviewed",
-  revoke_invite: "revoked an invite",
-  revoke_role: "revoked the role of",
-  send_invite: "e-mailed an invite",
-  suspend_account: "suspended",
-  unassign_report: "unassigned a report about",
-  unsuspend_account: "unsuspended",
+  add_emoji: (names) => rich("{by} added an emoji", names),
+  approve_account: (names) => rich("{by} approved the sign-up of {name}", names),
+  assign_report: (names) => rich("{by} took a report about {name}", names),
+  change_icon: (names) => rich("{by} changed the icon", names),
+  change_setting: (names) => rich("{by} changed a setting", names),
+  classify_report: (names) => rich("{by} reclassified a report about {name}", names),
+  create_announcement: (names) => rich("{by} published an announcement", names),
+  create_invite: (names) => rich("{by} created an invite", names),
+  create_reset_link: (names) => rich("{by} created a reset link for {name}", names),
+  delete_announcement: (names) => rich("{by} deleted an announcement", names),
+  delete_account: (names) => rich("{by} deleted {name}", names),
+  edit_announcement: (names) => rich("{by} edited an announcement", names),
+  end_approval: (names) => rich("{by} stopped requiring approval of sign-ups", names),
+  grant_role: (names) => rich("{by} gave a role to {name}", names),
+  reject_account: (names) => rich("{by} rejected a sign-up", names),
+  remove_emoji: (names) => rich("{by} removed an emoji", names),
+  remove_icon: (names) => rich("{by} restored the built-in icon", names),
+  remove_post: (names) => rich("{by} removed a post by {name}", names),
+  reopen_report: (names) => rich("{by} reopened a report about {name}", names),
+  require_approval: (names) => rich("{by} required approval of sign-ups", names),
+  resolve_report: (names) => rich("{by} resolved a report about {name}", names),
+  restore_post: (names) => rich("{by} restored a post by {name}", names),
+  review_account: (names) => rich("{by} reviewed {name}", names),
+  revoke_invite: (names) => rich("{by} revoked an invite", names),
+  revoke_role: (names) => rich("{by} revoked the role of {name}", names),
+  send_invite: (names) => rich("{by} e-mailed an invite", names),
+  silence_account: (names) => rich("{by} silenced {name}", names),
+  suspend_account: (names) => rich("{by} suspended {name}", names),
+  unassign_report: (names) => rich("{by} unassigned a report about {name}", names),
+  unsilence_account: (names) => rich("{by} unsilenced {name}", names),
+  unsuspend_account: (names) => rich("{by} unsuspended {name}", names),
+  warn_account: (names) => rich("{by} warned {name}", names),
 };
 
 /** @param {{ created_at: string, by: string | null, action: string, account: string | null, detail: string | null }} event */
 function render({ created_at: at, by, action, account, detail }) {
-  const words = ACTIONS[action] ?? action.replaceAll("_", " ");
   // The log does not name the author of a post that is not public.
-  const shown = account ? html`${words} <${Handle} name=${account} />` : words.replace("a post by", "a private post").replace("the sign-up of", "a sign-up");
+  const names = { by: by ? html`<${Handle} name=${by} />` : t("An operator"), name: account ? html`<${Handle} name=${account} />` : t("an unnamed account") };
+  const shown = ACTIONS[action]?.(names) ?? html`${names.by} ${action.replaceAll("_", " ")} ${account && names.name}`;
   const isId = /_(post|report)$/.test(action);
-  return html`<p>${by ? html`<${Handle} name=${by} />` : "An operator"} ${shown}${detail && !isId && html`: <bdi>${detail}</bdi>`}</p>
+  return html`<p>${shown}${detail && !isId && html`: <bdi>${detail}</bdi>`}</p>
     <p class="hint"><time datetime=${at}>${shortTime(at)}</time>${detail && isId && ` · ${detail}`}</p>`;
 }
 
 export default function Log() {
-  return html`<${Listing} path="/api/gaggle/admin/log?limit=50" empty="Nothing has been logged yet." render=${render} />`;
+  return html`<${Listing} path="/api/gaggle/admin/log?limit=50" empty=${t("Nothing has been logged yet.")} render=${render} />`;
 }

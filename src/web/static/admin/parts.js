@@ -2,6 +2,8 @@
 
 import { html, useEffect, useRef, useState } from "../vendor/preact-htm.js";
 import { getPage } from "../api.js";
+import { Placeholders } from "../components/placeholders.js";
+import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { focusTitle } from "../site/site.js";
 
@@ -72,13 +74,13 @@ export function Action({ name, send, done, onDone, children }) {
 export function Listing({ path, empty, render }) {
   const [items, reload, error, more] = useLoaded(path);
   if (error) return html`<p class="empty" role="alert">${error}</p>`;
-  if (!items) return html`<p class="empty"><span class="busy" aria-hidden="true"></span></p>`;
+  if (!items) return html`<${Placeholders} rows=${3} />`;
   if (items.length === 0) return html`<p class="empty">${empty}</p>`;
   return html`<ul class="admin-list">
       ${items.map((/** @type {{ id: string }} */ item) => html`<li key=${item.id}>${render(item, reload)}</li>`)}
     </ul>
-    ${more && html`<p class="empty"><button class="quiet-button" onClick=${more}>Show more</button></p>`}`;
+    ${more && html`<p class="empty"><button class="quiet-button" onClick=${more}>${t("Show more")}</button></p>`}`;
 }
 
 /** @param {{ name: string }} props */
-export const Handle = ({ name }) => html`<a href="/admin/accounts?q=${encodeURIComponent(name)}">@${name}</a>`;
+export const Handle = ({ name }) => html`<a dir="ltr" href="/admin/accounts?q=${encodeURIComponent(name)}">@${name}</a>`;

@@ -1,12 +1,13 @@
 // Posts as moderators see them, and the list of removed posts.
 
 import { html } from "../vendor/preact-htm.js";
-import { Action, Handle, Listing } from "./parts.js";
 import { put, remove } from "../api.js";
-import { content } from "../content.js";
 import { Gallery } from "../components/gallery.js";
-import { Ago } from "../time.js";
 import { VisibilityMark } from "../components/visibility.js";
+import { content } from "../content.js";
+import { t } from "../lib/i18n.js";
+import { Ago } from "../time.js";
+import { Action, Handle, Listing } from "./parts.js";
 
 /** @typedef {import("../lib/entities.js").Status & { poll?: { options: { title: string }[] } | null, since_report?: "unchanged" | "edited" | "deleted" | null }} ModeratedStatus */
 
@@ -21,23 +22,23 @@ export function ModeratedPost({ status, isRemoved, isHidden = isRemoved, onChang
     <${Action}
       name=${isRemoved ? "restore" : "remove"}
       send=${() => (isRemoved ? remove(path) : put(path, {}))}
-      done=${isRemoved ? "Post restored." : "Post removed."}
+      done=${isRemoved ? t("Post restored.") : t("Post removed.")}
       onDone=${onChange}
     >
-      ${isRemoved ? "Restore post" : "Remove post"}
+      ${isRemoved ? t("Restore post") : t("Remove post")}
     <//>
   </div>`;
   return html`<div class="admin-post">
     <p class="hint">
       <${Handle} name=${status.account.acct} /> · <${Ago} at=${status.created_at} /> <${VisibilityMark} value=${status.visibility} />
-      ${isRemoved && html` <span class="tag">Removed</span>`}
-      ${status.since_report === "edited" && html` <span class="tag">Edited since the report</span>`}
-      ${status.since_report === "deleted" && html` <span class="tag">Deleted since the report</span>`}
+      ${isRemoved && html` <span class="tag">${t("Removed")}</span>`}
+      ${status.since_report === "edited" && html` <span class="tag">${t("Edited since the report")}</span>`}
+      ${status.since_report === "deleted" && html` <span class="tag">${t("Deleted since the report")}</span>`}
     </p>
     ${status.spoiler_text && html`<p dir="auto"><b>${status.spoiler_text}</b></p>`}
     <div class="prose" dir="auto">${content(status.content, status.emojis)}</div>
     ${status.poll && html`<ul>${status.poll.options.map(({ title }) => html`<li dir="auto">${title}</li>`)}</ul>`}
-    ${isHidden && !status.since_report ? files > 0 && html`<p class="hint">Hidden attachments: ${files}</p>` : html`<${Gallery} status=${status} />`}
+    ${isHidden && !status.since_report ? files > 0 && html`<p class="hint">${t("Hidden attachments: {count}", { count: files })}</p>` : html`<${Gallery} status=${status} />`}
     ${status.since_report !== "deleted" && actions}
   </div>`;
 }
@@ -46,5 +47,5 @@ export function ModeratedPost({ status, isRemoved, isHidden = isRemoved, onChang
 const render = (status, reload) => html`<${ModeratedPost} status=${status} isRemoved onChange=${reload} />`;
 
 export default function RemovedPosts() {
-  return html`<${Listing} path="/api/gaggle/admin/removed?limit=40" empty="No posts are removed." render=${render} />`;
+  return html`<${Listing} path="/api/gaggle/admin/removed?limit=40" empty=${t("No posts are removed.")} render=${render} />`;
 }

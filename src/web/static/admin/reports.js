@@ -1,14 +1,15 @@
 // The queue of reports.
 
 import { html, useState } from "../vendor/preact-htm.js";
-import { SuspendButton } from "./accounts.js";
-import { Action, Handle, Listing } from "./parts.js";
-import { ModeratedPost } from "./posts.js";
 import { post } from "../api.js";
+import { locale, rich, t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { CATEGORIES } from "../site/report.js";
 import { Ago } from "../time.js";
 import { Choice } from "../top.js";
+import { AccountButtons } from "./accounts.js";
+import { Action, Handle, Listing } from "./parts.js";
+import { ModeratedPost } from "./posts.js";
 
 /** @typedef {import("./accounts.js").AdminAccount} AdminAccount */
 /**
@@ -29,9 +30,9 @@ import { Choice } from "../top.js";
 
 /** @type {(report: Report) => string} */
 function evidenceNote({ evidence_expires_at: expiry, statuses }) {
-  const day = expiry && new Date(expiry).toLocaleDateString(undefined, { dateStyle: "long" });
-  if (statuses.some((status) => status.since_report)) return `Posts are shown as reported until ${day ?? "30 days after the report is resolved"}.`;
-  return "Posts are shown as they are now.";
+  const day = expiry && new Date(expiry).toLocaleDateString(locale, { dateStyle: "long" });
+  if (statuses.some((status) => status.since_report)) return day ? t("Posts are shown as reported until {date}.", { date: day }) : t("Posts are shown as reported until 30 days after the report is resolved.");
+  return t("Posts are shown as they are now.");
 }
 
 /** @type {(report: Report, reload: () => unknown) => unknown} */
@@ -40,12 +41,12 @@ function render(report, reload) {
   /** @type {(name: string, text: string, done: string) => unknown} */
   const step = (name, text, done) =>
     html`<${Action} name=${name} send=${() => post(`/api/v1/admin/reports/${id}/${name}`)} done=${done} onDone=${reload}>${text}<//>`;
-  return html`<h2><${Handle} name=${target.username} />: ${CATEGORIES[report.category]} ${target.suspended && html`<span class="tag">Suspended</span>`}</h2>
+  return html`<h2><${Handle} name=${target.username} />: ${CATEGORIES[report.category]} ${target.suspended && html`<span class="tag">${t("Suspended")}</span>`}</h2>
     <p class="hint">
-      Reported by <${Handle} name=${report.account.username} /> · <${Ago} at=${report.created_at} />
-      ${assigned && ` · Assigned to @${assigned.username}`} ${resolver && ` · Resolved by @${resolver.username}`}
+      ${rich("Reported by {name}", { name: html`<${Handle} name=${report.account.username} />` })} · <${Ago} at=${report.created_at} />
+      ${assigned && ` · ${t("Assigned to @{name}", { name: assigned.username })}`} ${resolver && ` · ${t("Resolved by @{name}", { name: resolver.username })}`}
     </p>
-    ${report.rules.map(({ text }) => html`<p dir="auto">Rule: ${text}</p>`)}
+    ${report.rules.map(({ text }) => html`<p dir="auto">${t("Rule: {text}", { text })}</p>`)}
     ${report.comment && html`<blockquote dir="auto">${report.comment}</blockquote>`}
     ${report.statuses.map(
       (status) =>
@@ -53,18 +54,18 @@ function render(report, reload) {
     )}
     ${report.statuses.length > 0 && html`<p class="hint">${evidenceNote(report)}</p>`}
     <div class="admin-actions">
-      ${report.action_taken ? step("reopen", "Reopen", "Report reopened.") : step("resolve", "Mark as resolved", "Report resolved.")}
+      ${report.action_taken ? step("reopen", t("Reopen"), t("Report reopened.")) : step("resolve", t("Mark as resolved"), t("Report resolved."))}
       ${
         !report.action_taken &&
-        (assigned?.id === me.value.id ? step("unassign", "Unassign", "Report unassigned.") : step("assign_to_self", "Assign to me", "Report assigned to you."))
+        (assigned?.id === me.value.id ? step("unassign", t("Unassign"), t("Report unassigned.")) : step("assign_to_self", t("Assign to me"), t("Report assigned to you.")))
       }
-      <${SuspendButton} of=${target} reportId=${id} onChange=${reload} />
+      <${AccountButtons} of=${target} reportId=${id} onChange=${reload} />
     </div>`;
 }
 
 export default function Reports() {
   const [isResolved, setResolved] = useState(false);
-  const empty = isResolved ? "No reports have been resolved." : "There are no open reports.";
-  return html`<${Choice} options=${{ Open: false, Resolved: true }} chosen=${isResolved} onChoose=${setResolved} />
+  const empty = isResolved ? t("No reports have been resolved.") : t("There are no open reports.");
+  return html`<${Choice} options=${{ [t("Open")]: false, [t("Resolved")]: true }} chosen=${isResolved} onChoose=${setResolved} />
     <${Listing} path="/api/v1/admin/reports?limit=20&resolved=${isResolved}" empty=${empty} render=${render} />`;
 }

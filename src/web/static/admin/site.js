@@ -1,28 +1,29 @@
 // The site's settings, its icon and its custom emoji.
 
 import { html } from "../vendor/preact-htm.js";
-import { Action, attempt, useLoaded } from "./parts.js";
 import { patch, remove } from "../api.js";
 import { FileButton, PICTURE_TYPES } from "../composer/attach.js";
 import { useForm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
+import { sendFile } from "../lib/uploads.js";
 import { notice } from "../posts.js";
 import { useSignal } from "../signal.js";
 import { loadSite, site } from "../site/site.js";
-import { sendFile } from "../lib/uploads.js";
+import { Action, attempt, useLoaded } from "./parts.js";
 
 const SETTINGS = "/api/gaggle/admin/site";
 const PICTURES = "/api/gaggle/admin/pictures";
 
 /** @type {[string, string, { rows?: number, maxlength?: number, type?: string }][]} The name, the label and the attributes of each field. */
 const FIELDS = [
-  ["name", "Name", { maxlength: 60 }],
-  ["description", "Short description", { maxlength: 300 }],
-  ["about", "About this site", { rows: 4 }],
-  ["rules", "Rules, one per line", { rows: 4 }],
-  ["contact_email", "Contact e-mail", { type: "email" }],
-  ["contact_account", "Contact account", {}],
-  ["privacy_policy", "Privacy policy (replaces the built-in one)", { rows: 3 }],
-  ["terms_of_service", "Terms of service", { rows: 3 }],
+  ["name", t("Name"), { maxlength: 60 }],
+  ["description", t("Short description"), { maxlength: 300 }],
+  ["about", t("About this site (Markdown)"), { rows: 4 }],
+  ["rules", t("Rules, one per line"), { rows: 4 }],
+  ["contact_email", t("Contact e-mail"), { type: "email" }],
+  ["contact_account", t("Contact account"), {}],
+  ["privacy_policy", t("Privacy policy (replaces the built-in one)"), { rows: 3 }],
+  ["terms_of_service", t("Terms of service"), { rows: 3 }],
 ];
 
 /** @param {{ saved: Record<string, string> }} props */
@@ -32,7 +33,7 @@ function Texts({ saved }) {
     const changes = [...new FormData(form)].filter(([name, text]) => text !== saved[name]);
     Object.assign(saved, await patch(SETTINGS, Object.fromEntries(changes)), Object.fromEntries(changes));
     await loadSite();
-    notice.set("Settings saved.");
+    notice.set(t("Settings saved."));
   });
   return html`<form class="form admin-form" onSubmit=${onSubmit}>
     ${FIELDS.map(
@@ -40,7 +41,7 @@ function Texts({ saved }) {
         html`<label>${label} <${attributes.rows ? "textarea" : "input"} name=${name} dir="auto" defaultValue=${saved[name]} ...${attributes} /></label>`,
     )}
     ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
-    <button class="button" data-action="save-site" disabled=${isBusy}>Save</button>
+    <button class="button" data-action="save-site" disabled=${isBusy}>${t("Save")}</button>
   </form>`;
 }
 
@@ -48,11 +49,11 @@ function Icon() {
   const { icon } = useSignal(site);
   const path = `${PICTURES}/icon`;
   /** @type {(files: File[]) => Promise<void>} */
-  const upload = ([file]) => attempt(sendFile("PUT", path, ["file", file]), "Icon saved.").then(loadSite);
+  const upload = ([file]) => attempt(sendFile("PUT", path, ["file", file]), t("Icon saved.")).then(loadSite);
   return html`<div class="admin-actions admin-icon">
-    ${icon && html`<img src=${icon} alt="The current icon" width="56" height="56" />`}
-    <${FileButton} class="quiet-button" accept=${PICTURE_TYPES} onFiles=${upload}>Upload icon<//>
-    ${icon && html`<${Action} name="remove-icon" send=${() => remove(path)} done="Icon removed." onDone=${loadSite}>Use the built-in icon<//>`}
+    ${icon && html`<img src=${icon} alt=${t("The current icon")} width="56" height="56" />`}
+    <${FileButton} class="quiet-button" accept=${PICTURE_TYPES} onFiles=${upload}>${t("Upload icon")}<//>
+    ${icon && html`<${Action} name="remove-icon" send=${() => remove(path)} done=${t("Icon removed.")} onDone=${loadSite}>${t("Use the built-in icon")}<//>`}
   </div>`;
 }
 
@@ -69,16 +70,16 @@ function Emoji() {
   /** @param {import("../lib/entities.js").Emoji} emoji */
   const render = ({ shortcode, static_url: url }) => html`<li key=${shortcode}>
     <span><img class="emoji" src=${url} alt="" loading="lazy" /> :${shortcode}:</span>
-    <${Action} name="remove-emoji" send=${() => remove(pathOf(shortcode))} done="Emoji removed." onDone=${reload}>
-      Remove<span class="spoken"> ${shortcode}</span>
+    <${Action} name="remove-emoji" send=${() => remove(pathOf(shortcode))} done=${t("Emoji removed.")} onDone=${reload}>
+      ${t("Remove")}<span class="spoken"> ${shortcode}</span>
     <//>
   </li>`;
   return html`${all.length > 0 && html`<ul class="devices">${all.map(render)}</ul>`}
     <form class="form admin-form" onSubmit=${onSubmit}>
-      <label>Name (a-z, 0-9 and _) <input name="shortcode" required autocapitalize="none" spellcheck=${false} /></label>
-      <label>Picture <input name="file" type="file" required accept=${PICTURE_TYPES} /></label>
+      <label>${t("Name (a-z, 0-9 and _)")} <input name="shortcode" required autocapitalize="none" spellcheck=${false} /></label>
+      <label>${t("Picture")} <input name="file" type="file" required accept=${PICTURE_TYPES} /></label>
       ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
-      <button class="button" data-action="add-emoji" disabled=${isBusy}>Add emoji</button>
+      <button class="button" data-action="add-emoji" disabled=${isBusy}>${t("Add emoji")}</button>
     </form>`;
 }
 
@@ -86,10 +87,10 @@ export default function Site() {
   const [saved, , error] = useLoaded(SETTINGS);
   if (!saved) return error && html`<p class="empty" role="alert">${error}</p>`;
   return html`<section class="settings">
-      <h2>Name, rules and contact</h2>
-      <p>Everybody can read these on the About page and in apps, even without an account.</p>
+      <h2>${t("Name, rules and contact")}</h2>
+      <p>${t("Everybody can read these on the About page and in apps, even without an account.")}</p>
       <${Texts} saved=${saved} />
     </section>
-    <section class="settings"><h2>Icon</h2><p>It is cropped to a square.</p><${Icon} /></section>
-    <section class="settings"><h2>Custom emoji</h2><p>Users write them as :name: in posts and profiles.</p><${Emoji} /></section>`;
+    <section class="settings"><h2>${t("Icon")}</h2><p>${t("It is cropped to a square.")}</p><${Icon} /></section>
+    <section class="settings"><h2>${t("Custom emoji")}</h2><p>${t("Users write them as :name: in posts and profiles.")}</p><${Emoji} /></section>`;
 }

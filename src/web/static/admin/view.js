@@ -1,24 +1,25 @@
 // The frame of the admin views. Each section is a module of its own, which loads when it is opened.
 
 import { html, useEffect } from "../vendor/preact-htm.js";
-import "./parts.js";
-import { findMe, me } from "../me.js";
+import { t } from "../lib/i18n.js";
 import { onDemand } from "../lib/on-demand.js";
+import { findMe, me } from "../me.js";
 import { place } from "../router.js";
 import { useSignal } from "../signal.js";
 import { isAdmin, isStaff } from "../site/site.js";
 import { Top } from "../top.js";
+import "./parts.js";
 
 /** @type {Record<string, { title: string, View: Function, isForAdmins?: boolean }>} */
 const SECTIONS = {
-  reports: { title: "Reports", View: onDemand(() => import("./reports.js")) },
-  accounts: { title: "Accounts", View: onDemand(() => import("./accounts.js")) },
-  invites: { title: "Invites", View: onDemand(() => import("./invites.js")) },
-  removed: { title: "Removed", View: onDemand(() => import("./posts.js")) },
-  site: { title: "Site", View: onDemand(() => import("./site.js")), isForAdmins: true },
-  config: { title: "Settings", View: onDemand(() => import("./config.js")), isForAdmins: true },
-  announcements: { title: "Announcements", View: onDemand(() => import("./announcements.js")), isForAdmins: true },
-  log: { title: "Log", View: onDemand(() => import("./log.js")) },
+  reports: { title: t("Reports"), View: onDemand(() => import("./reports.js")) },
+  accounts: { title: t("Accounts"), View: onDemand(() => import("./accounts.js")) },
+  invites: { title: t("Invites"), View: onDemand(() => import("./invites.js")) },
+  removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },
+  site: { title: t("Site"), View: onDemand(() => import("./site.js")), isForAdmins: true },
+  config: { title: t("Settings"), View: onDemand(() => import("./config.js")), isForAdmins: true },
+  announcements: { title: t("Announcements"), View: onDemand(() => import("./announcements.js")), isForAdmins: true },
+  log: { title: t("Log"), View: onDemand(() => import("./log.js")) },
 };
 
 export default function Administration() {
@@ -26,12 +27,12 @@ export default function Administration() {
   useSignal(me);
   // The role may have changed since the page was loaded.
   useEffect(() => void findMe(), []);
-  const top = html`<${Top} title="Administration" hasBack />`;
-  if (!isStaff()) return html`${top}<p class="empty">Only admins and moderators can open this page.</p>`;
+  const top = html`<${Top} title=${t("Administration")} hasBack />`;
+  if (!isStaff()) return html`${top}<p class="empty">${t("Only admins and moderators can open this page.")}</p>`;
   const sections = Object.entries(SECTIONS).filter(([, { isForAdmins }]) => !isForAdmins || isAdmin());
   const [open, { View }] = sections.find(([name]) => path === `/admin/${name}`) ?? sections[0];
   return html`${top}
-    <nav class="sections" aria-label="Administration">
+    <nav class="sections" aria-label=${t("Administration")}>
       ${sections.map(([name, { title }]) => html`<a href="/admin/${name}" aria-current=${name === open ? "page" : undefined}>${title}</a>`)}
     </nav>
     <${View} key=${`${open} ${key}`} />`;

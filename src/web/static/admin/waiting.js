@@ -3,14 +3,15 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get } from "../api.js";
 import { icon } from "../icons.js";
+import { t } from "../lib/i18n.js";
 
 /** The most items that are counted. */
 const COUNT_MAX = 10;
 
-/** The list, the noun and the admin view of each queue. */
+/** @type {[string, (count: number | string) => string, string][]} The list, the label and the admin view of each queue. */
 const QUEUES = [
-  [`/api/v1/admin/reports?resolved=false&limit=${COUNT_MAX}`, "open report", "/admin/reports"],
-  ["/api/v2/admin/accounts?status=pending", "pending sign-up", "/admin/invites"],
+  [`/api/v1/admin/reports?resolved=false&limit=${COUNT_MAX}`, (count) => t("{count} open report|{count} open reports", { count }), "/admin/reports"],
+  ["/api/v2/admin/accounts?status=pending", (count) => t("{count} pending sign-up|{count} pending sign-ups", { count }), "/admin/invites"],
 ];
 
 /** Links to the queues that are not empty. No stream reports them, so they are read again when the window gets the focus. */
@@ -22,8 +23,8 @@ export default function Waiting() {
     addEventListener("focus", read);
     return () => removeEventListener("focus", read);
   }, []);
-  return QUEUES.map(([, noun, to], index) => {
+  return QUEUES.map(([, label, to], index) => {
     const count = counts[index];
-    return count > 0 && html`<a class="view-link" href=${to}>${icon("shield")} ${count < COUNT_MAX ? count : `${COUNT_MAX}+`} ${noun}${count > 1 && "s"}</a>`;
+    return count > 0 && html`<a class="view-link" href=${to}>${icon("shield")} ${label(count < COUNT_MAX ? count : `${COUNT_MAX}+`)}</a>`;
   });
 }

@@ -3,6 +3,7 @@
 import { html, useState } from "../vendor/preact-htm.js";
 import { gateway } from "../lib/gateways.js";
 import { account, pause, query, sleep } from "../api.js";
+import { t } from "../lib/i18n.js";
 import { forgetLists } from "../lists.js";
 import { Save } from "../save.js";
 import { Signal, useSignal } from "../signal.js";
@@ -29,15 +30,17 @@ const current = new Signal(null);
 const ATTEMPTS = 5;
 /** How long a connection may be silent. The server reports twice a second. */
 const STALL = 30_000;
-const INTERRUPTED = "The connection was lost. Import the file again to continue; nothing is imported twice.";
+const INTERRUPTED = t("The connection was lost. Import the file again to continue; nothing is imported twice.");
+
+const LISTS = { follows: t("Follows"), lists: t("Lists"), blocks: t("Blocks"), mutes: t("Mutes"), bookmarks: t("Bookmarks") };
 
 const DOWNLOADS = [
-  ["archive.zip", "Posts and media"],
-  ["following_accounts.csv", "Follows"],
-  ["lists.csv", "Lists"],
-  ["blocked_accounts.csv", "Blocks"],
-  ["muted_accounts.csv", "Mutes"],
-  ["bookmarks.csv", "Bookmarks"],
+  ["archive.zip", t("Posts and media")],
+  ["following_accounts.csv", t("Follows")],
+  ["lists.csv", t("Lists")],
+  ["blocked_accounts.csv", t("Blocks")],
+  ["muted_accounts.csv", t("Mutes")],
+  ["bookmarks.csv", t("Bookmarks")],
 ];
 
 /**
@@ -73,7 +76,7 @@ function send(path, file, owner) {
       clearTimeout(timer);
       if (request.status === 200) resolve(last().finished ? last() : null);
       else if ([0, 408, 502, 503, 504].includes(request.status)) resolve(null);
-      else resolve({ finished: true, error: last().error ?? `The server rejected the file (status ${request.status}).` });
+      else resolve({ finished: true, error: last().error ?? t("The server rejected the file (status {status}).", { status: request.status }) });
     };
     request.open("POST", gateway.value + path);
     request.withCredentials = true;
@@ -104,12 +107,12 @@ const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
 
 /** @param {{ state: State }} props */
 function Progress({ state: { sent, kind, total, imported = 0, existing = 0, skipped = 0, notes, waiting, finished, error } }) {
-  const counts = kind && `${capitalized(kind)}: ${imported} of ${total} imported, ${existing} already here, ${skipped} skipped.`;
+  const counts = kind && t("{kind}: {imported} of {total} imported, {existing} already here, {skipped} skipped.", { kind: capitalized(kind), imported, total, existing, skipped });
   const value = sent ?? (total ? (imported + existing + skipped) / total : 0);
   return html`
-    ${!finished && html`<progress aria-label="Import" value=${value}></progress>`}
+    ${!finished && html`<progress aria-label=${t("Import")} value=${value}></progress>`}
     <p role="status" aria-busy=${!finished}>
-      ${counts || (!finished && (sent === undefined ? "Reading the file…" : "Uploading…"))} ${waiting && `Waiting: ${waiting}`}
+      ${counts || (!finished && (sent === undefined ? t("Reading the file…") : t("Uploading…")))} ${waiting && t("Waiting: {waiting}", { waiting })}
     </p>
     ${error && html`<p role="alert">${capitalized(error)}</p>`}
     ${notes?.map(
@@ -127,26 +130,25 @@ export default function Archives() {
   const [name, setName] = useState("");
   const isArchive = /\.(zip|gz|tgz)$/i.test(name);
   return html`<section class="settings" data-about="import">
-      <h2>Import</h2>
+      <h2>${t("Import")}</h2>
       <p>
-        Bring your Mastodon or Twitter archive, or one of Mastodon's CSV lists. Posts keep their dates and notify nobody. An address in a list
-        stands for the account with the same name here.
+        ${t("Bring your Mastodon or Twitter archive, or one of Mastodon's CSV lists. Posts keep their dates and notify nobody. An address in a list stands for the account with the same name here.")}
       </p>
       <form class="form" onSubmit=${start}>
         <label>
-          File
+          ${t("File")}
           <input type="file" name="file" required accept=".zip,.gz,.tgz,.csv,.tsv,.txt" onChange=${(/** @type {{ target: HTMLInputElement }} */ { target }) => setName(target.value)} />
         </label>
         ${
           isArchive &&
           html`<label>
-            Visibility of the posts
+            ${t("Visibility of the posts")}
             <select name="visibility">
-              <option value="">As in the archive</option>
-              <option value="public">Up to public</option>
-              <option value="unlisted">At most unlisted</option>
-              <option value="private">At most followers</option>
-              <option value="direct">Only me</option>
+              <option value="">${t("As in the archive")}</option>
+              <option value="public">${t("Up to public")}</option>
+              <option value="unlisted">${t("At most unlisted")}</option>
+              <option value="private">${t("At most followers")}</option>
+              <option value="direct">${t("Only me")}</option>
             </select>
           </label>`
         }
@@ -154,20 +156,20 @@ export default function Archives() {
           name &&
           !isArchive &&
           html`<label>
-            The file lists
+            ${t("The file lists")}
             <select name="list">
-              <option value="">Detect from its name</option>
-              ${["follows", "lists", "blocks", "mutes", "bookmarks"].map((kind) => html`<option value=${kind}>${capitalized(kind)}</option>`)}
+              <option value="">${t("Detect from its name")}</option>
+              ${Object.entries(LISTS).map(([kind, label]) => html`<option value=${kind}>${label}</option>`)}
             </select>
           </label>`
         }
-        <div class="choices"><button class="button" data-action="import" disabled=${state && !state.finished}>Import</button></div>
+        <div class="choices"><button class="button" data-action="import" disabled=${state && !state.finished}>${t("Import")}</button></div>
       </form>
       ${state && html`<${Progress} state=${state} />`}
     </section>
     <section class="settings" data-about="archive">
-      <h2>Export</h2>
-      <p>The archive and the lists are in Mastodon's formats. Your private posts are included.</p>
+      <h2>${t("Export")}</h2>
+      <p>${t("The archive and the lists are in Mastodon's formats. Your private posts are included.")}</p>
       <p class="choices">
         ${DOWNLOADS.map(([file, label]) => html`<a class="quiet-button" href="${gateway.value}/api/gaggle/export/${file}" target="_self" download>${label}</a>`)}
         <${Save} />

@@ -2,17 +2,18 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { plain } from "../content.js";
-import { withEmoji } from "./emoji.js";
-import { attachmentSummary } from "./gallery.js";
+import { t } from "../lib/i18n.js";
 import { Avatar, richNameOf } from "../people.js";
+import { withEmoji } from "./emoji.js";
+import { Thumbnails, attachmentSummary } from "./gallery.js";
 
 /** @typedef {import("../lib/entities.js").Status} Status */
 
 /** @type {Record<string, string>} */
 const MISSING = {
-  revoked: "The author has removed their post from this quote.",
-  blocked_account: "This quotes an account that you have blocked.",
-  muted_account: "This quotes an account that you have muted.",
+  revoked: t("The author has removed their post from this quote."),
+  blocked_account: t("This quotes an account that you have blocked."),
+  muted_account: t("This quotes an account that you have muted."),
 };
 
 /** The HTML of a status, without the link that stands in for its quote in apps that show none. @param {Status} status @returns {string} */
@@ -20,18 +21,20 @@ export const ownContent = ({ content }) => content.replace(/^<p class="quote-inl
 
 /** @param {{ quote: { state: string, quoted_status: Status | null } }} props */
 export function Quote({ quote: { state, quoted_status: status } }) {
-  if (state !== "accepted" || !status) return html`<p class="embed missing">${MISSING[state] ?? "The quoted post is not available."}</p>`;
+  if (state !== "accepted" || !status) return html`<p class="embed missing">${MISSING[state] ?? t("The quoted post is not available.")}</p>`;
   const { account, id } = status;
   return html`<a class="embed quote" href="/@${account.acct}/${id}">
     <span class="by"><${Avatar} of=${account} size=${20} /> <b class="name">${richNameOf(account)}</b> <span class="acct">@${account.acct}</span></span>
     <span class="lines" dir="auto">${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</span>
+    ${!status.spoiler_text && html`<${Thumbnails} status=${status} />`}
   </a>`;
 }
 
-/** It loads nothing from the linked site, and shows the real host. @param {{ card: { url: string, title: string, description: string } }} props */
-export function Card({ card: { url, title, description } }) {
+/** It loads nothing from the linked site, and shows the real host. @param {{ card: { url: string, title: string, description: string, image: string | null, image_description?: string } }} props */
+export function Card({ card: { url, title, description, image, image_description: alt } }) {
   const link = Object.assign(document.createElement("a"), { href: url });
   return html`<a class="embed card-link" href=${url} target="_blank" rel="nofollow noopener noreferrer">
+    ${image && html`<img class="cover" src=${image} alt=${alt ?? ""} loading="lazy" />`}
     <span class="acct">${link.host}</span>
     <b class="lines" dir="auto">${title}</b>
     ${description && html`<span class="lines" dir="auto">${description}</span>`}

@@ -1,15 +1,16 @@
 // The attachments of a post: a grid whose size is known before anything loads, and a viewer.
 
 import { html, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js";
-import { Blurhash } from "./blurhash.js";
 import { openDialog } from "../dialog.js";
 import { icon } from "../icons.js";
+import { t } from "../lib/i18n.js";
+import { Blurhash } from "./blurhash.js";
 
 /** @typedef {import("../lib/entities.js").Attachment} Attachment */
 
 /** The ratio of width to height of several pictures together, and the range for one. Anything beyond it is cropped. */
 const [RATIO_GRID, RATIO_MIN, RATIO_MAX] = [3 / 2, 4 / 5, 3];
-const NOUNS = { image: "Picture", video: "Video", audio: "Audio", unknown: "Attachment" };
+const NOUNS = { image: t("Picture"), video: t("Video"), audio: t("Audio"), unknown: t("Attachment") };
 
 /** @type {(status: import("../lib/entities.js").Status) => string} What a summary says of a post that has no text. */
 export const attachmentSummary = ({ media_attachments: [first] }) => (first ? `[${NOUNS[first.type]}]` : "");
@@ -37,7 +38,7 @@ function Viewer({ pictures, first }) {
     return () => removeEventListener("keydown", onKeyDown);
   }, []);
   const { url, description } = pictures[at];
-  return html`<div class="viewer">
+  return html`<div class="viewer" dir="ltr">
     <div class="strip" ref=${strip} onScroll=${() => setAt(Math.max(0, Math.min(position(), pictures.length - 1)))}>
       ${pictures.map((one) => html`<img key=${one.id} src=${one.url} alt=${one.description ?? ""} />`)}
     </div>
@@ -45,11 +46,11 @@ function Viewer({ pictures, first }) {
     <footer>
       ${
         pictures.length > 1 &&
-        html`<button class="icon-button" data-action="previous" aria-label="Previous picture" onClick=${() => show(at - 1)}>${icon("back")}</button>
-          <span role="status">${at + 1} of ${pictures.length}</span>
-          <button class="icon-button next" data-action="next" aria-label="Next picture" onClick=${() => show(at + 1)}>${icon("back")}</button>`
+        html`<button class="icon-button" data-action="previous" aria-label=${t("Previous picture")} onClick=${() => show(at - 1)}>${icon("back")}</button>
+          <span role="status" dir="auto">${t("{number} of {total}", { number: at + 1, total: pictures.length })}</span>
+          <button class="icon-button next" data-action="next" aria-label=${t("Next picture")} onClick=${() => show(at + 1)}>${icon("back")}</button>`
       }
-      <a href=${url} target="_blank" rel="noopener">Open original</a>
+      <a href=${url} target="_blank" rel="noopener">${t("Open original")}</a>
     </footer>
   </div>`;
 }
@@ -63,7 +64,7 @@ function Picture({ attachment: { url, preview_url: preview, description, blurhas
     ${!isLoaded && blurhash && html`<${Blurhash} hash=${blurhash} />`}
     <img
       src=${preview}
-      alt=${description ?? "Picture without a description"}
+      alt=${description ?? t("Picture without a description")}
       loading="lazy"
       style=${{ objectPosition: `${50 + 50 * x}% ${50 - 50 * y}%` }}
       onLoad=${() => setLoaded(true)}
@@ -97,7 +98,7 @@ export function Gallery({ status: { media_attachments: all, sensitive, spoiler_t
     const { id, type, blurhash } = attachment;
     if (isHidden) return html`<span class="tile" key=${id}>${blurhash && html`<${Blurhash} hash=${blurhash} />`}</span>`;
     if (type !== "image") return html`<${Player} key=${id} attachment=${attachment} />`;
-    const open = () => openDialog("Pictures", () => html`<${Viewer} pictures=${all} first=${at} />`);
+    const open = () => openDialog(t("Pictures"), () => html`<${Viewer} pictures=${all} first=${at} />`);
     return html`<${Picture} key=${id} attachment=${attachment} onOpen=${open} />`;
   };
   const isAudio = all[0].type === "audio";
@@ -106,8 +107,23 @@ export function Gallery({ status: { media_attachments: all, sensitive, spoiler_t
     ${
       isSensitive &&
       html`<button key="reveal" class="reveal" data-action="reveal" aria-expanded=${String(isRevealed)} onClick=${() => setRevealed(!isRevealed)}>
-        <span>${isRevealed ? "Hide" : "Sensitive content. Show"}</span>
+        <span>${isRevealed ? t("Hide") : t("Sensitive content. Show")}</span>
       </button>`
     }
   </div>`;
+}
+
+/**
+ * The attachments of a quoted post, which is one link. Sensitive ones stay blurred.
+ * @param {{ status: import("../lib/entities.js").Status }} props
+ */
+export function Thumbnails({ status: { media_attachments: all, sensitive } }) {
+  /** @param {Attachment} attachment */
+  const tile = ({ id, type, preview_url: preview, description, blurhash, meta }) =>
+    html`<span class="tile" key=${id}>
+      ${blurhash && html`<${Blurhash} hash=${blurhash} />`}
+      ${!sensitive && (type === "image" || meta.small) && html`<img src=${preview} alt=${description ?? NOUNS[type]} loading="lazy" />`}
+      ${(sensitive || type !== "image") && html`<span class="labels"><b>${sensitive ? t("Sensitive content") : NOUNS[type]}</b></span>`}
+    </span>`;
+  return all.length > 0 && html`<span class="gallery ${all[0].type}" data-count=${all.length}>${all.map(tile)}</span>`;
 }

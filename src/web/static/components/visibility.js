@@ -2,6 +2,7 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { icon } from "../icons.js";
+import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 
 /** @typedef {import("../lib/entities.js").Status} Status */
@@ -12,13 +13,13 @@ const ORDER = ["public", "unlisted", "private", "direct"];
 
 /** @type {Record<Visibility, { label: string, symbol: string, audience: string }>} */
 const LEVELS = {
-  public: { label: "Public", symbol: "globe", audience: "Visible to everyone." },
-  unlisted: { label: "Unlisted", symbol: "moon", audience: "Visible to everyone, but not shown in public timelines." },
-  private: { label: "Followers only", symbol: "lock", audience: "Visible only to followers and people mentioned." },
-  direct: { label: "Direct", symbol: "mail", audience: "Visible only to people mentioned." },
+  public: { label: t("Public"), symbol: "globe", audience: t("Visible to everyone.") },
+  unlisted: { label: t("Unlisted"), symbol: "moon", audience: t("Visible to everyone, but not shown in public timelines.") },
+  private: { label: t("Followers only"), symbol: "lock", audience: t("Visible only to followers and people mentioned.") },
+  direct: { label: t("Direct"), symbol: "mail", audience: t("Visible only to people mentioned.") },
 };
 
-export const OPERATOR_NOTE = "Messages are not end-to-end encrypted. This server's operators can read them.";
+export const OPERATOR_NOTE = t("Messages are not end-to-end encrypted. This server's operators can read them.");
 
 /** @type {(one: Visibility, other: Visibility) => boolean} */
 export const isWider = (one, other) => ORDER.indexOf(one) < ORDER.indexOf(other);
@@ -72,7 +73,7 @@ export function VisibilitySelect({ value, hintId, onChange }) {
   const change = ({ target }) => onChange?.(/** @type {Visibility} */ (target.value));
   return html`<label class="visibility-select ${value}">
     ${icon(LEVELS[value].symbol)}
-    <select name="visibility" aria-label="Visibility" aria-describedby=${hintId} value=${value} disabled=${!onChange} onChange=${change}>
+    <select name="visibility" aria-label=${t("Visibility")} aria-describedby=${hintId} value=${value} disabled=${!onChange} onChange=${change}>
       ${visibilityOptions(ORDER)}
     </select>
   </label>`;
@@ -89,9 +90,9 @@ export function AudienceHint({ id, value, parent }) {
   const isWidened = parent && !isWider(parent.visibility, "private") && isWider(value, parent.visibility);
   const sentences = [
     value !== "public" && LEVELS[value].audience,
-    value === "private" && !me.value?.locked && "Your account is not locked, so anyone can follow you.",
+    value === "private" && !me.value?.locked && t("Your account is not locked, so anyone can follow you."),
     value === "direct" && OPERATOR_NOTE,
-    isWidened && "Your reply will be visible to more people than the post you are replying to.",
+    isWidened && t("Your reply will be visible to more people than the post you are replying to."),
   ];
   return html`<p id=${id} class="audience-hint ${isWidened ? "widened" : ""}" aria-live="polite">${sentences.filter(Boolean).join(" ")}</p>`;
 }

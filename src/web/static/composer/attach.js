@@ -2,10 +2,11 @@
 
 import { html, useEffect, useMemo } from "../vendor/preact-htm.js";
 import { icon } from "../icons.js";
+import { t } from "../lib/i18n.js";
+import { cancel, transferOf } from "../lib/uploads.js";
 import { me } from "../me.js";
 import { notice } from "../posts.js";
 import { Signal, useSignal } from "../signal.js";
-import { cancel, transferOf } from "../lib/uploads.js";
 
 /** @typedef {import("../lib/uploads.js").Item} Item */
 /** @typedef {{ items: Item[], sensitive: boolean }} Media */
@@ -46,7 +47,7 @@ function attach(draft, files) {
   for (const file of files) {
     const { items } = mediaOf(draft.value);
     if (items.length >= ITEMS_MAX || (items.length > 0 && [file, ...items].some(isPlayable))) {
-      notice.set(`A post can have up to ${ITEMS_MAX} pictures, or one video or audio file.`);
+      notice.set(t("A post can have up to {count} pictures, or one video or audio file.", { count: ITEMS_MAX }));
       return;
     }
     const key = `file-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
@@ -97,8 +98,8 @@ export const AttachButton = ({ draft }) =>
   html`<${FileButton}
     class="icon-button attach"
     data-action="attach"
-    aria-label="Add pictures, a video or audio"
-    title="Add pictures, a video or audio"
+    aria-label=${t("Add pictures, a video or audio")}
+    title=${t("Add pictures, a video or audio")}
     accept=${TYPES}
     multiple
     onFiles=${(/** @type {File[]} */ files) => attach(draft, files)}
@@ -123,21 +124,21 @@ function Row({ item, number, onChange, onRemove, onMove }) {
               rows="2"
               dir="auto"
               maxlength=${DESCRIPTION_MAX}
-              placeholder="Describe it (alt text)"
-              aria-label=${`Alt text of attachment ${number}`}
+              placeholder=${t("Describe it (alt text)")}
+              aria-label=${t("Alt text of attachment {number}", { number })}
               value=${item.description}
               onInput=${(/** @type {{ target: HTMLTextAreaElement }} */ { target }) => onChange({ ...item, description: target.value })}
             ></textarea>`
       }
-      ${!error && !upload && html`<progress aria-label=${`Uploading attachment ${number}`} ...${sent < 1 ? { value: sent } : {}} key=${sent < 1}></progress>`}
+      ${!error && !upload && html`<progress aria-label=${t("Uploading attachment {number}", { number })} ...${sent < 1 ? { value: sent } : {}} key=${sent < 1}></progress>`}
     </div>
     <span class="tools">
-      <button type="button" class="icon-button" data-action="detach" aria-label=${`Remove attachment ${number}`} onClick=${onRemove}>
+      <button type="button" class="icon-button" data-action="detach" aria-label=${t("Remove attachment {number}", { number })} onClick=${onRemove}>
         ${icon("close")}
       </button>
       ${
         onMove &&
-        html`<button type="button" class="icon-button earlier" data-action="move-up" aria-label=${`Move attachment ${number} up`} onClick=${onMove}>
+        html`<button type="button" class="icon-button earlier" data-action="move-up" aria-label=${t("Move attachment {number} up", { number })} onClick=${onMove}>
           ${icon("back")}
         </button>`
       }
@@ -159,11 +160,11 @@ export function DraftAttachments({ draft }) {
       onRemove=${() => (update(draft, { items: items.toSpliced(at, 1) }), cancel(item))}
       onMove=${at > 0 ? () => update(draft, { items: items.toSpliced(at - 1, 2, item, items[at - 1]) }) : undefined}
     />`;
-  return html`<ul class="uploads" aria-label="Attachments">
+  return html`<ul class="uploads" aria-label=${t("Attachments")}>
       ${items.map(row)}
     </ul>
     <label class="hint mark-sensitive">
       <input type="checkbox" data-action="sensitive" checked=${sensitive} onChange=${() => update(draft, { sensitive: !sensitive })} />
-      Mark as sensitive
+      ${t("Mark as sensitive")}
     </label>`;
 }

@@ -3,6 +3,7 @@
 import { html } from "../vendor/preact-htm.js";
 import { post } from "../api.js";
 import { icon } from "../icons.js";
+import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { shortTime } from "../time.js";
 
@@ -17,7 +18,7 @@ export const localTime = (time) => new Date(time - new Date(time).getTimezoneOff
 /** @param {{ draft: import("../signal.js").Signal }} props `draft` holds the time, and is empty for a post that is sent at once. */
 export function ScheduleButton({ draft }) {
   const toggle = () => draft.set(draft.value ? "" : localTime(Date.now() + HOUR));
-  return html`<button type="button" class="icon-button attach" data-action="schedule" aria-label="Schedule" title="Schedule" aria-pressed=${String(Boolean(draft.value))} onClick=${toggle}>
+  return html`<button type="button" class="icon-button attach" data-action="schedule" aria-label=${t("Schedule")} title=${t("Schedule")} aria-pressed=${String(Boolean(draft.value))} onClick=${toggle}>
     ${icon("clock")}
   </button>`;
 }
@@ -27,7 +28,7 @@ export function ScheduleField({ draft }) {
   /** @param {{ target: HTMLInputElement }} event */
   const onInput = ({ target }) => target.value && draft.set(target.value);
   return html`<label class="schedule">
-    Publish at <input type="datetime-local" name="scheduled_at" required min=${localTime(Date.now())} value=${draft.value} onInput=${onInput} />
+    ${t("Publish at")} <input type="datetime-local" name="scheduled_at" required min=${localTime(Date.now())} value=${draft.value} onInput=${onInput} />
   </label>`;
 }
 
@@ -39,5 +40,5 @@ export function ScheduleField({ draft }) {
 export async function schedule(time, params) {
   const headers = { "Idempotency-Key": crypto.randomUUID?.() ?? `${Date.now()}-${Math.random()}` };
   const scheduled = await post("/api/v1/statuses", { ...params, scheduled_at: new Date(time).toISOString() }, headers, undefined);
-  notice.set(`Scheduled for ${shortTime(scheduled.scheduled_at)}. Find it under Scheduled posts in your account menu.`);
+  notice.set(t("Scheduled for {date}. Find it under Scheduled posts in your account menu.", { date: shortTime(scheduled.scheduled_at) }));
 }

@@ -2,14 +2,16 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, getAll, put, remove } from "../api.js";
-import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
 import { Quote } from "../components/embeds.js";
+import { Placeholders } from "../components/placeholders.js";
+import { VisibilityMark } from "../components/visibility.js";
+import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
 import { icon } from "../icons.js";
+import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
-import { localTime } from "./schedule.js";
 import { shortTime } from "../time.js";
 import { Top } from "../top.js";
-import { VisibilityMark } from "../components/visibility.js";
+import { localTime } from "./schedule.js";
 
 /**
  * @typedef {object} Scheduled
@@ -32,9 +34,9 @@ function MoveForm({ item, onDone }) {
   });
   const [value, min] = [Date.parse(item.scheduled_at), Date.now()].map(localTime);
   return html`<form class="form" onSubmit=${onSubmit}>
-    <label>Publish at <input type="datetime-local" name="scheduled_at" required autofocus min=${min} defaultValue=${value} /></label>
+    <label>${t("Publish at")} <input type="datetime-local" name="scheduled_at" required autofocus min=${min} defaultValue=${value} /></label>
     ${error && html`<p role="alert">${error}</p>`}
-    <div class="choices"><button class="button" data-action="save-time" disabled=${isBusy}>Save</button></div>
+    <div class="choices"><button class="button" data-action="save-time" disabled=${isBusy}>${t("Save")}</button></div>
   </form>`;
 }
 
@@ -48,26 +50,26 @@ function Referenced({ id }) {
 /** @param {{ item: Scheduled, onChange: () => void }} props */
 function Item({ item, onChange }) {
   const { id, scheduled_at: at, params, media_attachments: media, error } = item;
-  const move = () => openDialog("Change the time", () => html`<${MoveForm} item=${item} onDone=${onChange} />`);
+  const move = () => openDialog(t("Change the time"), () => html`<${MoveForm} item=${item} onDone=${onChange} />`);
   const discard = async () => {
     const response = await remove(`${PATH}/${id}`, {}, undefined, undefined).catch((rejection) => notice.set(rejection.message));
-    if (response?.wasUnknown) notice.set("This post is no longer scheduled. It may have been published.");
+    if (response?.wasUnknown) notice.set(t("This post is no longer scheduled. It may have been published."));
     onChange();
   };
   /** @param {Scheduled["media_attachments"][number]} one */
-  const preview = (one) => (one.preview_url ? html`<img key=${one.id} src=${one.preview_url} alt=${one.description ?? "Attachment"} />` : "Audio");
+  const preview = (one) => (one.preview_url ? html`<img key=${one.id} src=${one.preview_url} alt=${one.description ?? t("Attachment")} />` : t("Audio"));
   return html`<section class="settings scheduled" data-scheduled=${id}>
     <h2><time datetime=${at}>${shortTime(at)}</time> <${VisibilityMark} value=${params.visibility} /></h2>
-    ${error && html`<p role="alert">This post could not be published: ${error}</p>`}
-    ${params.in_reply_to_id && html`<p class="reply-to">${icon("reply")} Replying to</p><${Referenced} id=${params.in_reply_to_id} />`}
+    ${error && html`<p role="alert">${t("This post could not be published: {error}", { error })}</p>`}
+    ${params.in_reply_to_id && html`<p class="reply-to">${icon("reply")} ${t("Replying to")}</p><${Referenced} id=${params.in_reply_to_id} />`}
     ${params.spoiler_text && html`<p dir="auto"><b>${params.spoiler_text}</b></p>`}
     <div class="text" dir="auto">${params.text}</div>
     ${media.length > 0 && html`<p>${media.map(preview)}</p>`}
     ${params.poll?.options.map((option) => html`<p class="embed" dir="auto">${option}</p>`)}
     ${params.quoted_status_id && html`<${Referenced} id=${params.quoted_status_id} />`}
     <div class="choices">
-      <button class="quiet-button" data-action="move" onClick=${move}>Change time</button>
-      <button class="quiet-button" data-action="discard" onClick=${() => confirm("Delete this scheduled post?", "Delete", discard)}>Delete</button>
+      <button class="quiet-button" data-action="move" onClick=${move}>${t("Change time")}</button>
+      <button class="quiet-button" data-action="discard" onClick=${() => confirm(t("Delete this scheduled post?"), t("Delete"), discard)}>${t("Delete")}</button>
     </div>
   </section>`;
 }
@@ -79,8 +81,9 @@ export default function View() {
   const read = () => void getAll(`${PATH}?limit=40`).then(show, (/** @type {Error} */ error) => notice.set(error.message));
   useEffect(read, []);
   return html`
-    <${Top} title="Scheduled posts" hasBack />
-    ${items?.length === 0 && html`<p class="empty">No scheduled posts. Use the clock button when you write one.</p>`}
+    <${Top} title=${t("Scheduled posts")} hasBack />
+    ${!items && html`<${Placeholders} rows=${2} />`}
+    ${items?.length === 0 && html`<p class="empty">${t("No scheduled posts. Use the clock button when you write one.")}</p>`}
     ${items?.map((/** @type {Scheduled} */ item) => html`<${Item} key=${item.id} item=${item} onChange=${read} />`)}
   `;
 }

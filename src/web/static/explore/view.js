@@ -3,7 +3,9 @@
 import { html, useEffect } from "../vendor/preact-htm.js";
 import { get, remove } from "../api.js";
 import { Card } from "../components/embeds.js";
+import { Placeholders } from "../components/placeholders.js";
 import { icon } from "../icons.js";
+import { t } from "../lib/i18n.js";
 import { useAnswer } from "../lists.js";
 import { me } from "../me.js";
 import { PersonRow, useRelations } from "../people.js";
@@ -14,7 +16,7 @@ import { Choice, Top } from "../top.js";
 /** @typedef {{ history: { uses: string }[] }} Trend */
 
 /** @param {Trend} trend @returns {string} */
-const usage = ({ history }) => `${history.reduce((sum, { uses }) => sum + Number(uses), 0)} posts in the past week`;
+const usage = ({ history }) => t("{count} post in the past week|{count} posts in the past week", { count: history.reduce((sum, { uses }) => sum + Number(uses), 0) });
 
 /** @param {{ items: { id: string }[] }} props */
 const Posts = ({ items }) => items.map(({ id }) => html`<${Post} key=${id} id=${id} />`);
@@ -34,19 +36,19 @@ function People({ items, onChange }) {
   return items.map(
     (account) =>
       html`<${PersonRow} key=${account.id} account=${account} relation=${relations[account.id]} onChange=${setRelation}>
-        <button class="icon-button" data-action="dismiss" aria-label="Do not suggest @${account.acct}" title="Do not suggest again" onClick=${() => dismiss(account.id)}>
+        <button class="icon-button" data-action="dismiss" aria-label=${t("Do not suggest @{name}", { name: account.acct })} title=${t("Do not suggest again")} onClick=${() => dismiss(account.id)}>
           ${icon("close")}
         </button>
       <//>`,
   );
 }
 
-/** @type {Record<string, { path: string, List: Function, keep?: (item: any) => unknown, empty: string }>} */
+/** @type {Record<string, { title: string, path: string, List: Function, keep?: (item: any) => unknown, empty: string }>} */
 const TABS = {
-  Posts: { path: "trends/statuses?limit=40", List: Posts, keep: keepPost, empty: "Public posts appear here when people like or boost them." },
-  Hashtags: { path: "trends/tags?limit=20", List: Tags, empty: "Hashtags appear here when several people use them." },
-  Links: { path: "trends/links?limit=20", List: Links, empty: "Links appear here when several people share them." },
-  People: { path: "suggestions", List: People, keep: keepPerson, empty: "There is nobody new to follow." },
+  posts: { title: t("Posts"), path: "trends/statuses?limit=40", List: Posts, keep: keepPost, empty: t("Public posts appear here when people like or boost them.") },
+  hashtags: { title: t("Hashtags"), path: "trends/tags?limit=20", List: Tags, empty: t("Hashtags appear here when several people use them.") },
+  links: { title: t("Links"), path: "trends/links?limit=20", List: Links, empty: t("Links appear here when several people share them.") },
+  people: { title: t("People"), path: "suggestions", List: People, keep: keepPerson, empty: t("There is nobody new to follow.") },
 };
 
 /** @param {{ name: string }} props */
@@ -56,13 +58,14 @@ function Tab({ name }) {
   /** @param {object[]} found */
   const show = (found) => (found.forEach((item) => keep(item)), setItems(found));
   useEffect(() => void get(`/api/v1/${path}`).then(show, ({ message }) => notice.set(message)), []);
-  return items && (items.length > 0 ? html`<${List} items=${items} onChange=${setItems} />` : html`<p class="empty">${empty}</p>`);
+  if (!items) return html`<${Placeholders} />`;
+  return items.length > 0 ? html`<${List} items=${items} onChange=${setItems} />` : html`<p class="empty">${empty}</p>`;
 }
 
 export default function View() {
-  const [name, setName] = useAnswer("explore", "Posts");
-  const names = Object.keys(TABS).filter((one) => me.value || one !== "People");
-  return html`<${Top} title="Explore" />
-    <${Choice} options=${Object.fromEntries(names.map((one) => [one, one]))} chosen=${name} onChoose=${setName} />
+  const [name, setName] = useAnswer("explore", "posts");
+  const names = Object.keys(TABS).filter((one) => me.value || one !== "people");
+  return html`<${Top} title=${t("Explore")} />
+    <${Choice} options=${Object.fromEntries(names.map((one) => [TABS[one].title, one]))} chosen=${name} onChoose=${setName} />
     <${Tab} key=${name} name=${name} />`;
 }

@@ -4,6 +4,7 @@
 import { Refusal, account, get, leaveDead, pause, remove, sleep } from "../api.js";
 import { gateway } from "./gateways.js";
 import { Signal } from "../signal.js";
+import { t } from "./i18n.js";
 
 /** @typedef {import("./entities.js").Attachment} Attachment */
 
@@ -106,14 +107,14 @@ export async function sendFile(method, path, [name, file], options = {}) {
     await file
       .slice(0, 1)
       .arrayBuffer()
-      .catch(() => Promise.reject(new Refusal(400, "The file can no longer be read. Attach it again.")));
+      .catch(() => Promise.reject(new Refusal(400, t("The file can no longer be read. Attach it again."))));
     const { status, response } = await attempt(method, path, form, { ...options, by });
     if (status >= 200 && status < 300 && response) return response;
-    if (status >= 300 && !TEMPORARY.includes(status)) throw new Refusal(status, response?.error ?? "The upload failed.");
+    if (status >= 300 && !TEMPORARY.includes(status)) throw new Refusal(status, response?.error ?? t("The upload failed."));
     if (status === 0) await leaveDead();
     await sleep(pause(count));
   }
-  throw new Refusal(400, "The upload was cancelled.");
+  throw new Refusal(400, t("The upload was cancelled."));
 }
 
 /** @type {Map<string, { progress: Signal, done: Promise<Attachment>, control: AbortController }>} */
@@ -130,7 +131,7 @@ async function transfer(key, progress, until) {
   const report = (change) => progress.set({ ...progress.value, ...change });
   /** @type {Kept} */
   const { file = progress.value.file, upload: known, at = 0 } = (await stored((store) => store.get(key))) ?? {};
-  if (!file) throw new Refusal(400, "This browser no longer has the file. Attach it again.");
+  if (!file) throw new Refusal(400, t("This browser no longer has the file. Attach it again."));
   report({ file });
   let upload = Date.now() - at < UPLOAD_LIFETIME ? known : undefined;
   while (!upload?.url) {

@@ -1,9 +1,10 @@
 // The logged-in account's conversations, kept current through the `direct` stream whichever view is open.
 
 import { useEffect } from "../vendor/preact-htm.js";
-import { getPage, post, remove } from "../api.js";
+import { get, getPage, post, remove } from "../api.js";
 import { follow } from "../live.js";
-import { keepPerson, keepPost, notice } from "../posts.js";
+import { me } from "../me.js";
+import { forgetPost, keepPerson, keepPost, notice } from "../posts.js";
 import { Signal, useSignal } from "../signal.js";
 
 /** @typedef {import("../lib/entities.js").Conversation} Conversation */
@@ -34,8 +35,33 @@ const current = () => inbox.value;
 /** @returns {Inbox} */
 export const useInbox = () => useSignal(inbox);
 
-/** @returns {number} How many of the loaded conversations are unread. */
-export const useUnreadConversations = () => useInbox().items.filter(({ unread }) => unread).length;
+/** How many conversations are unread, as the server last counted them. */
+const unreadCount = new Signal(0);
+let counts = 0;
+
+/** Asks the server, unless all conversations are loaded. */
+async function countUnread() {
+  const count = ++counts;
+  const found = current().next && (await get("/api/gaggle/conversations/unread_count").catch(() => null));
+  if (found && count === counts) unreadCount.set(found.count);
+}
+
+inbox.watch(countUnread);
+
+/** @returns {number} */
+export function useUnreadConversations() {
+  const [{ items, next }, counted] = [useInbox(), useSignal(unreadCount)];
+  return Math.max(next ? counted : 0, items.filter(({ unread }) => unread).length);
+}
+
+/** @type {(accounts: { id: string }[]) => string} The URL of the chat with these accounts. The same set gives the same URL. */
+export const chatWith = (accounts) => `/conversations?with=${[...new Set(accounts.map(({ id }) => id))].filter((id) => id !== me.value?.id).sort()}`;
+
+/** @type {(status: import("../lib/entities.js").Status) => string | undefined} The URL of a direct message's chat, if the inbox lists it. */
+export function chatOf({ visibility, account, mentions }) {
+  const address = chatWith([account, ...mentions]);
+  return visibility === "direct" && current().items.some(({ accounts }) => chatWith(accounts) === address) ? address : undefined;
+}
 
 /** @param {Change} change */
 function apply(change) {
@@ -150,6 +176,8 @@ export function watchConversations() {
   /** @type {(event: string, payload: any) => void} */
   const onEvent = (event, payload) => {
     if (event === "conversation") apply((items) => merge(items, [payload]));
+    if (event === "status.update") keepPost(payload);
+    if (event === "delete") forgetPost(payload);
     const isLastDeleted = event === "delete" && current().items.some((one) => one.last_status.id === payload);
     if (event === "open" || isLastDeleted) reloadConversations();
   };
@@ -161,5 +189,6 @@ export function watchConversations() {
     unfollow();
     pending = null;
     inbox.set(EMPTY);
+    unreadCount.set(0);
   };
 }

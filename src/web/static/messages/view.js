@@ -1,33 +1,26 @@
-// The Messages view: one row per conversation, which opens as a thread.
+// The Messages view: one row per conversation, which opens as a chat.
 
 import { html, useEffect } from "../vendor/preact-htm.js";
-import { Compose } from "../compose.js";
-import { plain } from "../content.js";
 import { withEmoji } from "../components/emoji.js";
 import { attachmentSummary } from "../components/gallery.js";
-import { loadMoreConversations, markRead, markUnread, reloadConversations, removeConversation, useInbox } from "./conversations.js";
-import { Menu, closeDialog, confirm, openDialog } from "../dialog.js";
+import { Placeholders } from "../components/placeholders.js";
+import { OPERATOR_NOTE } from "../components/visibility.js";
+import { plain } from "../content.js";
+import { Menu, confirm, openDialog } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { Avatar, bothNamesOf, nameOf } from "../people.js";
-import { addressOf } from "../post.js";
 import { signalOf } from "../posts.js";
 import { useSignal } from "../signal.js";
 import { Ago } from "../time.js";
 import { Top } from "../top.js";
-import { OPERATOR_NOTE } from "../components/visibility.js";
+import { Chat, messageContent } from "./chat.js";
+import { loadMoreConversations, markRead, markUnread, reloadConversations, removeConversation, useInbox } from "./conversations.js";
+import { RecipientPicker } from "./recipients.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
 /** @typedef {import("../lib/entities.js").Conversation} Conversation */
 /** @typedef {import("../lib/entities.js").Status} Status */
-
-/**
- * Opens the composer for a direct message. Each recipient has a separate draft, which can only be sent as a direct message.
- * @param {Account} [to] If omitted, the author mentions the recipients.
- */
-export function writeMessage(to) {
-  const [title, purpose, prefill] = to ? [`Message @${to.acct}`, `message ${to.id}`, `@${to.acct} `] : ["New message", "message", ""];
-  openDialog(title, () => html`<${Compose} purpose=${purpose} prefill=${prefill} only="direct" isFocused onDone=${closeDialog} />`);
-}
 
 /** @param {Conversation} conversation */
 function menuOf(conversation) {
@@ -36,10 +29,10 @@ function menuOf(conversation) {
     /** @type {HTMLElement | null} */ (document.querySelector("main h1"))?.focus({ preventScroll: true });
     removeConversation(conversation);
   };
-  const question = "Remove this conversation from your list? Its messages are not deleted.";
+  const question = t("Remove this conversation from your list? Its messages are not deleted.");
   return [
-    conversation.unread ? ["check", "Mark as read", () => markRead(conversation)] : ["mail", "Mark as unread", () => markUnread(conversation)],
-    ["trash", "Remove conversation", () => confirm(question, "Remove", remove)],
+    conversation.unread ? ["check", t("Mark as read"), () => markRead(conversation)] : ["mail", t("Mark as unread"), () => markUnread(conversation)],
+    ["trash", t("Remove conversation"), () => confirm(question, t("Remove"), remove)],
   ];
 }
 
@@ -50,9 +43,10 @@ function Row({ conversation }) {
   const status = useSignal(signalOf(conversation.last_status.id)) ?? conversation.last_status;
   /** @type {Account[]} A note to self has no other participants. */
   const people = accounts.length > 0 ? accounts : [status.account];
-  const sender = status.account.id === me.value?.id ? "You: " : people.length > 1 && `@${status.account.acct}: `;
-  const text = status.spoiler_text ? `Content warning: ${status.spoiler_text}` : plain(status.content) || attachmentSummary(status);
-  const label = `${unread ? "Unread conversation" : "Conversation"} with ${people.map(bothNamesOf).join(", ")}`;
+  const sender = status.account.id === me.value?.id ? `${t("You:")} ` : people.length > 1 && `@${status.account.acct}: `;
+  const text = status.spoiler_text ? t("Content warning: {text}", { text: status.spoiler_text }) : plain(messageContent(status)) || attachmentSummary(status) || plain(status.content);
+  const names = people.map(bothNamesOf).join(", ");
+  const label = unread ? t("Unread conversation with {names}", { names }) : t("Conversation with {names}", { names });
   const excerpt = `conversation-${id}`;
   return html`<article class="conversation ${unread ? "unread" : ""}" tabindex="-1" aria-label=${label} aria-describedby=${excerpt}>
     <${Avatar} of=${people[0]} />
@@ -60,29 +54,34 @@ function Row({ conversation }) {
       <header>
         <span class="name">${withEmoji(people.map(nameOf).join(", "), people.flatMap(({ emojis }) => emojis))}</span>
         <span class="acct">${people.map(({ acct }) => `@${acct}`).join(", ")}</span>
-        ${unread && html`<span class="unread-dot" title="Unread"></span>`}
+        ${unread && html`<span class="unread-dot" title=${t("Unread")}></span>`}
         <span class="when"><${Ago} at=${status.created_at} /></span>
       </header>
-      <a class="excerpt" id=${excerpt} href=${addressOf(status)}>${sender}<bdi>${withEmoji(text, status.emojis)}</bdi></a>
+      <a class="excerpt" id=${excerpt} href="/conversations?id=${id}">${sender}<bdi>${withEmoji(text, status.emojis)}</bdi></a>
     </div>
-    <${Menu} label="Conversation options" items=${menuOf(conversation)} />
+    <${Menu} label=${t("Conversation options")} items=${menuOf(conversation)} />
   </article>`;
 }
 
-export function Messages() {
+function Inbox() {
   const { items, next, isLoaded, error } = useInbox();
   useEffect(() => void reloadConversations(), []);
   return html`
-    <${Top} title="Messages">
-      <button class="button" data-action="new-message" onClick=${() => writeMessage()}>New message</button>
+    <${Top} title=${t("Messages")}>
+      <button class="button" data-action="new-message" onClick=${() => openDialog(t("New message"), () => html`<${RecipientPicker} />`)}>${t("New message")}</button>
     <//>
     <p class="view-note">${OPERATOR_NOTE}</p>
-    <div class="feed" role=${items.length > 0 ? "feed" : "group"} aria-label="Conversations" aria-busy=${String(!isLoaded)}>
+    <div class="feed" role=${items.length > 0 ? "feed" : "group"} aria-label=${t("Conversations")} aria-busy=${String(!isLoaded)}>
       ${items.map((conversation) => html`<${Row} key=${conversation.id} conversation=${conversation} />`)}
     </div>
-    ${!isLoaded && html`<div class="end"><span class="busy" aria-hidden="true"></span></div>`}
+    ${!isLoaded && html`<${Placeholders} />`}
     ${error && html`<p class="empty" role="alert">${error}</p>`}
-    ${isLoaded && !error && !next && items.length === 0 && html`<p class="empty">No messages yet. Direct messages you send or receive appear here.</p>`}
-    ${next && html`<p class="empty"><button class="quiet-button" data-action="more" onClick=${loadMoreConversations}>Load more</button></p>`}
+    ${isLoaded && !error && !next && items.length === 0 && html`<p class="empty">${t("No messages yet. Direct messages you send or receive appear here.")}</p>`}
+    ${next && html`<p class="empty"><button class="quiet-button" data-action="more" onClick=${loadMoreConversations}>${t("Load more")}</button></p>`}
   `;
+}
+
+/** @param {{ query: URLSearchParams }} props */
+export default function Messages({ query }) {
+  return query.has("id") || query.has("with") ? html`<${Chat} query=${query} />` : html`<${Inbox} />`;
 }

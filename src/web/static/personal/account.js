@@ -3,6 +3,7 @@
 import { html } from "../vendor/preact-htm.js";
 import { get, post, remove } from "../api.js";
 import { openAnswer, openDialog } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { invalidateListsOf } from "../lists.js";
 import { changed } from "../people.js";
 import { forgetPostsOf, notice } from "../posts.js";
@@ -19,7 +20,7 @@ const change = async ({ id }, action, body) => changed.set(await post(`/api/v1/a
 /** @param {Account} account */
 export function editLists(account) {
   const loading = Promise.all([get("/api/v1/lists"), get(`/api/v1/accounts/${account.id}/lists`)]);
-  openAnswer(`Lists with @${account.acct}`, loading, (/** @type {{ id: string, title: string }[][]} */ [lists, joined]) => {
+  openAnswer(t("Lists with @{name}", { name: account.acct }), loading, (/** @type {{ id: string, title: string }[][]} */ [lists, joined]) => {
     /** @param {string} id */
     const isIn = (id) => joined.some((list) => list.id === id);
     /** @param {FormData} data */
@@ -31,7 +32,7 @@ export function editLists(account) {
       invalidateListsOf(account.id);
     };
     return html`<${Form} save=${save}>
-      ${lists.length === 0 && html`<p class="hint">You have no lists. <a href="/lists">Create one</a> first.</p>`}
+      ${lists.length === 0 && html`<p class="hint">${t("You have no lists.")} <a href="/lists">${t("New list")}</a></p>`}
       ${lists.map(({ id, title }) => html`<${Check} name=${id} label=${title} checked=${isIn(id)} />`)}
     <//>`;
   });
@@ -46,27 +47,27 @@ export function editFollow(account, relation) {
     invalidateListsOf(account.id);
   };
   openDialog(
-    `Following @${account.acct}`,
+    t("Following @{name}", { name: account.acct }),
     () => html`<${Form} save=${save}>
-      <${Check} name="reblogs" label="Show their boosts" checked=${relation.showing_reblogs} />
-      <${Check} name="notify" label="Notify me when they post" checked=${relation.notifying} />
-      <label>Only posts in these languages <input name="languages" placeholder="en, de" defaultValue=${relation.languages?.join(", ")} /></label>
+      <${Check} name="reblogs" label=${t("Show their boosts")} checked=${relation.showing_reblogs} />
+      <${Check} name="notify" label=${t("Notify me when they post")} checked=${relation.notifying} />
+      <label>${t("Only posts in these languages")} <input name="languages" placeholder="en, de" defaultValue=${relation.languages?.join(", ")} /></label>
     <//>`,
   );
 }
 
 /** @type {(account: Account, relation: Relation) => void} */
 export function toggleFeatured(account, { endorsed }) {
-  const done = () => notice.set(`@${account.acct} is ${endorsed ? "no longer" : "now"} featured on your profile.`);
+  const done = () => notice.set(endorsed ? t("@{name} is no longer featured on your profile.", { name: account.acct }) : t("@{name} is now featured on your profile.", { name: account.acct }));
   change(account, endorsed ? "unendorse" : "endorse").then(done, report);
 }
 
 /** @type {(account: Account, relation: Relation) => void} */
 export const editNote = (account, relation) =>
   openDialog(
-    `Note on @${account.acct}`,
+    t("Note on @{name}", { name: account.acct }),
     () => html`<${Form} save=${(/** @type {FormData} */ data) => change(account, "note", { comment: data.get("comment") })}>
-      <label>Only you can see this note <textarea name="comment" dir="auto" rows="4" maxlength="1000" defaultValue=${relation.note}></textarea></label>
+      <label>${t("Only you can see this note")} <textarea name="comment" dir="auto" rows="4" maxlength="1000" defaultValue=${relation.note}></textarea></label>
     <//>`,
   );
 
@@ -78,10 +79,10 @@ export function editMute(account) {
     forgetPostsOf(account);
   };
   openDialog(
-    `Mute @${account.acct}`,
-    () => html`<${Form} save=${save} action="Mute">
-      <${Select} name="duration" label="Ends" options=${DURATIONS} value="86400" />
-      <${Check} name="notifications" label="Mute their notifications too" checked />
+    t("Mute @{name}", { name: account.acct }),
+    () => html`<${Form} save=${save} action=${t("Mute")}>
+      <${Select} name="duration" label=${t("Ends")} options=${DURATIONS} value="86400" />
+      <${Check} name="notifications" label=${t("Mute their notifications too")} checked />
     <//>`,
   );
 }

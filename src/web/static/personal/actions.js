@@ -2,13 +2,13 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get } from "../api.js";
+import { t } from "../lib/i18n.js";
+import { NOT_LOADED, loadModule } from "../lib/on-demand.js";
 import { act } from "../outbox.js";
 import { keepPost, notice } from "../posts.js";
 import { place } from "../router.js";
 
 /** @typedef {{ title: string, context: string[], filter_action: string }} Filter */
-
-const OFFLINE = "This could not be loaded. Check your connection and reload.";
 
 /**
  * @typedef {import("./account.js").Account} Account
@@ -17,22 +17,22 @@ const OFFLINE = "This could not be loaded. Check your connection and reload.";
 
 /** @type {(name: "editLists" | "editFollow" | "editNote" | "editMute" | "toggleFeatured", account: Account, relation: Relation) => () => void} */
 const open = (name, account, relation) => () =>
-  import("./account.js").then((actions) => actions[name](account, relation), () => notice.set(OFFLINE));
+  loadModule(() => import("./account.js")).then((actions) => actions[name](account, relation), () => notice.set(NOT_LOADED));
 
 /** @type {(account: Account, relation: Relation) => unknown[]} The items that a profile's menu gets. */
 export const accountItems = (account, relation) => [
-  ["note", "Private note", open("editNote", account, relation)],
+  ["note", t("Private note"), open("editNote", account, relation)],
   ...(relation.following
     ? [
-        ["list", "Add to lists", open("editLists", account, relation)],
-        ["bell", "Follow options", open("editFollow", account, relation)],
-        ["pin", relation.endorsed ? "Stop featuring" : "Feature on profile", open("toggleFeatured", account, relation)],
+        ["list", t("Add to lists"), open("editLists", account, relation)],
+        ["bell", t("Follow options"), open("editFollow", account, relation)],
+        ["pin", relation.endorsed ? t("Stop featuring") : t("Feature on profile"), open("toggleFeatured", account, relation)],
       ]
     : []),
 ];
 
 /** @type {(account: Account, relation: Relation) => unknown[]} */
-export const timedMuteItem = (account, relation) => ["moon", "Mute with options", open("editMute", account, relation)];
+export const timedMuteItem = (account, relation) => ["moon", t("Mute with options"), open("editMute", account, relation)];
 
 /** @param {{ id: string, muted: boolean }} status */
 export function threadItem({ id, muted }) {
@@ -40,9 +40,9 @@ export function threadItem({ id, muted }) {
     const changed = await act(`/api/v1/statuses/${id}/${muted ? "unmute" : "mute"}`);
     if (!changed) return;
     keepPost(changed);
-    notice.set(muted ? "Conversation unmuted." : "You will not be notified about this conversation.");
+    notice.set(muted ? t("Conversation unmuted.") : t("You will not be notified about this conversation."));
   };
-  return ["bell", muted ? "Unmute conversation" : "Mute conversation", change];
+  return ["bell", muted ? t("Unmute conversation") : t("Mute conversation"), change];
 }
 
 /** @returns {string} The filter context of the open view; empty where filters do not apply. */
@@ -78,5 +78,5 @@ export function Featured({ account: { id, acct: owner } }) {
     );
   }, [id]);
   if (links.length === 0) return null;
-  return html`<p class="counts featured"><span>Featured</span>${links.map((/** @type {string[]} */ [text, to]) => html`<a href=${to}>${text}</a>`)}</p>`;
+  return html`<p class="counts featured"><span>${t("Featured")}</span>${links.map((/** @type {string[]} */ [text, to]) => html`<a href=${to}>${text}</a>`)}</p>`;
 }

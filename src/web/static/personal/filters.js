@@ -2,7 +2,9 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { post, put, remove } from "../api.js";
+import { Placeholders } from "../components/placeholders.js";
 import { Menu, confirm, openDialog } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { readPostsAnew } from "../posts.js";
 import { shortTime } from "../time.js";
 import { Top } from "../top.js";
@@ -14,10 +16,10 @@ import { Check, DURATIONS, Form, Select, report, useItems } from "./forms.js";
  */
 
 const PATH = "/api/v2/filters";
-const CONTEXTS = { home: "Home and lists", notifications: "Notifications", public: "Public timelines", thread: "Threads", account: "Profiles" };
+const CONTEXTS = { home: t("Home and lists"), notifications: t("Notifications"), public: t("Public timelines"), thread: t("Threads"), account: t("Profiles") };
 const ACTIONS = [
-  ["warn", "Hide behind a warning"],
-  ["hide", "Hide completely"],
+  ["warn", t("Hide behind a warning")],
+  ["hide", t("Hide completely")],
 ];
 
 /** @type {(filter: Filter, onSaved: () => unknown) => void} */
@@ -33,7 +35,7 @@ function edit(filter, onSaved) {
       ...old.filter((one) => words.includes(one.keyword) && whole_word !== isWhole).map(({ id }) => ({ id, whole_word })),
       ...words.filter((word) => !old.some((one) => one.keyword === word)).map((keyword) => ({ keyword, whole_word })),
     ];
-    if (!data.has("context")) throw new Error("Choose where the filter applies.");
+    if (!data.has("context")) throw new Error(t("Choose where the filter applies."));
     const body = {
       title: data.get("title"),
       context: data.getAll("context"),
@@ -45,22 +47,22 @@ function edit(filter, onSaved) {
     await onSaved();
   };
   const ends = filter.expires_at ? [["", shortTime(filter.expires_at)], ...DURATIONS] : DURATIONS;
-  const actions = filter.filter_action === "blur" ? [...ACTIONS, ["blur", "Blur media in apps"]] : ACTIONS;
+  const actions = filter.filter_action === "blur" ? [...ACTIONS, ["blur", t("Blur media in apps")]] : ACTIONS;
   openDialog(
-    filter.id ? "Edit filter" : "New filter",
+    filter.id ? t("Edit filter") : t("New filter"),
     () => html`<${Form} save=${save}>
-      <label>Title <input name="title" dir="auto" required maxlength="100" defaultValue=${filter.title} /></label>
+      <label>${t("Title")} <input name="title" dir="auto" required maxlength="100" defaultValue=${filter.title} /></label>
       <label>
-        Words or phrases, one per line
+        ${t("Words or phrases, one per line")}
         <textarea name="keywords" dir="auto" rows="3" defaultValue=${old.map((one) => one.keyword).join("\n")}></textarea>
       </label>
-      <${Check} name="whole_word" label="Match whole words only" checked=${isWhole} />
+      <${Check} name="whole_word" label=${t("Match whole words only")} checked=${isWhole} />
       <fieldset>
-        <legend>Apply in</legend>
+        <legend>${t("Apply in")}</legend>
         ${Object.entries(CONTEXTS).map(([value, label]) => html`<${Check} name="context" value=${value} label=${label} checked=${filter.context.includes(value)} />`)}
       </fieldset>
-      <${Select} name="filter_action" label="Matching posts" options=${actions} value=${filter.filter_action} />
-      <${Select} name="expires_in" label="Expires" options=${ends} />
+      <${Select} name="filter_action" label=${t("Matching posts")} options=${actions} value=${filter.filter_action} />
+      <${Select} name="expires_in" label=${t("Expires")} options=${ends} />
     <//>`,
   );
 }
@@ -72,21 +74,21 @@ export default function View() {
   const row = (filter) => {
     const drop = () => remove(`${PATH}/${filter.id}`).then(onSaved).catch(report);
     const items = [
-      ["edit", "Edit", () => edit(filter, onSaved)],
-      ["trash", "Delete", () => confirm(`Delete the filter ${filter.title}?`, "Delete", drop)],
+      ["edit", t("Edit"), () => edit(filter, onSaved)],
+      ["trash", t("Delete"), () => confirm(t("Delete the filter {name}?", { name: filter.title }), t("Delete"), drop)],
     ];
-    const end = filter.expires_at && `${new Date(filter.expires_at) < new Date() ? "Expired" : "Expires"} ${shortTime(filter.expires_at)}`;
+    const end = filter.expires_at && (new Date(filter.expires_at) < new Date() ? t("Expired {date}", { date: shortTime(filter.expires_at) }) : t("Expires {date}", { date: shortTime(filter.expires_at) }));
     return html`<div class="entry" key=${filter.id}>
       <div dir="auto">
         <b>${filter.title}</b>
         <p class="hint">${filter.keywords.map((one) => one.keyword).join(", ")}</p>
         ${end && html`<p class="hint">${end}</p>`}
       </div>
-      <${Menu} label=${`Options for ${filter.title}`} items=${items} />
+      <${Menu} label=${t("Options for {name}", { name: filter.title })} items=${items} />
     </div>`;
   };
   const create = () => edit({ context: Object.keys(CONTEXTS), keywords: [] }, onSaved);
-  return html`<${Top} title="Filters" hasBack><button class="button" data-action="new-filter" onClick=${create}>New filter</button><//>
-    ${filters?.length === 0 && html`<p class="empty">No filters yet. A filter hides posts that contain certain words.</p>`}
-    ${filters?.map(row)}`;
+  return html`<${Top} title=${t("Filters")} hasBack><button class="button" data-action="new-filter" onClick=${create}>${t("New filter")}</button><//>
+    ${filters?.length === 0 && html`<p class="empty">${t("No filters yet. A filter hides posts that contain certain words.")}</p>`}
+    ${filters?.map(row) ?? html`<${Placeholders} rows=${2} />`}`;
 }

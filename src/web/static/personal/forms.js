@@ -3,15 +3,16 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { getAll } from "../api.js";
 import { closeDialog, useForm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 
 /** Seconds, and their labels. */
 export const DURATIONS = [
-  ["0", "Never"],
-  ["3600", "In an hour"],
-  ["86400", "In a day"],
-  ["604800", "In a week"],
-  ["2592000", "In 30 days"],
+  ["0", t("Never")],
+  ["3600", t("In an hour")],
+  ["86400", t("In a day")],
+  ["604800", t("In a week")],
+  ["2592000", t("In 30 days")],
 ];
 
 /** @param {Error} error */
@@ -48,7 +49,7 @@ export function Select({ name, label, options, value = options[0][0] }) {
  * A form that closes its dialog, if it has one, once it is saved.
  * @param {{ save: (data: FormData) => Promise<unknown>, action?: string, children: unknown }} props
  */
-export function Form({ save, action = "Save", children }) {
+export function Form({ save, action = t("Save"), children }) {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     await save(new FormData(form));
     if (form.closest("dialog")) closeDialog();

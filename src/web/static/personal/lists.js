@@ -2,7 +2,9 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { getAll, post, put, remove } from "../api.js";
+import { Placeholders, ViewPlaceholder } from "../components/placeholders.js";
 import { Menu, confirm, openAnswer, openDialog } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { Feed, invalidateListsOf, useList } from "../lists.js";
 import { me } from "../me.js";
 import { bothNamesOf } from "../people.js";
@@ -15,9 +17,9 @@ import { Check, Form, Select, report, useItems } from "./forms.js";
 
 const PATH = "/api/v1/lists";
 const REPLIES = [
-  ["list", "Members of the list"],
-  ["followed", "Anyone you follow"],
-  ["none", "No one"],
+  ["list", t("Members of the list")],
+  ["followed", t("Anyone you follow")],
+  ["none", t("No one")],
 ];
 /** The most accounts in one request. */
 const BATCH = 100;
@@ -32,11 +34,11 @@ function edit(list, onSaved) {
     await onSaved();
   };
   openDialog(
-    list.id ? "Edit list" : "New list",
+    list.id ? t("Edit list") : t("New list"),
     () => html`<${Form} save=${save}>
-      <label>Title <input name="title" dir="auto" required maxlength="100" defaultValue=${list.title} /></label>
-      <${Select} name="replies_policy" label="Show replies to" options=${REPLIES} value=${list.replies_policy} />
-      <${Check} name="exclusive" label="Hide members from Home" checked=${list.exclusive} />
+      <label>${t("Title")} <input name="title" dir="auto" required maxlength="100" defaultValue=${list.title} /></label>
+      <${Select} name="replies_policy" label=${t("Show replies to")} options=${REPLIES} value=${list.replies_policy} />
+      <${Check} name="exclusive" label=${t("Hide members from Home")} checked=${list.exclusive} />
     <//>`,
   );
 }
@@ -45,7 +47,7 @@ function edit(list, onSaved) {
 function editMembers(list, onSaved) {
   const path = `${PATH}/${list.id}/accounts`;
   const loading = Promise.all([getAll(`${path}?limit=0`), getAll(`/api/v1/accounts/${me.value.id}/following?limit=80`)]);
-  openAnswer(`Members of ${list.title}`, loading, (/** @type {{ id: string }[][]} */ [members, followed]) => {
+  openAnswer(t("Members of {name}", { name: list.title }), loading, (/** @type {{ id: string }[][]} */ [members, followed]) => {
     const before = members.map(({ id }) => id);
     /** @param {FormData} data */
     const save = async (data) => {
@@ -58,7 +60,7 @@ function editMembers(list, onSaved) {
     };
     const accounts = [...members, ...followed.filter(({ id }) => !before.includes(id))];
     return html`<${Form} save=${save}>
-      ${accounts.length === 0 && html`<p class="hint">Follow people to add them to a list.</p>`}
+      ${accounts.length === 0 && html`<p class="hint">${t("Follow people to add them to a list.")}</p>`}
       ${accounts.map((one) => html`<${Check} name="member" value=${one.id} label=${bothNamesOf(one)} checked=${before.includes(one.id)} />`)}
     <//>`;
   });
@@ -75,14 +77,14 @@ function Timeline({ list, reload }) {
   };
   const drop = () => remove(`${PATH}/${list.id}`).then(() => (invalidateListsOf(me.value.id), go("/lists")), report);
   const items = [
-    ["edit", "Edit list", () => edit(list, onSaved)],
-    ["trash", "Delete list", () => confirm(`Delete the list ${list.title}?`, "Delete", drop)],
+    ["edit", t("Edit list"), () => edit(list, onSaved)],
+    ["trash", t("Delete list"), () => confirm(t("Delete the list {name}?", { name: list.title }), t("Delete"), drop)],
   ];
   return html`<${Top} title=${list.title} hasBack>
-      <button class="quiet-button" data-action="members" onClick=${() => editMembers(list, onSaved)}>Members</button>
-      <${Menu} label="List options" items=${items} />
+      <button class="quiet-button" data-action="members" onClick=${() => editMembers(list, onSaved)}>${t("Members")}</button>
+      <${Menu} label=${t("List options")} items=${items} />
     <//>
-    <${Feed} list=${posts} label=${list.title} empty="Posts by the members of this list appear here." render=${(/** @type {string} */ id) => html`<${Post} id=${id} />`} />`;
+    <${Feed} list=${posts} label=${list.title} empty=${t("Posts by the members of this list appear here.")} render=${(/** @type {string} */ id) => html`<${Post} id=${id} />`} />`;
 }
 
 /** @param {{ query: URLSearchParams }} props */
@@ -90,10 +92,11 @@ export default function View({ query }) {
   const [lists, reload] = useItems(PATH);
   const open = lists?.find(({ id }) => id === query.get("id"));
   if (open) return html`<${Timeline} list=${open} reload=${reload} />`;
-  if (!lists && query.has("id")) return null;
-  return html`<${Top} title="Lists" hasBack>
-      <button class="button" data-action="new-list" onClick=${() => edit({}, reload)}>New list</button>
+  if (!lists && query.has("id")) return html`<${ViewPlaceholder} />`;
+  return html`<${Top} title=${t("Lists")} hasBack>
+      <button class="button" data-action="new-list" onClick=${() => edit({}, reload)}>${t("New list")}</button>
     <//>
-    ${lists?.length === 0 && html`<p class="empty">No lists yet. A list is a timeline of some of the people you follow.</p>`}
+    ${!lists && html`<${Placeholders} rows=${2} />`}
+    ${lists?.length === 0 && html`<p class="empty">${t("No lists yet. A list is a timeline of some of the people you follow.")}</p>`}
     ${lists?.map(({ id, title }) => html`<a class="entry" key=${id} dir="auto" href="/lists?id=${id}"><b>${title}</b></a>`)}`;
 }

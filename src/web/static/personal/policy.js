@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, patch, post } from "../api.js";
 import { plain } from "../content.js";
+import { t } from "../lib/i18n.js";
 import { readListsAnew } from "../lists.js";
 import { bothNamesOf } from "../people.js";
 import { notice } from "../posts.js";
@@ -12,15 +13,16 @@ import { Form, Select, report, useItems } from "./forms.js";
 const POLICY = "/api/v2/notifications/policy";
 const REQUESTS = "/api/v1/notifications/requests";
 const SENDERS = {
-  for_not_following: "People you do not follow",
-  for_not_followers: "People who have not followed you for 3 days",
-  for_new_accounts: "Accounts created in the last 30 days",
-  for_private_mentions: "Unsolicited direct messages",
+  for_not_following: t("People you do not follow"),
+  for_not_followers: t("People who have not followed you for 3 days"),
+  for_new_accounts: t("Accounts created in the last 30 days"),
+  for_private_mentions: t("Unsolicited direct messages"),
+  for_limited_accounts: t("Accounts that moderators have silenced"),
 };
 const VERDICTS = [
-  ["accept", "Accept"],
-  ["filter", "Filter"],
-  ["drop", "Ignore"],
+  ["accept", t("Accept")],
+  ["filter", t("Filter")],
+  ["drop", t("Ignore")],
 ];
 
 export default function View() {
@@ -28,26 +30,26 @@ export default function View() {
   const [policy, setPolicy] = useState(null);
   useEffect(() => void get(POLICY).then(setPolicy, report), []);
   /** @param {FormData} data */
-  const save = (data) => patch(POLICY, Object.fromEntries(data)).then(() => notice.set("Notification policy saved."));
+  const save = (data) => patch(POLICY, Object.fromEntries(data)).then(() => notice.set(t("Notification policy saved.")));
   /** @type {(id: string, action: string) => () => void} */
   const decide = (id, action) => () => post(`${REQUESTS}/${id}/${action}`).then(() => (readListsAnew(), reload()), report);
-  return html`<${Top} title="Filtered notifications" hasBack />
-    ${requests?.length === 0 && html`<p class="empty">No notifications are waiting.</p>`}
+  return html`<${Top} title=${t("Filtered notifications")} hasBack />
+    ${requests?.length === 0 && html`<p class="empty">${t("No notifications are waiting.")}</p>`}
     ${requests?.map(
       ({ id, account, notifications_count: count, last_status: status }) => html`<div class="entry" key=${id}>
         <div>
           <a href="/@${account.acct}"><b>${bothNamesOf(account)}</b></a>
-          <p class="hint">${count} notification${count === "1" ? "" : "s"}</p>
+          <p class="hint">${t("{count} notification|{count} notifications", { count: Number(count) })}</p>
           ${status && html`<p class="excerpt" dir="auto">${status.spoiler_text || plain(status.content)}</p>`}
         </div>
-        <button class="quiet-button" data-action="dismiss" onClick=${decide(id, "dismiss")}>Dismiss</button>
-        <button class="button" data-action="accept" onClick=${decide(id, "accept")}>Accept</button>
+        <button class="quiet-button" data-action="dismiss" onClick=${decide(id, "dismiss")}>${t("Dismiss")}</button>
+        <button class="button" data-action="accept" onClick=${decide(id, "accept")}>${t("Accept")}</button>
       </div>`,
     )}
     ${
       policy &&
       html`<section class="settings">
-        <h2>Notifications from</h2>
+        <h2>${t("Notifications from")}</h2>
         <${Form} save=${save}>
           ${Object.entries(SENDERS).map(([name, label]) => html`<${Select} name=${name} label=${label} options=${VERDICTS} value=${policy[name]} />`)}
         <//>

@@ -2,6 +2,7 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { icon } from "../icons.js";
+import { rich, t } from "../lib/i18n.js";
 import { Feed, useList } from "../lists.js";
 import { follow } from "../live.js";
 import { me } from "../me.js";
@@ -19,16 +20,15 @@ export function RequestButtons({ account }) {
     // The buttons are about to disappear, so the focus moves to what contains them.
     /** @type {HTMLElement | null} */ (currentTarget.closest("article") ?? document.querySelector("main h1"))?.focus({ preventScroll: true });
     setBusy(true);
-    if (await relate(account, action)) notice.set(`Follow request from @${account.acct} ${outcome}.`);
+    if (await relate(account, action)) notice.set(outcome);
     setBusy(false);
   };
-  const subject = `follow request from @${account.acct}`;
   return html`<span class="request-buttons">
-    <button class="button" data-action="accept" aria-label=${`Accept ${subject}`} disabled=${isBusy} onClick=${decide("authorize", "accepted")}>
-      Accept
+    <button class="button" data-action="accept" aria-label=${t("Accept follow request from @{name}", { name: account.acct })} disabled=${isBusy} onClick=${decide("authorize", t("Follow request from @{name} accepted.", { name: account.acct }))}>
+      ${t("Accept")}
     </button>
-    <button class="quiet-button" data-action="reject" aria-label=${`Reject ${subject}`} disabled=${isBusy} onClick=${decide("reject", "rejected")}>
-      Reject
+    <button class="quiet-button" data-action="reject" aria-label=${t("Reject follow request from @{name}", { name: account.acct })} disabled=${isBusy} onClick=${decide("reject", t("Follow request from @{name} rejected.", { name: account.acct }))}>
+      ${t("Reject")}
     </button>
   </span>`;
 }
@@ -42,7 +42,7 @@ export function RequestState({ account }) {
   const relation = relations[account.id];
   if (!relation) return null;
   if (relation.requested_by) return html`<${RequestButtons} account=${account} />`;
-  return html`<span class="tag">${relation.followed_by ? "Follows you" : "Not following you"}</span>`;
+  return html`<span class="tag">${relation.followed_by ? t("Follows you") : t("Not following you")}</span>`;
 }
 
 /** Links to the view from Notifications, for accounts that can have requests. */
@@ -50,7 +50,7 @@ export function RequestsLink() {
   /** @type {Account} */
   const account = me.value;
   if (!account.locked && !account.source?.follow_requests_count) return null;
-  return html`<a class="view-link" href="/follow_requests">${icon("user")} Follow requests</a>`;
+  return html`<a class="view-link" href="/follow_requests">${icon("user")} ${t("Follow requests")}</a>`;
 }
 
 export function FollowRequests() {
@@ -66,10 +66,10 @@ export function FollowRequests() {
   /** @param {string} acct */
   const render = (acct) => html`<${PersonRow} account=${personOf(acct)}><${RequestState} account=${personOf(acct)} /><//>`;
   const empty = me.value.locked
-    ? "No pending follow requests."
-    : html`Anyone can follow you. To approve followers yourself, lock your account in <a href="/settings">Settings</a>.`;
+    ? t("No pending follow requests.")
+    : rich("Anyone can follow you. To approve followers yourself, lock your account in {link}.", { link: html`<a href="/settings">${t("Settings")}</a>` });
   return html`
-    <${Top} title="Follow requests" hasBack />
-    <${Feed} list=${list} label="Follow requests" noun="request" render=${render} empty=${empty} />
+    <${Top} title=${t("Follow requests")} hasBack />
+    <${Feed} list=${list} label=${t("Follow requests")} noun="request" render=${render} empty=${empty} />
   `;
 }

@@ -2,9 +2,10 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, post } from "../api.js";
-import { openDialog } from "../dialog.js";
 import { withEmoji } from "../components/emoji.js";
+import { openDialog } from "../dialog.js";
 import { icon } from "../icons.js";
+import { quantity, t } from "../lib/i18n.js";
 import { Login } from "../login.js";
 import { me } from "../me.js";
 import { keepPost, notice } from "../posts.js";
@@ -19,16 +20,21 @@ import { keepPost, notice } from "../posts.js";
  */
 
 const OPTIONS_MAX = 10;
-const DURATIONS = { "5 minutes": 300, "30 minutes": 1_800, "1 hour": 3_600, "6 hours": 21_600, "1 day": 86_400, "3 days": 259_200, "7 days": 604_800 };
+/** In seconds. */
+const DAY = 86_400;
+const DURATIONS = [300, 1_800, 3_600, 21_600, DAY, 3 * DAY, 7 * DAY];
 /** The cluster records the end of a poll a moment after its time. In milliseconds. */
 const END_DELAY = 3_000;
 
-/** @param {string} end @returns {string} */
-function timeLeft(end) {
-  const minutes = Math.max(1, Math.round((Date.parse(end) - Date.now()) / 60_000));
-  const [count, unit] = minutes < 60 ? [minutes, "minute"] : minutes < 2_880 ? [Math.round(minutes / 60), "hour"] : [Math.round(minutes / 1_440), "day"];
-  return `${count} ${unit}${count === 1 ? "" : "s"} left`;
+/** @param {number} seconds @returns {string} */
+function duration(seconds) {
+  const minutes = Math.max(1, Math.round(seconds / 60));
+  if (minutes < 60) return quantity(minutes, "minute");
+  return seconds < 2 * DAY && seconds !== DAY ? quantity(Math.round(minutes / 60), "hour") : quantity(Math.round(seconds / DAY), "day");
 }
+
+/** @type {(end: string) => string} */
+const timeLeft = (end) => t("{time} left", { time: duration((Date.parse(end) - Date.now()) / 1_000) });
 
 /** @param {{ poll: PollEntity }} props */
 const Results = ({ poll }) =>
@@ -37,8 +43,8 @@ const Results = ({ poll }) =>
       const percent = Math.round((100 * (votes ?? 0)) / Math.max(1, poll.voters_count));
       return html`<li>
         <span dir="auto">${withEmoji(title, poll.emojis)}</span>
-        ${poll.own_votes.includes(index) && html`${icon("check")}<span class="spoken">Your vote</span>`}
-        ${votes !== null && html`<b title=${`Votes: ${votes}`}>${percent}%</b><progress max="100" value=${percent} aria-hidden="true"></progress>`}
+        ${poll.own_votes.includes(index) && html`${icon("check")}<span class="spoken">${t("Your vote")}</span>`}
+        ${votes !== null && html`<b title=${t("Votes: {count}", { count: votes })}>${percent}%</b><progress max="100" value=${percent} aria-hidden="true"></progress>`}
       </li>`;
     })}
   </ul>`;
@@ -59,7 +65,7 @@ export function Poll({ status: { id, poll } }) {
   /** @param {SubmitEvent & { target: HTMLFormElement }} event */
   const vote = async (event) => {
     event.preventDefault();
-    if (!me.value) return openDialog("Log in", () => html`<${Login} />`);
+    if (!me.value) return openDialog(t("Log in"), () => html`<${Login} />`);
     event.target.closest("article")?.focus({ preventScroll: true });
     setBusy(true);
     const error = await post(`/api/v1/polls/${poll.id}/votes`, { choices: chosen }).then(() => null, (error) => error);
@@ -72,7 +78,7 @@ export function Poll({ status: { id, poll } }) {
   const choose = (index) => setChosen(!poll.multiple ? [index] : chosen.includes(index) ? chosen.filter((/** @type {number} */ one) => one !== index) : [...chosen, index]);
   const [isOpen, isHidden] = [!poll.expired && !poll.voted, poll.options[0].votes_count === null];
   const isVoting = isOpen && !isPeeking;
-  const choices = html`<div role=${poll.multiple ? "group" : "radiogroup"} aria-label="Poll options">
+  const choices = html`<div role=${poll.multiple ? "group" : "radiogroup"} aria-label=${t("Poll options")}>
     ${poll.options.map(
       ({ title }, index) =>
         html`<label>
@@ -84,11 +90,11 @@ export function Poll({ status: { id, poll } }) {
   return html`<form class="poll" onSubmit=${vote}>
     ${isVoting ? choices : html`<${Results} poll=${poll} />`}
     <p>
-      ${isVoting && html`<button class="quiet-button" data-action="vote" disabled=${isBusy || chosen.length === 0}>Vote</button>`}
-      <span>${poll.voters_count} ${poll.voters_count === 1 ? "person" : "people"} · ${poll.expired ? "Closed" : timeLeft(poll.expires_at)}</span>
-      ${isHidden && html`<span>Results are shown at the end</span>`}
-      ${isOpen && !isHidden && html`<button type="button" class="link" onClick=${() => setPeeking(!isPeeking)}>${isPeeking ? "Back to voting" : "See results"}</button>`}
-      ${!isVoting && (isHidden || !poll.expired) && html`<button type="button" class="link" onClick=${refresh}>Refresh</button>`}
+      ${isVoting && html`<button class="quiet-button" data-action="vote" disabled=${isBusy || chosen.length === 0}>${t("Vote")}</button>`}
+      <span>${t("{count} person|{count} people", { count: poll.voters_count })} · ${poll.expired ? t("Closed") : timeLeft(poll.expires_at)}</span>
+      ${isHidden && html`<span>${t("Results are shown at the end")}</span>`}
+      ${isOpen && !isHidden && html`<button type="button" class="link" onClick=${() => setPeeking(!isPeeking)}>${isPeeking ? t("Back to voting") : t("See results")}</button>`}
+      ${!isVoting && (isHidden || !poll.expired) && html`<button type="button" class="link" onClick=${refresh}>${t("Refresh")}</button>`}
     </p>
   </form>`;
 }
@@ -104,8 +110,8 @@ export function isSendable(poll) {
 
 /** @param {{ draft: Signal }} props */
 export function PollButton({ draft }) {
-  const toggle = () => draft.set(draft.value ? "" : JSON.stringify({ options: ["", ""], multiple: false, expires_in: DURATIONS["1 day"] }));
-  return html`<button type="button" class="icon-button attach" data-action="poll" aria-label="Poll" title="Poll" aria-pressed=${String(Boolean(draft.value))} onClick=${toggle}>
+  const toggle = () => draft.set(draft.value ? "" : JSON.stringify({ options: ["", ""], multiple: false, expires_in: DAY }));
+  return html`<button type="button" class="icon-button attach" data-action="poll" aria-label=${t("Poll")} title=${t("Poll")} aria-pressed=${String(Boolean(draft.value))} onClick=${toggle}>
     ${icon("poll")}
   </button>`;
 }
@@ -120,7 +126,7 @@ export function PollFields({ draft, poll, isEdit }) {
   const flag = (name, text) =>
     html`<label><input type="checkbox" name=${name} checked=${Boolean(poll[name])} onChange=${() => set({ [name]: !poll[name] })} /> ${text}</label>`;
   const filled = poll.options.map((option) => option.trim()).filter(Boolean);
-  return html`<div class="poll-fields" role="group" aria-label="Poll" onKeyDown=${(/** @type {KeyboardEvent} */ event) => event.target instanceof HTMLInputElement && keepOpen(event)}>
+  return html`<div class="poll-fields" role="group" aria-label=${t("Poll")} onKeyDown=${(/** @type {KeyboardEvent} */ event) => event.target instanceof HTMLInputElement && keepOpen(event)}>
     ${poll.options.map(
       (option, index) =>
         html`<input
@@ -128,20 +134,20 @@ export function PollFields({ draft, poll, isEdit }) {
           dir="auto"
           maxlength="100"
           value=${option}
-          placeholder=${`Option ${index + 1}`}
-          aria-label=${`Option ${index + 1}`}
+          placeholder=${t("Option {number}", { number: index + 1 })}
+          aria-label=${t("Option {number}", { number: index + 1 })}
           onInput=${(/** @type {{ target: HTMLInputElement }} */ { target }) => set({ options: poll.options.with(index, target.value) })}
         />`,
     )}
     <p>
-      ${poll.options.length < OPTIONS_MAX && html`<button type="button" class="link" data-action="add-option" onClick=${() => set({ options: [...poll.options, ""] })}>Add option</button>`}
-      <select aria-label="Poll duration" value=${poll.expires_in ?? ""} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => set({ expires_in: Number(target.value) || undefined })}>
-        ${!poll.expires_in && html`<option value="">Keep the end</option>`}
-        ${Object.entries(DURATIONS).map(([text, seconds]) => html`<option value=${seconds}>${text}</option>`)}
+      ${poll.options.length < OPTIONS_MAX && html`<button type="button" class="link" data-action="add-option" onClick=${() => set({ options: [...poll.options, ""] })}>${t("Add option")}</button>`}
+      <select aria-label=${t("Poll duration")} value=${poll.expires_in ?? ""} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => set({ expires_in: Number(target.value) || undefined })}>
+        ${!poll.expires_in && html`<option value="">${t("Keep the end")}</option>`}
+        ${DURATIONS.map((seconds) => html`<option value=${seconds}>${duration(seconds)}</option>`)}
       </select>
-      ${flag("multiple", "Multiple choice")} ${!isEdit && flag("hide_totals", "Hide results until the end")}
+      ${flag("multiple", t("Multiple choice"))} ${!isEdit && flag("hide_totals", t("Hide results until the end"))}
     </p>
-    ${new Set(filled).size < filled.length && html`<p role="alert">The options must differ.</p>`}
-    ${isEdit && html`<p class="hint">Changing the options resets the votes.</p>`}
+    ${new Set(filled).size < filled.length && html`<p role="alert">${t("The options must differ.")}</p>`}
+    ${isEdit && html`<p class="hint">${t("Changing the options resets the votes.")}</p>`}
   </div>`;
 }

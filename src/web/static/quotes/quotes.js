@@ -1,10 +1,10 @@
-// The menu items about quotes: writing one, listing them, revoking one, and choosing who may quote.
+// The menu items about quotes: listing them, revoking one, and choosing who may quote.
 
 import { html, useState } from "../vendor/preact-htm.js";
 import { get, put } from "../api.js";
-import { quote } from "../compose.js";
-import { closeDialog, confirm, openAnswer, openDialog, useForm } from "../dialog.js";
 import { Quote } from "../components/embeds.js";
+import { closeDialog, confirm, openAnswer, openDialog, useForm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { act } from "../outbox.js";
 import { keepPost } from "../posts.js";
@@ -19,7 +19,7 @@ const QUOTES_MAX = 40;
 
 /** The options of a `select` for a quote policy. */
 export const policyOptions = () =>
-  Object.entries({ public: "Anyone", followers: "Followers only", nobody: "Only me" }).map(([value, text]) => html`<option value=${value}>${text}</option>`);
+  Object.entries({ public: t("Anyone"), followers: t("Followers only"), nobody: t("Only me") }).map(([value, text]) => html`<option value=${value}>${text}</option>`);
 
 /** @param {{ status: Status }} props */
 function Policy({ status }) {
@@ -29,31 +29,30 @@ function Policy({ status }) {
     closeDialog();
   });
   return html`<form class="form" onSubmit=${onSubmit}>
-    <label>Who can quote this post <select value=${policy} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => setPolicy(target.value)}>${policyOptions()}</select></label>
-    <p class="hint">Existing quotes stay. You can remove your post from each in its menu.</p>
+    <label>${t("Who can quote this post")} <select value=${policy} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => setPolicy(target.value)}>${policyOptions()}</select></label>
+    <p class="hint">${t("Existing quotes stay. You can remove your post from each in its menu.")}</p>
     ${error && html`<p role="alert">${error}</p>`}
-    <div class="choices"><button class="button" disabled=${isBusy}>Save</button></div>
+    <div class="choices"><button class="button" disabled=${isBusy}>${t("Save")}</button></div>
   </form>`;
 }
 
 /** @param {Status} status */
 const showQuotes = ({ id }) =>
   openAnswer(
-    "Recent quotes",
+    t("Recent quotes"),
     get(`/api/v1/statuses/${id}/quotes?limit=${QUOTES_MAX}`),
     (/** @type {Status[]} */ quotes) => html`<div onClick=${closeDialog}>${quotes.map((one) => html`<${Quote} quote=${{ state: "accepted", quoted_status: one }} />`)}</div>`,
   );
 
-/** @param {Status} status @returns {[string, string, () => void][]} */
+/** @param {Status} status */
 export function quoteItems(status) {
   const quoted = status.quote?.quoted_status;
   /** @param {Status} post */
   const isOwn = (post) => post.account.id === me.value?.id;
   const revoke = () => act(`/api/v1/statuses/${quoted?.id}/quotes/${status.id}/revoke`);
   return [
-    me.value && status.quote_approval.current_user === "automatic" && ["quote", "Quote", () => quote(status)],
-    status.quotes_count > 0 && ["search", `View quotes (${status.quotes_count})`, () => showQuotes(status)],
-    isOwn(status) && ["public", "unlisted"].includes(status.visibility) && ["lock", "Who can quote", () => openDialog("Quote settings", () => html`<${Policy} status=${status} />`)],
-    quoted && isOwn(quoted) && !isOwn(status) && ["undo", "Remove my post from this quote", () => confirm("Remove your post from this quote?", "Remove", revoke)],
+    status.quotes_count > 0 && ["search", t("View quotes ({count})", { count: status.quotes_count }), () => showQuotes(status)],
+    isOwn(status) && ["public", "unlisted"].includes(status.visibility) && ["lock", t("Who can quote"), () => openDialog(t("Quote settings"), () => html`<${Policy} status=${status} />`)],
+    quoted && isOwn(quoted) && !isOwn(status) && ["undo", t("Remove my post from this quote"), () => confirm(t("Remove your post from this quote?"), t("Remove"), revoke)],
   ].filter(Boolean);
 }

@@ -2,12 +2,13 @@
 
 import { html, useState } from "../vendor/preact-htm.js";
 import { patch } from "../api.js";
+import { defaultVisibility, visibilityOptions } from "../components/visibility.js";
 import { useForm } from "../dialog.js";
+import { rich, t } from "../lib/i18n.js";
 import { me, setMe } from "../me.js";
 import { keepPerson, notice } from "../posts.js";
 import { policyOptions } from "../quotes/quotes.js";
 import { useSignal } from "../signal.js";
-import { defaultVisibility, visibilityOptions } from "../components/visibility.js";
 
 export function PrivacySettings() {
   const account = useSignal(me);
@@ -18,7 +19,7 @@ export function PrivacySettings() {
     setMe(saved);
     keepPerson(saved);
     setChanges({});
-    notice.set("Privacy settings saved.");
+    notice.set(t("Privacy settings saved."));
   });
   if (!account) return null;
   /** @param {{ target: HTMLSelectElement }} event */
@@ -28,16 +29,16 @@ export function PrivacySettings() {
   /** @param {{ target: HTMLInputElement }} event */
   const onToggle = ({ target }) => setChanges({ ...changes, [target.name]: target.checked });
   return html`<section class="settings" data-about="privacy">
-    <h2>Privacy</h2>
+    <h2>${t("Privacy")}</h2>
     <form class="form" onSubmit=${onSubmit}>
       <label>
-        Default post visibility
+        ${t("Default post visibility")}
         <select name="privacy" value=${changes.source?.privacy ?? defaultVisibility()} onChange=${onVisibility}>
           ${visibilityOptions(["public", "unlisted", "private"])}
         </select>
       </label>
       <label>
-        Who can quote your posts
+        ${t("Who can quote your posts")}
         <select name="quote_policy" value=${changes.source?.quote_policy ?? account.source?.quote_policy} onChange=${onPolicy}>
           ${policyOptions()}
         </select>
@@ -45,22 +46,22 @@ export function PrivacySettings() {
       <div>
         <label class="check">
           <input type="checkbox" name="locked" aria-describedby="locked-hint" checked=${changes.locked ?? account.locked} onChange=${onToggle} />
-          Lock account
+          ${t("Lock account")}
         </label>
         <p class="hint" id="locked-hint">
-          New followers need your approval in <a href="/follow_requests">Follow requests</a>. Your public posts stay public.
+          ${rich("New followers need your approval in {link}. Your public posts stay public.", { link: html`<a href="/follow_requests">${t("Follow requests")}</a>` })}
         </p>
       </div>
       <label class="check">
         <input type="checkbox" name="indexable" checked=${changes.indexable ?? account.indexable} onChange=${onToggle} />
-        Include public posts in search results
+        ${t("Include public posts in search results")}
       </label>
       <label class="check">
         <input type="checkbox" name="hide_collections" checked=${changes.hide_collections ?? account.hide_collections} onChange=${onToggle} />
-        Hide follows and followers
+        ${t("Hide follows and followers")}
       </label>
       ${error && html`<p role="alert">${error}</p>`}
-      <div class="choices"><button class="button" data-action="save-privacy" disabled=${isBusy}>Save</button></div>
+      <div class="choices"><button class="button" data-action="save-privacy" disabled=${isBusy}>${t("Save")}</button></div>
     </form>
   </section>`;
 }

@@ -3,10 +3,11 @@
 import { html, useState } from "../vendor/preact-htm.js";
 import { remove } from "../api.js";
 import { FileButton, PICTURE_TYPES } from "../composer/attach.js";
+import { t } from "../lib/i18n.js";
+import { sendFile } from "../lib/uploads.js";
 import { me, setMe } from "../me.js";
 import { keepPerson } from "../posts.js";
 import { useSignal } from "../signal.js";
-import { sendFile } from "../lib/uploads.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
 
@@ -37,12 +38,12 @@ function Choice({ name, onChange }) {
   return html`<div class="picture-choice" data-picture=${name}>
     <img class=${name} src=${url} alt="" />
     <${FileButton} class="quiet-button" accept=${PICTURE_TYPES} disabled=${isBusy} onFiles=${upload}>
-      ${isBusy && html`<span class="busy" aria-hidden="true"></span>`} Change ${name}
+      ${isBusy && html`<span class="busy" aria-hidden="true"></span>`} ${name === "avatar" ? t("Change avatar") : t("Change header")}
     <//>
     ${
       isUploaded(url) &&
-      html`<button type="button" class="link" aria-label=${`Remove ${name}`} disabled=${isBusy} onClick=${() => save(remove(`/api/v1/profile/${name}`))}>
-        Remove
+      html`<button type="button" class="link" aria-label=${name === "avatar" ? t("Remove avatar") : t("Remove header")} disabled=${isBusy} onClick=${() => save(remove(`/api/v1/profile/${name}`))}>
+        ${t("Remove")}
       </button>`
     }
     ${error && html`<p role="alert">${error}</p>`}

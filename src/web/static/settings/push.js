@@ -9,17 +9,17 @@ import { isStaff } from "../site/site.js";
 
 const PATH = "/api/v1/push/subscription";
 const ALERTS = {
-  mention: "Mentions and messages",
-  follow: "New followers",
-  follow_request: "Follow requests",
-  favourite: "Likes",
-  reblog: "Boosts",
-  quote: "Quotes",
-  poll: "Ended polls",
-  status: "Posts by accounts you enabled notifications for",
+  mention: t("Mentions and messages"),
+  follow: t("New followers"),
+  follow_request: t("Follow requests"),
+  favourite: t("Likes"),
+  reblog: t("Boosts"),
+  quote: t("Quotes"),
+  poll: t("Ended polls"),
+  status: t("Posts by accounts you enabled notifications for"),
 };
 const STAFF_ALERTS = { "admin.report": t("New reports"), "admin.sign_up": t("New sign-ups") };
-const POLICIES = { all: "Everyone", followed: "People you follow", follower: "Your followers" };
+const POLICIES = { all: t("Everyone"), followed: t("People you follow"), follower: t("Your followers") };
 
 const pushManager = async () => (await navigator.serviceWorker.ready).pushManager;
 
@@ -40,9 +40,9 @@ async function unsubscribe() {
 /** @returns {Promise<Subscription>} */
 async function subscribe() {
   // First, because Safari asks only in direct response to a tap.
-  if ((await Notification.requestPermission()) !== "granted") throw new Error("Allow notifications for this site in your browser's settings.");
+  if ((await Notification.requestPermission()) !== "granted") throw new Error(t("Allow notifications for this site in your browser's settings."));
   const key = (await get("/api/v2/instance", {})).configuration.vapid.public_key;
-  if (!key) throw new Error("This server cannot send push notifications right now. Try again later.");
+  if (!key) throw new Error(t("This server cannot send push notifications right now. Try again later."));
   const manager = await pushManager();
   // An earlier one may belong to another account, or to another key.
   await (await manager.getSubscription())?.unsubscribe();
@@ -81,14 +81,14 @@ function Controls() {
   return html`<div class="form">
     <label class="check">
       <input type="checkbox" role="switch" name="push" checked=${Boolean(subscription)} disabled=${isBusy} onChange=${onSwitch} />
-      Notify me on this device, even when the site is closed
+      ${t("Notify me on this device, even when the site is closed")}
     </label>
     ${error && html`<p role="alert">${error}</p>`}
     ${
       subscription &&
       html`${Object.entries({ ...ALERTS, ...(isStaff() && STAFF_ALERTS) }).map(alert)}
         <label>
-          From
+          ${t("From")}
           <select name="policy" value=${subscription.policy} onChange=${onPolicy}>
             ${Object.entries(POLICIES).map(([value, label]) => html`<option key=${value} value=${value}>${label}</option>`)}
           </select>
@@ -97,11 +97,11 @@ function Controls() {
   </div>`;
 }
 
+export function PushControls() {
+  if ("serviceWorker" in navigator && "PushManager" in window && "Notification" in window) return html`<${Controls} />`;
+  return html`<p class="hint">${t("This browser cannot receive push notifications here. On an iPhone or iPad, add this site to your Home Screen first.")}</p>`;
+}
+
 export default function View() {
-  const isSupported = "serviceWorker" in navigator && "PushManager" in window && "Notification" in window;
-  const advice = "This browser cannot receive push notifications here. On an iPhone or iPad, add this site to your Home Screen first.";
-  return html`<section class="settings" data-about="push">
-    <h2>Push notifications</h2>
-    ${isSupported ? html`<${Controls} />` : html`<p>${advice}</p>`}
-  </section>`;
+  return html`<section class="settings" data-about="push"><h2>${t("Push notifications")}</h2><${PushControls} /></section>`;
 }

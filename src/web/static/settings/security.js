@@ -1,9 +1,10 @@
 // The sections of Settings for two-factor authentication and the e-mail address.
 
 import { html, useEffect } from "../vendor/preact-htm.js";
-import { PasswordField } from "../access.js";
 import { post, put, remove } from "../api.js";
+import { PasswordField } from "../components/password.js";
 import { closeDialog, openDialog, useForm } from "../dialog.js";
+import { rich, t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { go, place } from "../router.js";
 
@@ -18,10 +19,10 @@ function Guarded({ action, send, hasPassword = true, children }) {
   const submit = (form, until) => send(Object.fromEntries(new FormData(form)), until);
   const { onSubmit, isBusy, error } = useForm(submit);
   return html`<form class="form" onSubmit=${onSubmit}>
-    ${children} ${hasPassword && html`<${PasswordField} label="Current password" name="current_password" required />`}
+    ${children} ${hasPassword && html`<${PasswordField} label=${t("Current password")} name="current_password" required />`}
     ${error && html`<p role="alert">${error}</p>`}
     <div class="choices">
-      <button type="button" class="quiet-button" onClick=${closeDialog}>Cancel</button>
+      <button type="button" class="quiet-button" onClick=${closeDialog}>${t("Cancel")}</button>
       <button class="button" data-action="confirm" disabled=${isBusy}>${action}</button>
     </div>
   </form>`;
@@ -30,12 +31,12 @@ function Guarded({ action, send, hasPassword = true, children }) {
 /** @param {string[]} codes */
 function showRecoveryCodes(codes) {
   openDialog(
-    "Save your recovery codes",
+    t("Save your recovery codes"),
     () =>
       html`<div class="form">
-        <p class="hint">Each code replaces your authenticator app for one login. They are not shown again.</p>
-        <textarea aria-label="Recovery codes" name="recovery_codes" rows="10" readonly value=${codes.join("\n")}></textarea>
-        <div class="choices"><button class="button" data-action="done" onClick=${closeDialog}>I have saved them</button></div>
+        <p class="hint">${t("Each code replaces your authenticator app for one login. They are not shown again.")}</p>
+        <textarea aria-label=${t("Recovery codes")} name="recovery_codes" rows="10" readonly value=${codes.join("\n")}></textarea>
+        <div class="choices"><button class="button" data-action="done" onClick=${closeDialog}>${t("I have saved them")}</button></div>
       </div>`,
   );
 }
@@ -50,12 +51,12 @@ async function turnOn(onChange) {
   };
   const side = qr.width + 8;
   openDialog(
-    "Set up two-factor authentication",
+    t("Set up two-factor authentication"),
     () =>
-      html`<${Guarded} action="Turn on" send=${send}>
-        <svg class="qr" role="img" aria-label="QR code for your authenticator app" viewBox="-4 -4 ${side} ${side}"><path d=${qr.path} /></svg>
-        <p class="hint">Scan this with an authenticator app, <a href=${uri}>open it in one</a>, or enter this key: <code data-about="secret">${secret.match(/.{4}/g).join(" ")}</code></p>
-        <label>Code from the app <input name="otp_attempt" required inputmode="numeric" autocomplete="one-time-code" /></label>
+      html`<${Guarded} action=${t("Turn on")} send=${send}>
+        <svg class="qr" role="img" aria-label=${t("QR code for your authenticator app")} viewBox="-4 -4 ${side} ${side}"><path d=${qr.path} /></svg>
+        <p class="hint">${rich("Scan this with an authenticator app, {link}, or enter this key:", { link: html`<a href=${uri}>${t("open it in one")}</a>` })} <code data-about="secret">${secret.match(/.{4}/g).join(" ")}</code></p>
+        <label>${t("Code from the app")} <input name="otp_attempt" required inputmode="numeric" autocomplete="one-time-code" /></label>
       <//>`,
   );
 }
@@ -73,7 +74,7 @@ export default function Security({ access, onChange }) {
     const code = place.value.query.get("confirm");
     if (!code) return;
     go("/settings", { replace: true });
-    post("/api/gaggle/email/confirm", { code }).then(() => done("E-mail address confirmed."), (error) => notice.set(error.message));
+    post("/api/gaggle/email/confirm", { code }).then(() => done(t("E-mail address confirmed.")), (error) => notice.set(error.message));
   }, []);
   /** @type {(title: string, action: string, path: string, text: string) => () => void} */
   const askToRemove = (title, action, path, text) => () => {
@@ -82,39 +83,39 @@ export default function Security({ access, onChange }) {
     openDialog(title, () => html`<${Guarded} action=${action} hasPassword=${hasPassword} send=${send} />`);
   };
   /** @type {(fields: Fields, until?: AbortSignal) => Promise<void>} */
-  const saveAddress = (fields, until) => put("/api/gaggle/email", fields, until).then(() => done("Open the link that was sent to this address."));
+  const saveAddress = (fields, until) => put("/api/gaggle/email", fields, until).then(() => done(t("Open the link that was sent to this address.")));
   const editAddress = () =>
     openDialog(
-      "E-mail address",
+      t("E-mail address"),
       () =>
-        html`<${Guarded} action="Send confirmation" hasPassword=${hasPassword} send=${saveAddress}>
-          <label>E-mail address <input name="email" type="email" required autofocus autocomplete="email" defaultValue=${email?.address} /></label>
+        html`<${Guarded} action=${t("Send confirmation")} hasPassword=${hasPassword} send=${saveAddress}>
+          <label>${t("E-mail address")} <input name="email" type="email" required autofocus autocomplete="email" defaultValue=${email?.address} /></label>
         <//>`,
     );
-  const turnOff = askToRemove("Turn off two-factor authentication?", "Turn off", "/api/gaggle/totp", "Two-factor authentication is off.");
-  const removeAddress = askToRemove("Remove your e-mail address?", "Remove", "/api/gaggle/email", "E-mail address removed.");
+  const turnOff = askToRemove(t("Turn off two-factor authentication?"), t("Turn off"), "/api/gaggle/totp", t("Two-factor authentication is off."));
+  const removeAddress = askToRemove(t("Remove your e-mail address?"), t("Remove"), "/api/gaggle/email", t("E-mail address removed."));
   return html`${
       (access.can_send_email || email) &&
       html`<section class="settings" data-about="email">
-        <h2>E-mail address</h2>
+        <h2>${t("E-mail address")}</h2>
         <p>
-          ${!email && "Add an address to reset a forgotten password. Other users cannot see it."}
-          ${email && (email.confirmed ? `Password resets go to ${email.address}.` : `${email.address} is not confirmed yet. Open the link that was sent to it.`)}
+          ${!email && t("Add an address to reset a forgotten password. Other users cannot see it.")}
+          ${email && (email.confirmed ? t("Password resets go to {address}.", { address: email.address }) : t("{address} is not confirmed yet. Open the link that was sent to it.", { address: email.address }))}
         </p>
         <p class="choices">
-          ${email && html`<button class="quiet-button" onClick=${removeAddress}>Remove address</button>`}
-          ${access.can_send_email && html`<button class="quiet-button" data-action="edit-email" onClick=${editAddress}>${email ? "Change" : "Add"} address</button>`}
+          ${email && html`<button class="quiet-button" onClick=${removeAddress}>${t("Remove address")}</button>`}
+          ${access.can_send_email && html`<button class="quiet-button" data-action="edit-email" onClick=${editAddress}>${email ? t("Change address") : t("Add address")}</button>`}
         </p>
       </section>`
     }
     ${
       hasPassword &&
       html`<section class="settings" data-about="totp">
-        <h2>Two-factor authentication</h2>
-        <p>${totp ? `It is on. Recovery codes left: ${totp.recovery_codes}.` : "Require a code from an authenticator app at every login by password."}</p>
+        <h2>${t("Two-factor authentication")}</h2>
+        <p>${totp ? t("It is on. Recovery codes left: {count}.", { count: totp.recovery_codes }) : t("Require a code from an authenticator app at every login by password.")}</p>
         <p class="choices">
           <button class="quiet-button" data-action="totp" onClick=${totp ? turnOff : () => turnOn(onChange).catch((error) => notice.set(error.message))}>
-            ${totp ? "Turn off" : "Set up"}
+            ${totp ? t("Turn off") : t("Set up")}
           </button>
         </p>
       </section>`

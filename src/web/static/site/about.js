@@ -2,40 +2,53 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { useLoaded } from "../admin/parts.js";
-import { AnnouncementCard } from "./announcements.js";
-import { content } from "../content.js";
+import { Placeholders } from "../components/placeholders.js";
+import { t } from "../lib/i18n.js";
 import { useSignal } from "../signal.js";
-import { announcements } from "./site.js";
 import { Top } from "../top.js";
+import { AnnouncementCard } from "./announcements.js";
+import { announcements } from "./site.js";
+
+/** The elements that the server renders from Markdown. */
+const ELEMENTS = /^(p|h[2-6]|ul|ol|li|blockquote|pre|code|em|strong|del|br|hr)$/;
+
+/** @type {(node: Node) => unknown} Copies known elements without their attributes, and links with safe schemes. The rest becomes text. */
+function convert(node) {
+  if (!(node instanceof Element)) return node.textContent;
+  const children = [...node.childNodes].map(convert);
+  const href = node.getAttribute("href") ?? "";
+  if (/^(https?:|mailto:|\/)/i.test(href)) return html`<a href=${href} rel="nofollow noopener noreferrer">${children}</a>`;
+  return ELEMENTS.test(node.localName) ? html`<${node.localName} start=${node.getAttribute("start") ?? undefined}>${children}<//>` : children;
+}
 
 /** @param {{ title: string, name: string }} props */
 function Document({ title, name }) {
   const [found] = useLoaded(`/api/v1/instance/${name}`);
-  return found && html`<section class="settings prose"><h2 dir="auto">${title}</h2><div dir="auto">${content(found.content)}</div></section>`;
+  return found && html`<section class="settings prose"><h2 dir="auto">${title}</h2><div dir="auto">${[...new DOMParser().parseFromString(found.content, "text/html").body.childNodes].map(convert)}</div></section>`;
 }
 
 export default function About() {
   const [instance, , error] = useLoaded("/api/v2/instance");
   /** @type {import("./announcements.js").Announcement[]} */
   const all = useSignal(announcements);
-  const top = html`<${Top} title="About" hasBack />`;
-  if (!instance) return html`${top}${error && html`<p class="empty" role="alert">${error}</p>`}`;
+  const top = html`<${Top} title=${t("About")} hasBack />`;
+  if (!instance) return html`${top}${error ? html`<p class="empty" role="alert">${error}</p>` : html`<${Placeholders} />`}`;
   const { title, contact, configuration } = instance;
   /** @type {import("./site.js").Rule[]} */
   const rules = instance.rules;
   const isAddress = /^[^\s@:]+@[^\s@]+$/.test(contact.email);
   return html`${top}
     <${Document} title=${title} name="extended_description" />
-    ${rules.length > 0 && html`<section class="settings prose"><h2>Rules</h2><ol>${rules.map(({ text }) => html`<li dir="auto">${text}</li>`)}</ol></section>`}
+    ${rules.length > 0 && html`<section class="settings prose"><h2>${t("Rules")}</h2><ol>${rules.map(({ text }) => html`<li dir="auto">${text}</li>`)}</ol></section>`}
     ${
       (contact.email || contact.account) &&
       html`<section class="settings prose">
-        <h2>Contact</h2>
+        <h2>${t("Contact")}</h2>
         ${contact.account && html`<p><a href="/@${contact.account.acct}">@${contact.account.acct}</a></p>`}
         ${contact.email && html`<p>${isAddress ? html`<a href="mailto:${contact.email}">${contact.email}</a>` : contact.email}</p>`}
       </section>`
     }
     ${[...all].reverse().map((one) => html`<${AnnouncementCard} key=${one.id} of=${one} />`)}
-    <${Document} title="Privacy" name="privacy_policy" />
-    ${configuration.urls.terms_of_service && html`<${Document} title="Terms of service" name="terms_of_service" />`}`;
+    <${Document} title=${t("Privacy")} name="privacy_policy" />
+    ${configuration.urls.terms_of_service && html`<${Document} title=${t("Terms of service")} name="terms_of_service" />`}`;
 }

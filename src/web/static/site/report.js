@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { post, put } from "../api.js";
 import { closeDialog, useForm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
 import { forgetPost, notice } from "../posts.js";
 import { useSignal } from "../signal.js";
 import { focusTitle, loadSite, site } from "./site.js";
@@ -12,7 +13,7 @@ import { focusTitle, loadSite, site } from "./site.js";
 /** @typedef {import("./site.js").Rule} Rule */
 
 /** @type {Record<string, string>} */
-export const CATEGORIES = { spam: "Spam", legal: "Illegal content", violation: "Breaks a rule", other: "Something else" };
+export const CATEGORIES = { spam: t("Spam"), legal: t("Illegal content"), violation: t("Breaks a rule"), other: t("Something else") };
 
 /** @param {{ account: Account, status?: Status }} props */
 export function ReportForm({ account, status }) {
@@ -26,13 +27,13 @@ export function ReportForm({ account, status }) {
     const report = { account_id: account.id, status_ids: status ? [status.id] : [], category, rule_ids: data.getAll("rule"), comment: data.get("comment") };
     await post("/api/v1/reports", report, { "Idempotency-Key": key }, until);
     closeDialog();
-    notice.set("Thank you. The moderators have your report.");
+    notice.set(t("Thank you. The moderators have your report."));
   });
   const categories = Object.entries(CATEGORIES).filter(([value]) => value !== "violation" || rules.length > 0);
   const isRestricted = status?.visibility === "private" || status?.visibility === "direct";
   return html`<form class="form" onSubmit=${onSubmit}>
     <label>
-      What is the problem?
+      ${t("What is the problem?")}
       <select name="category" value=${category} onChange=${(/** @type {any} */ event) => setCategory(event.target.value)}>
         ${categories.map(([value, text]) => html`<option value=${value}>${text}</option>`)}
       </select>
@@ -40,17 +41,17 @@ export function ReportForm({ account, status }) {
     ${
       category === "violation" &&
       html`<fieldset>
-        <legend>Which rules?</legend>
+        <legend>${t("Which rules?")}</legend>
         ${rules.map(({ id, text }) => html`<label class="check" dir="auto"><input type="checkbox" name="rule" value=${id} /> ${text}</label>`)}
       </fieldset>`
     }
-    <label>Comment (optional) <textarea name="comment" rows="3" maxlength="1000" dir="auto"></textarea></label>
+    <label>${t("Comment (optional)")} <textarea name="comment" rows="3" maxlength="1000" dir="auto"></textarea></label>
     <p class="hint">
-      Moderators see who sent a report. @${account.acct} is not notified.
-      ${isRestricted && " This post is not public: reporting it lets the moderators read it."}
+      ${t("Moderators see who sent a report. @{name} is not notified.", { name: account.acct })}
+      ${isRestricted && ` ${t("This post is not public: reporting it lets the moderators read it.")}`}
     </p>
     ${error && html`<p role="alert">${error}</p>`}
-    <button class="button" data-action="send-report" disabled=${isBusy}>Send report</button>
+    <button class="button" data-action="send-report" disabled=${isBusy}>${t("Send report")}</button>
   </form>`;
 }
 
@@ -61,11 +62,11 @@ export function RemoveForm({ status }) {
     closeDialog();
     forgetPost(status.id);
     focusTitle();
-    notice.set("Post removed.");
+    notice.set(t("Post removed."));
   });
   return html`<form class="form" onSubmit=${onSubmit}>
-    <p>It will be hidden from everybody. You can restore it under Administration.</p>
+    <p>${t("It will be hidden from everybody. You can restore it under Administration.")}</p>
     ${error && html`<p role="alert">${error}</p>`}
-    <button class="button danger" data-action="confirm" disabled=${isBusy}>Remove</button>
+    <button class="button danger" data-action="confirm" disabled=${isBusy}>${t("Remove")}</button>
   </form>`;
 }

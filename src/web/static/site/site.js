@@ -1,17 +1,14 @@
-// The site's name and icon, and the entry points of what loads on demand: announcements, reports and administration.
+// The site's name and icon, its announcements, and the user's role.
 
-import { html, useEffect } from "../vendor/preact-htm.js";
+import { html } from "../vendor/preact-htm.js";
 import { get, post, remove } from "../api.js";
-import { openAnswer } from "../dialog.js";
-import { isLive } from "../live.js";
+import { t } from "../lib/i18n.js";
 import { findMe, me } from "../me.js";
-import { onDemand } from "../lib/on-demand.js";
 import { notice } from "../posts.js";
 import { go } from "../router.js";
 import { Signal, useSignal } from "../signal.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
-/** @typedef {import("../lib/entities.js").Status} Status */
 /** @typedef {{ id: string, text: string }} Rule */
 
 const KEPT = "site";
@@ -32,7 +29,7 @@ export const isAdmin = () => me.value?.role?.name === "Admin";
 export const SiteIcon = () => html`<img class="mark" src=${useSignal(site).icon ?? "/icon.svg"} alt="" width="32" height="32" />`;
 
 export const Tagline = () =>
-  html`<p dir="auto">${useSignal(site).description ?? "A microblog that does not go down."}</p><p><a href="/about">About this site</a></p>`;
+  html`<p dir="auto">${useSignal(site).description ?? t("A microblog that does not go down.")}</p><p><a href="/about">${t("About this site")}</a></p>`;
 
 export const focusTitle = () => /** @type {HTMLElement | null} */ (document.querySelector("main h1"))?.focus({ preventScroll: true });
 
@@ -47,11 +44,11 @@ export function AdminOffer() {
     else focusTitle();
   };
   return html`<section class="announcement" aria-labelledby="offer">
-    <h2 id="offer">You are the first user of this site</h2>
-    <p>As its admin you can name it, write its rules, invite others and moderate.</p>
+    <h2 id="offer">${t("You are the first user of this site")}</h2>
+    <p>${t("As its admin you can name it, write its rules, invite others and moderate.")}</p>
     <div class="admin-actions">
-      <button class="button" data-action="accept-offer" onClick=${() => decide(post)}>Become the admin</button>
-      <button class="quiet-button" data-action="decline-offer" onClick=${() => decide(remove)}>No, thanks</button>
+      <button class="button" data-action="accept-offer" onClick=${() => decide(post)}>${t("Become the admin")}</button>
+      <button class="quiet-button" data-action="decline-offer" onClick=${() => decide(remove)}>${t("No, thanks")}</button>
     </div>
   </section>`;
 }
@@ -71,29 +68,4 @@ export async function loadAnnouncements() {
 /** @param {string} event An event of the user's stream. */
 export function takeAnnouncementEvent(event) {
   if (event === "open" || event.startsWith("announcement")) loadAnnouncements();
-}
-
-const Unread = onDemand(() => import("./announcements.js"));
-
-export function Announcements() {
-  const isConnected = useSignal(isLive);
-  // A stream that resumes does not deliver the announcements that it missed.
-  useEffect(() => void (isConnected && loadAnnouncements()), [isConnected]);
-  const hasUnread = useSignal(announcements).some((/** @type {{ read: boolean }} */ { read }) => !read);
-  return hasUnread && html`<${Unread} />`;
-}
-
-/**
- * The items that the menu of another user's profile or post has for reporting and moderating it.
- * @param {Account} account
- * @param {Status} [status]
- */
-export function moderationItems(account, status) {
-  /** @type {(label: string, form: "ReportForm" | "RemoveForm") => () => void} */
-  const open = (label, form) => () =>
-    openAnswer(label, import("./report.js"), (/** @type {any} */ forms) => html`<${forms[form]} account=${account} status=${status} />`);
-  const report = ["flag", status ? "Report post" : "Report account", open(`Report @${account.acct}`, "ReportForm")];
-  if (!isStaff()) return [report];
-  const moderate = ["shield", `Moderate @${account.acct}`, () => go(`/admin/accounts?q=${encodeURIComponent(account.acct)}`)];
-  return [report, null, moderate, ...(status ? [["trash", "Remove post", open("Remove this post?", "RemoveForm")]] : [])];
 }

@@ -1,0 +1,120 @@
+// A conversation as a chat: all direct messages among one set of accounts, whichever threads they belong to.
+
+import { html, useEffect, useRef, useState } from "../vendor/preact-htm.js";
+import { get } from "../api.js";
+import { Placeholders, ViewPlaceholder } from "../components/placeholders.js";
+import { OPERATOR_NOTE } from "../components/visibility.js";
+import { Compose } from "../compose.js";
+import { Menu } from "../dialog.js";
+import { icon } from "../icons.js";
+import { locale, t } from "../lib/i18n.js";
+import { isBefore, useList } from "../lists.js";
+import { me } from "../me.js";
+import { flip } from "../outbox.js";
+import { AvatarLink, bothNamesOf, richNameOf } from "../people.js";
+import { Edited, Text, addressOf, menuOf } from "../post.js";
+import { signalOf, written } from "../posts.js";
+import { go } from "../router.js";
+import { useSignal } from "../signal.js";
+import { fullTime } from "../time.js";
+import { Top } from "../top.js";
+import { chatWith, loadMoreConversations, useInbox, useMarkShownRead } from "./conversations.js";
+
+/** @typedef {import("../lib/entities.js").Account} Account */
+/** @typedef {import("../lib/entities.js").Conversation} Conversation */
+
+const PAGE = 40;
+const clock = new Intl.DateTimeFormat(locale, { timeStyle: "short" });
+const calendar = new Intl.DateTimeFormat(locale, { dateStyle: "full" });
+
+/** @type {(status: { content: string }) => string} The HTML without the mentions that address it. */
+export function messageContent({ content }) {
+  return content.replace(/^<p>(<span class="h-card"><a [^>]*>@<span>[^<]*<\/span><\/a><\/span>( +|(?=<\/p>)))+/, "<p>");
+}
+
+/** @param {{ id: string, previous?: string, isGroup: boolean }} props */
+function Message({ id, previous, isGroup }) {
+  const [status, before] = [useSignal(signalOf(id)), useSignal(signalOf(previous))];
+  if (!status) return null;
+  const { account, created_at: at, favourites_count: likes } = status;
+  const isOwn = account.id === me.value?.id;
+  const day = calendar.format(new Date(at));
+  const text = messageContent(status);
+  const shown = text === "<p></p>" && status.media_attachments.length === 0 ? status : { ...status, content: text };
+  const items = [
+    ["like", status.favourited ? t("Remove like") : t("Like"), () => flip(status, "like")],
+    ["reply", t("Open thread"), () => go(addressOf(status))],
+    ...menuOf(status),
+  ];
+  return html`${(!before || calendar.format(new Date(before.created_at)) !== day) && html`<p class="day">${day}</p>`}
+    <article class="message ${isOwn ? "own" : ""}" tabindex="0" data-post=${id} data-author=${account.acct} aria-label="${bothNamesOf(account)}, ${fullTime(at)}">
+      ${!isOwn && html`<${AvatarLink} of=${account} size=${28} />`}
+      <div class="bubble">
+        ${isGroup && !isOwn && html`<p class="acct">@${account.acct}</p>`}
+        <${Text} status=${shown} />
+        <p class="when">
+          ${likes > 0 && html`<span role="img" aria-label=${t("{count} like|{count} likes", { count: likes })}>${icon("like")}</span>`}
+          ${status.edited_at && html`<${Edited} status=${status} />`}
+          <time datetime=${at}>${clock.format(new Date(at))}</time>
+        </p>
+      </div>
+      <${Menu} label=${t("More")} items=${items} />
+    </article>`;
+}
+
+/** @param {{ of: Conversation }} props */
+function History({ of: { id, accounts, last_status: last } }) {
+  const list = useList(`/api/gaggle/conversations/${id}/statuses?limit=${PAGE}`, { isKept: true });
+  const { ids, waiting, next, isBusy, error } = useSignal(list.state);
+  useEffect(() => void list.refresh(), [last]);
+  useEffect(() => list.reveal(), [waiting]);
+  // The API links to a next page even from the last one.
+  useEffect(() => void (ids.length % PAGE > 0 && list.more()), [next]);
+  useMarkShownRead(ids);
+  /** @type {string[]} */
+  const shown = ids.filter((/** @type {string} */ one) => signalOf(one).value);
+  shown.sort((one, other) => (isBefore(one, other) ? -1 : 1));
+  if (ids.length === 0 && isBusy) return html`<${Placeholders} rows=${3} />`;
+  return html`${error && html`<p class="empty" role="alert">${error}</p>`}
+    ${next && ids.length >= PAGE && html`<p class="day"><button class="quiet-button" data-action="older" onClick=${() => list.more()}>${t("Show older messages")}</button></p>`}
+    <div role="log" aria-label=${t("Messages")}>
+      ${shown.map((one, index) => html`<${Message} key=${one} id=${one} previous=${shown[index - 1]} isGroup=${accounts.length > 1} />`)}
+    </div>`;
+}
+
+/**
+ * The chat that a URL names: by the conversation's `id`, or by the ids of the accounts that it is `with`.
+ * @param {{ query: URLSearchParams }} props
+ */
+export function Chat({ query }) {
+  const { items, next, isLoaded } = useInbox();
+  const ids = query.get("with")?.split(",").filter((id) => /^\d+$/.test(id));
+  const address = ids && chatWith(ids.map((id) => ({ id })));
+  const conversation = items.find(({ id, accounts }) => (ids ? chatWith(accounts) === address : id === query.get("id")));
+  const [named, setNamed] = useState(null);
+  const [error, setError] = useState("");
+  const scroller = useRef();
+  useEffect(() => void (ids && Promise.all(ids.map((id) => get(`/api/v1/accounts/${id}`))).then(setNamed, (failure) => setError(failure.message))), []);
+  useEffect(() => void (!conversation && next && loadMoreConversations()), [next]);
+  useEffect(() => written.watch(() => scroller.current?.scrollTo(0, 0)), []);
+  /** @type {Account[] | null} */
+  const people = conversation?.accounts ?? named;
+  if (!people) {
+    const isMissing = error || (!ids && isLoaded && !next);
+    return isMissing ? html`<${Top} title=${t("Messages")} hasBack /><p class="empty">${t("This conversation is not available.")}</p>` : html`<${ViewPlaceholder} />`;
+  }
+  /** @type {Account[]} A note to self has no other participants. */
+  const shown = people.length > 0 ? people : [me.value];
+  const title = shown.map((one, index) => html`${index > 0 && ", "}<bdi>${richNameOf(one)}</bdi> <a class="acct" href="/@${one.acct}">@${one.acct}</a>`);
+  // A reply also reaches participants that the conversation no longer lists, so it needs a parent that names only these.
+  const last = conversation?.last_status;
+  const parent = last && chatWith([last.account, ...last.mentions]) === chatWith(people) ? last.id : undefined;
+  return html`<${Top} title=${title} hasBack />
+    <div class="chat" ref=${scroller}>
+      <div>
+        <p class="day">${OPERATOR_NOTE}</p>
+        ${conversation && html`<${History} key=${conversation.id} of=${conversation} />`}
+      </div>
+    </div>
+    <${Compose} purpose="message ${shown.map(({ id }) => id).sort().join()}" reply=${parent} to=${people} only="direct" />`;
+}
