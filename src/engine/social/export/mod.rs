@@ -241,7 +241,9 @@ impl Page<'_> {
         }
         let Some(row) = RequestRow::<Payload>::get(rows, entry.user, &entry.request) else { return false };
         let is_retry = row.entries.iter().any(|known| known.id() != entry.id && delivered.holds(known.id()));
-        row.entries.first().map(|first| first.content) == Some(entry::content(&entry.payload))
+        // Two attempts may name different exclusions. One that is not visible yet will count as the retry.
+        let first = row.entries.iter().find(|known| self.viewer.view.upto.holds(known.id()));
+        first.map(|first| first.content) == Some(entry::content(&entry.payload))
             && !is_retry
             && row.with_payload(rows, entry.user).payload.is_some()
     }

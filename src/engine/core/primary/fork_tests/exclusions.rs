@@ -193,3 +193,21 @@ fn clients_notice_nothing_of_the_tree() {
         assert!(response.contains("exclusions: None") && !response.contains("exclusions: Some"), "{response}");
     }
 }
+
+#[test]
+fn an_export_has_a_post_that_two_hosts_accepted_with_different_exclusions() {
+    let (mut earlier, mut later) = fork();
+    later.begin("a");
+    later.run(ANN, block());
+    let cursor = ExportCursor { held: later.held(), tables: None };
+    let retried = earlier.run(ANN, post(Visibility::Private, "retried"));
+    later.request(ANN, retried.request.clone(), post(Visibility::Private, "retried"));
+    // The first attempt is stored, but readers do not see it yet.
+    let high_watermark = later.held();
+    later.copy_log(&earlier);
+    let (key, query) = (operator_id(), Query::Export(cursor, Scope::All));
+    let request = QueryRequest { key, query, scope: Scope::All, readers: Readers::Everybody, high_watermark };
+    let Ok(QueryResponse::Exported { items, cursor, .. }) = request.evaluate(&later.rows) else { panic!() };
+    assert_eq!(Vec::from_iter(items.into_iter().map(|item| item.request)), [retried.request]);
+    assert!(later.export(&cursor.held).is_empty());
+}
