@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::replica::keys::Timestamp;
 use crate::social::model::collection::{Collection, Marker};
-use crate::social::model::post::{ConversationId, Post};
+use crate::social::model::post::{Audience, ConversationId, Post};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{Conversation, QueryResponse};
 use crate::social::tables::derived::{Derived, Index};
@@ -68,9 +68,10 @@ pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
 fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let (view, user) = (reader.viewer.view, reader.viewer.user);
     let viewer = reader.viewer;
-    // All messages have the same participants, so anybody else stops at the first.
+    // All messages have the same participants, so anybody else stops at the first. Their exclusions differ.
+    let participants = |audience: Audience| Audience { exclusions: None, ..audience };
     let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
-        .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).as_ref()));
+        .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).map(participants).as_ref()));
     let last = messages.find_map(|item| reader.read(&item))?;
     let is_after = |collection| {
         let marker = view.value(user, collection, &RecordKey::Id(id.0)).get::<Marker>();

@@ -211,3 +211,18 @@ fn an_export_has_a_post_that_two_hosts_accepted_with_different_exclusions() {
     assert_eq!(Vec::from_iter(items.into_iter().map(|item| item.request)), [retried.request]);
     assert!(later.export(&cursor.held).is_empty());
 }
+
+#[test]
+fn a_message_without_its_tree_does_not_hide_its_conversation() {
+    let (mut ours, Branch { wall, .. }) = fork_with_eve();
+    let first = ours.run(ANN, post(Visibility::Direct, "@bob @eve first"));
+    let mut theirs = Branch { wall, ..ours.clone() };
+    theirs.run(ANN, block());
+    theirs.run(ANN, post(Visibility::Direct, "@bob @eve second"));
+    ours.pad_to(&theirs);
+    theirs.run(ANN, post(Visibility::Direct, "@bob @eve third"));
+    ours.copy_log(&theirs);
+    let response = ours.query(UserId::of(&EVE), Query::Conversations { before: None, limit: 5 });
+    let Ok(QueryResponse::Conversations { found, .. }) = response else { panic!() };
+    assert_eq!(Vec::from_iter(found.iter().map(|one| one.last.post_id())), [first]);
+}
