@@ -106,6 +106,11 @@ class Story:
             self._install(machine)
         self.cluster.readdress("b", "10.46.1.2")
         self._follow(manual("three-machines.md", "Start the processes")[2:])
+        # Only the media's prefix is new, on every host, so that the old cluster's files are safe.
+        buckets = [json.loads(self._gaggle(one, "config", "get", "media.s3", "--json"))["value"] for one in MACHINES]
+        expect("the media buckets", set(buckets), {buckets[0]})
+        expect("the media's prefix", buckets[0].rstrip("0123456789"), f"{S3}/media/restored-")
+        before["settings"] = before["settings"].replace(f"{S3}/media", buckets[0])
         expect("the restored site", self._state(), before)
         # This needs open registration and the SMTP password.
         self.mailbox.messages.clear()
@@ -159,7 +164,7 @@ class Story:
             "posts": posts,
             "picture": run(None, "sha256sum", str(picture)),
             "export": sorted(json.loads(line)["id"] for line in self._gaggle("a", "export").splitlines()),
-            "settings": self._gaggle("a", "config", "get"),
+            "settings": self._gaggle("a", "config", "get", "--json"),
         }
 
 

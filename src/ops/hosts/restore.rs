@@ -2,6 +2,7 @@
 //!
 //! The whole backup is verified before anything is installed, and the topology file is written last. The machine gets new
 //! keys and becomes a new founder, so the backup's members do not count, and the old cluster's backups are never pruned.
+//! It also gets a new prefix in the media bucket: the old cluster may still run, and each would collect the other's files.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::Write;
@@ -17,13 +18,16 @@ use super::configuration::{ACME_CA, Configuration, NewCluster};
 use super::files::{Files, file_error};
 use super::init::NewMachine;
 use crate::backups::{BackupId, Fetched, Inventory, Source};
+use crate::clock::unix_time;
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::{HostId, UserId};
 use gaggle_base::topology::BackupTarget;
+use gaggle_base::topology::shared::{Location, Setting};
 use gaggle_client::hosts::{Member, Roster, render};
-use gaggle_node::files::Storage;
+use gaggle_node::files::{Storage, disk};
 use gaggle_node::runtime::{self, HostPlace, parse_topology, restore_to_bucket};
+use gaggle_node::settings::local;
 
 /// The keys of a topology file that describe the old machines.
 const MACHINE_KEYS: [&str; 4] = ["this_host", "data", "certs", "host"];
@@ -31,6 +35,8 @@ const MACHINE_KEYS: [&str; 4] = ["this_host", "data", "certs", "host"];
 const SITE_KEYS: [&str; 5] = ["url", "cert", "key", "behind_proxy", "floating_address"];
 /// The start of the name of a restore's temporary folder.
 const SCRATCH: &str = ".restore-";
+/// The setting with the URL of the media bucket.
+const MEDIA_BUCKET: &str = "media.s3";
 
 /// What the operator's flags change in the backup's settings.
 #[derive(Debug, Default)]
@@ -109,7 +115,8 @@ impl NewMachine {
         if changes.host.is_some_and(|wanted| wanted != host) {
             return Err(Error::invalid(format!("the backup {id} is of the host {host}")).hint("leave out --host"));
         }
-        let (configuration, secrets) = configuration(&fetched.inventory, changes)?;
+        let prefix = format!("restored-{}", unix_time().as_micros());
+        let (configuration, secrets) = configuration(&fetched.inventory, changes, &prefix)?;
         // The other tables may be valid only together with the cluster's settings, which are in the rows.
         let mut network = parse(&configuration.settings)?;
         network.retain(|key, _| ["cluster", "web", "acme", "dns"].contains(&key));
@@ -123,7 +130,10 @@ impl NewMachine {
         let (topology, settings) = parse_topology(&text, "").map_err(Error::invalid)?;
         let place = TopologyFile { path: self.path.clone(), topology, settings }.place(host);
 
-        let warnings = restore_data(fetched, &place, scratch, cancel)?;
+        let mut warnings = restore_data(fetched, &place, &prefix, scratch, cancel)?;
+        if let Some(url) = set_media_bucket(&fetched.inventory, &place, &prefix)? {
+            warnings.push(format!("{MEDIA_BUCKET} is now {url}; the old cluster's files stay until you delete them"));
+        }
         let (_, keys) = self.make_keys(host)?;
         secrets.iter().try_for_each(|(path, text)| write_secret(&self.folder().join(path), text))?;
         let own = Member { keys, founder: UserId::of(&keys[0]), ..self.draft(host) };
@@ -162,12 +172,13 @@ fn write_secret(path: &Path, text: &str) -> Result<(), Error> {
 fn restore_data(
     fetched: &Fetched<'_>,
     place: &HostPlace,
+    prefix: &str,
     scratch: &Path,
     cancel: &CancellationToken,
 ) -> Result<Vec<String>, Error> {
     let failed = |error| file_error(&place.folder(), &error);
     let (storage, has_bucket) =
-        (storage(&fetched.inventory, place, scratch)?, fetched.inventory.media_bucket.is_some());
+        (storage(&fetched.inventory, place, prefix, scratch)?, fetched.inventory.media_bucket.is_some());
     let (staged, outage) = (Mutex::new(Vec::new()), OnceLock::new());
     // The files of a bucket may not fit on this disk, so they are downloaded twice instead.
     let mut damaged = fetched.media(cancel, &|path, content| {
@@ -200,11 +211,30 @@ fn restore_data(
     Ok(lost.into_iter().chain(outage).collect())
 }
 
-/// The media storage that the backed-up host had.
-fn storage(inventory: &Inventory, place: &HostPlace, scratch: &Path) -> Result<Storage, Error> {
+/// The URL of a prefix below a bucket's URL.
+fn below(url: &str, prefix: &str) -> String {
+    format!("{}/{prefix}", url.trim_end_matches('/'))
+}
+
+/// Overrides the media bucket of the restored rows with a prefix below it. Returns the new URL, if there is a bucket.
+fn set_media_bucket(inventory: &Inventory, place: &HostPlace, prefix: &str) -> Result<Option<String>, Error> {
+    let location = Location::of(&place.topology, &place.base);
+    let copy = location.read();
+    // The rows may name a bucket that the backed-up host did not use yet.
+    let stored = copy.settings.get(MEDIA_BUCKET).and_then(|setting| setting.value.as_deref());
+    let Some(old) = inventory.media_bucket.as_deref().or(stored) else { return Ok(None) };
+    let (url, stamp) = (below(old, prefix), copy.next_stamp(disk::now()));
+    let setting = Setting { key: MEDIA_BUCKET.to_owned(), stamp, file_of: None, value: Some(url.clone()) };
+    local::merge(&location, vec![setting]).map_err(|error| file_error(&location.certs, &error))?;
+    Ok(Some(url))
+}
+
+/// The restored host's media storage: its disk, or a prefix below the bucket that the backed-up host had.
+fn storage(inventory: &Inventory, place: &HostPlace, prefix: &str, scratch: &Path) -> Result<Storage, Error> {
     let path = std::path::absolute(scratch.join("credentials")).map_err(|error| file_error(scratch, &error))?;
     let credentials = inventory.files.get("media.s3_credentials").map(|text| write_secret(&path, text)).transpose()?;
-    let target = inventory.media_bucket.as_ref().and_then(|url| BackupTarget::parse(url, credentials.map(|()| path)));
+    let url = inventory.media_bucket.as_deref().map(|url| below(url, prefix));
+    let target = url.and_then(|url| BackupTarget::parse(&url, credentials.map(|()| path)));
     let bucket = if let Some(BackupTarget::Bucket(bucket)) = &target { Some(bucket) } else { None };
     Ok(Storage::new(&place.topology, &place.base, place.host, bucket))
 }
@@ -212,11 +242,18 @@ fn storage(inventory: &Inventory, place: &HostPlace, scratch: &Path) -> Result<S
 /// Files to write beside the topology, with their contents.
 type Secrets<'a> = Vec<(PathBuf, &'a str)>;
 
-/// The backup's settings for this machine, and the files that they name.
-fn configuration(inventory: &Inventory, changes: Changes) -> Result<(Configuration, Secrets<'_>), Error> {
+/// The backup's settings for this machine, and the files that they name. `prefix` is for the media bucket.
+fn configuration<'a>(
+    inventory: &'a Inventory,
+    changes: Changes,
+    prefix: &str,
+) -> Result<(Configuration, Secrets<'a>), Error> {
     let mut table = parse(&inventory.topology)?;
     table.retain(|key, _| !MACHINE_KEYS.contains(&key));
     merge(&mut table, parse(&inventory.network)?);
+    if let Some(Value::String(url)) = table.get_mut("media").and_then(|media| media.get_mut("s3")) {
+        *url = below(url.as_str(), prefix);
+    }
     if changes.site.is_some() {
         table.retain(|key, _| key != "acme" && key != "dns");
         if let Some(Value::Table(web)) = table.get_mut("web") {
@@ -272,21 +309,23 @@ mod tests {
     fn settings_lose_the_old_machines_and_keep_their_files() {
         let mut inventory = Inventory::default();
         inventory.topology += "cluster = 'c'\ndata = '/old'\n[web]\nurl = 'https://old.example'\npublic = false\n\
-            [acme]\nca = '/old/ca'\n[[host]]\nname = 'x'\n[email]\npassword_file = '/old/password'\n";
+            [acme]\nca = '/old/ca'\n[[host]]\nname = 'x'\n[email]\npassword_file = '/old/password'\n\
+            [media]\ns3 = 's3://b/'\n";
         let files = [("acme.ca", "roots"), ("email.password_file", "secret"), ("media.s3_credentials", "in the store")];
         inventory.files.extend(files.map(|(name, text)| (name.to_owned(), text.to_owned())));
         let table = |text: &str| text.parse::<Table>().unwrap();
-        let kept = "cluster = 'c'\nemail.password_file = 'certs/private/email.password_file'\nweb.public = false\n";
+        let kept = "cluster = 'c'\nemail.password_file = 'certs/private/email.password_file'\nweb.public = false\n\
+            media.s3 = 's3://b/new'\n";
 
         let moved = Changes::new(None, Some([192, 0, 2, 9].into()), None).unwrap();
-        let (found, secrets) = configuration(&inventory, moved).unwrap();
+        let (found, secrets) = configuration(&inventory, moved, "new").unwrap();
         let rest = "web.url = 'https://old.example'\nweb.floating_address = '192.0.2.9'\nacme.ca = 'acme-ca.pem'";
         assert_eq!((table(&found.settings), found.acme_ca.as_deref()), (table(&[kept, rest].concat()), Some("roots")));
         assert_eq!(secrets, [(PathBuf::from("certs/private/email.password_file"), "secret")]);
 
         let url = "https://new.example".to_owned();
         let site = NewCluster { name: String::new(), url, https: Https::Proxy, floating_address: None, dns_port: None };
-        let (found, _) = configuration(&inventory, Changes::new(Some(&site), None, None).unwrap()).unwrap();
+        let (found, _) = configuration(&inventory, Changes::new(Some(&site), None, None).unwrap(), "new").unwrap();
         let rest = "web.url = 'https://new.example'\nweb.behind_proxy = true";
         assert_eq!((table(&found.settings), found.acme_ca), (table(&[kept, rest].concat()), None));
     }

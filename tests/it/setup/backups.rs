@@ -182,7 +182,7 @@ async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn media_in_a_bucket_are_backed_up_and_return_to_it() {
+async fn media_in_a_bucket_are_backed_up_and_restored_under_a_new_prefix() {
     let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
     let (ports, [a, new], url) = (Ports::reserve(), [1, 1].map(Machine::new), garage.url());
     let file = format!("{}/s3.env", a.home.path().display());
@@ -203,16 +203,26 @@ async fn media_in_a_bucket_are_backed_up_and_return_to_it() {
     assert_eq!(made["new_media_files"], garage.keys("media").await.len());
     assert_eq!(a.gaggle("backup list").await.json()["id"], made["id"]);
 
-    for key in garage.keys("live").await {
-        garage.client().delete(&key).await.unwrap();
-    }
+    let old = garage.keys("live").await;
     new.cannot_restore(&ports, &format!("{url}-typo --s3-credentials {file}"), 1, "NoSuchBucket").await;
     new.restore(&ports, &format!("{url} --s3-credentials {file}")).await.json();
+    for key in old {
+        assert!(garage.keys("live").await.contains(&key));
+        garage.client().delete(&key).await.unwrap();
+    }
     assert_eq!(made["media_files"], garage.keys("live").await.len());
     drop(a);
     let _up = new.up();
     assert_eq!(picture(&ann, &post), bytes);
     assert!(text(&ann.get(&post)["url"]).starts_with(&site));
+
+    // Clusters that shared a prefix would collect each other's files.
+    post_picture(&ann, 60);
+    let setting = new.gaggle("config get media.s3").await.json();
+    let prefix = setting["value"].as_str().unwrap().strip_prefix(format!("{url}/").as_str()).unwrap();
+    assert!(prefix.starts_with("live/restored-"), "{setting}");
+    let keys = garage.keys("live").await;
+    assert!(keys.iter().all(|key| key.to_string().starts_with(prefix)), "{keys:?}");
 }
 
 /// The recorded cluster had a hand-written topology.
