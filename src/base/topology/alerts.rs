@@ -8,6 +8,7 @@ use toml::Spanned;
 use url::Url;
 
 use super::source::{Source, TopologyError};
+use crate::id::UserId;
 
 /// The default of `after`.
 const AFTER: Duration = Duration::from_secs(300);
@@ -21,11 +22,15 @@ pub struct Alerts {
     pub webhook: Option<Url>,
     /// The URL of an outside monitor, which is called regularly.
     pub ping: Option<Url>,
+    /// The admin who chose `webhook`; `None` for an operator.
+    pub webhook_admin: Option<UserId>,
+    /// The admin who chose `ping`; `None` for an operator.
+    pub ping_admin: Option<UserId>,
 }
 
 impl Default for Alerts {
     fn default() -> Self {
-        Self { after: AFTER, webhook: None, ping: None }
+        Self { after: AFTER, webhook: None, ping: None, webhook_admin: None, ping_admin: None }
     }
 }
 
@@ -58,6 +63,7 @@ impl RawAlerts {
             after,
             webhook: self.webhook.as_ref().map(|text| url("webhook", text)).transpose()?,
             ping: self.ping.as_ref().map(|text| url("ping", text)).transpose()?,
+            ..Alerts::default()
         })
     }
 }

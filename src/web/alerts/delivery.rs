@@ -93,7 +93,8 @@ async fn send(gateway: &Gateway, incident: &Incident, channel: Channel) -> Resul
                 "stage": stage,
                 "since": wall_time(*since),
             });
-            call(Method::POST, url, body.to_string()).await
+            let guarded = gateway.settings.alerts.webhook_admin.map(|_| &gateway.outbound);
+            call(guarded, Method::POST, url, body.to_string()).await
         }
         (Channel::Mail(user), _) => {
             let role =
@@ -108,15 +109,16 @@ async fn send(gateway: &Gateway, incident: &Incident, channel: Channel) -> Resul
 
 /// Calls the outside monitor, if there is one.
 pub(super) async fn ping(gateway: Arc<Gateway>) {
+    let guarded = gateway.settings.alerts.ping_admin.map(|_| &gateway.outbound);
     if let Some(url) = &gateway.settings.alerts.ping
-        && let Err(Retry { error, .. }) = call(Method::GET, url, String::new()).await
+        && let Err(Retry { error, .. }) = call(guarded, Method::GET, url, String::new()).await
     {
         tracing::warn!(error, "cannot call the URL in `[alerts] ping`");
     }
 }
 
-/// Calls a URL that an operator has configured, which may be private and may have a login.
-async fn call(method: Method, url: &Url, body: String) -> Result<(), Retry> {
+/// Calls a URL, which may have a login. An operator's may be private; an admin's goes through the `guarded` client.
+async fn call(guarded: Option<&Outbound>, method: Method, url: &Url, body: String) -> Result<(), Retry> {
     let mut headers = HeaderMap::new();
     headers.extend((!body.is_empty()).then(|| (header::CONTENT_TYPE, HeaderValue::from_static("application/json"))));
     let login = format!("{}:{}", url.username(), url.password().unwrap_or_default());
@@ -125,7 +127,21 @@ async fn call(method: Method, url: &Url, body: String) -> Result<(), Retry> {
         headers.insert(header::AUTHORIZATION, HeaderValue::try_from(value).map_err(Retry::of)?);
     }
     let bare = Url::parse(&format!("{}://{}", url.scheme(), &url[Position::BeforeHost..])).map_err(Retry::of)?;
-    let outbound = Outbound::for_configured_server(None, TIMEOUT);
+    let unguarded = Outbound::for_configured_server(None, TIMEOUT);
+    let outbound = guarded.unwrap_or(&unguarded);
     let status = outbound.request(method, bare, (headers, body.into_bytes()), 0).await?.status;
     if status.is_success() { Ok(()) } else { Err(Retry::of(format!("the server responded with {status}"))) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_guarded_call_does_not_follow_a_name_to_a_private_address() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = Url::parse(&format!("http://a:b@localhost:{}/", listener.local_addr().unwrap().port())).unwrap();
+        let retry = call(Some(&Outbound::public()), Method::GET, &url, String::new()).await.unwrap_err();
+        assert!(retry.error.contains("not a public address"), "{retry:?}");
+    }
 }

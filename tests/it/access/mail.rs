@@ -184,6 +184,8 @@ async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
     ann.post(test, to()).is(422, "first");
     ann.send("PATCH", config, &json!({"posts.max_count": 1})).is(422, "not a setting that admins");
     ann.send("PATCH", config, &json!({"alerts.after": "1m", "email.from": "club"})).is(422, "e-mail address");
+    let private = format!("http://club:secret@127.0.0.1:{port}/hook");
+    ann.send("PATCH", config, &json!({"alerts.webhook": private})).is(422, "not a public address");
     assert_eq!(ann.get(config).ok()["alerts.after"]["value"], "5m");
 
     let server = format!("smtp://127.0.0.1:{port}");

@@ -3,6 +3,7 @@
 use super::copy::Setting;
 use super::keys::{FILE_ONLY, KEYS, Key, Kind};
 use super::layers::Layers;
+use crate::id::UserId;
 use crate::limits::SETTING_BYTES_MAX;
 use crate::time::Wall;
 use crate::topology::model::Topology;
@@ -44,6 +45,7 @@ pub struct Change {
     /// The key.
     pub key: &'static Key,
     value: Option<String>,
+    admin: Option<UserId>,
 }
 
 impl Key {
@@ -67,7 +69,13 @@ impl Key {
 impl Change {
     /// Removes the cluster's value.
     pub fn unset(key: &'static Key) -> Self {
-        Self { key, value: None }
+        Self { key, value: None, admin: None }
+    }
+
+    /// The same change, made by an admin instead of an operator.
+    #[must_use]
+    pub fn by(self, admin: UserId) -> Self {
+        Self { admin: Some(admin), ..self }
     }
 
     /// Sets a value, if it has the key's type. For a key that names a file, `text` is the content.
@@ -97,7 +105,7 @@ impl Change {
         if !key.is_file() && key.needs().next().is_some() {
             Topology::parse_overridden(COMPLETE, "", &[(key.path(), Some(key.literal(&value)))].into())?;
         }
-        Ok(Self { key, value: Some(value) })
+        Ok(Self { key, value: Some(value), admin: None })
     }
 }
 
@@ -108,11 +116,17 @@ impl Layers {
         let mut after = self.clone();
         after.copy = self.adopt(now);
         let (stamp, mut settings) = (after.copy.next_stamp(now), Vec::<Setting>::new());
-        for Change { key, value } in changes {
+        for Change { key, value, admin } in changes {
             if settings.iter().any(|setting| setting.key == key.name) {
                 return Err(SettingError::Repeated(key.name));
             }
-            settings.push(Setting { key: key.name.to_owned(), stamp, file_of: None, value: value.clone() });
+            settings.push(Setting {
+                key: key.name.to_owned(),
+                stamp,
+                file_of: None,
+                value: value.clone(),
+                admin: *admin,
+            });
         }
         after.copy.merge(settings.clone());
         let known = self.resolve("")?.rejected;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use minicbor::{Decode, Encode};
 
 use super::keys::Key;
-use crate::id::HostId;
+use crate::id::{HostId, UserId};
 use crate::time::Wall;
 use crate::topology::model::Topology;
 
@@ -28,6 +28,9 @@ pub struct Setting {
     /// `None` if it was unset.
     #[n(3)]
     pub value: Option<String>,
+    /// The admin who set it in the web UI; `None` for an operator. Admins are not trusted with the machines.
+    #[n(4)]
+    pub admin: Option<UserId>,
 }
 
 impl fmt::Debug for Setting {

@@ -236,6 +236,9 @@ impl Layers {
         settings.credentials_stamp =
             credentials.filter(|_| settings.bucket.is_some()).map_or(0, |setting| setting.stamp);
         settings.this_host = self.host();
+        let admin_of = |name: &str| Key::named(name).and_then(|key| self.replacement(key)?.admin);
+        settings.alerts.webhook_admin = admin_of("alerts.webhook");
+        settings.alerts.ping_admin = admin_of("alerts.ping");
         Ok(Resolved { topology, settings, rejected })
     }
 
@@ -253,9 +256,9 @@ impl Layers {
                 None => adopted.remove(&name),
             };
             if self.is_edited(key) {
-                copy.merge([Setting { key: name, stamp, file_of: self.host(), value }]);
+                copy.merge([Setting { key: name, stamp, file_of: self.host(), value, admin: None }]);
             } else if value.is_some() && !copy.settings.contains_key(&name) {
-                copy.merge([Setting { key: name, stamp: 0, file_of: self.host(), value }]);
+                copy.merge([Setting { key: name, stamp: 0, file_of: self.host(), value, admin: None }]);
             }
         }
         copy

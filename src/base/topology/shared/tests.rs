@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::keys::FILE_ONLY;
 use super::{Change, KEYS, Key, Layers, LocalCopy, Origin, SettingError};
+use crate::id::UserId;
 use crate::time::Wall;
 use crate::topology::model::Registration;
 
@@ -12,6 +13,7 @@ const MANAGED: &str = "this_host = 'a'\n";
 const MAIL: &str = "[email]\nfrom = 'a@c.test'\nsmtp = 'smtp://c.test'\n";
 /// The clock stands still, so that only stamps order the changes.
 const NOW: Wall = Wall(5_000);
+const ADMIN: UserId = UserId([1; 16]);
 
 fn key(name: &str) -> &'static Key {
     Key::find(name).unwrap()
@@ -29,6 +31,10 @@ fn fresh(settings: &str) -> Layers {
 
 fn set(layers: &Layers, name: &str, value: &str) -> Result<Layers, SettingError> {
     Ok(layers.changed(&[Change::set(Key::find(name)?, value)?], NOW)?.0)
+}
+
+fn set_as_admin(layers: &Layers, name: &str, value: &str) -> Layers {
+    layers.changed(&[Change::set(key(name), value).unwrap().by(ADMIN)], NOW).unwrap().0
 }
 
 fn unset(layers: &Layers, name: &str) -> Layers {
@@ -150,4 +156,16 @@ fn concurrent_changes_converge_and_a_conflict_costs_only_its_table() {
     assert_eq!(registration(&left).0, Registration::Closed);
     assert!(set(&left, "ack", "all").is_ok());
     assert!(unset(&left, "log.max").resolve("").unwrap().rejected.is_empty());
+}
+
+#[test]
+fn an_alert_url_belongs_to_an_admin_until_an_operator_sets_it() {
+    let admins = |layers: &Layers| {
+        let alerts = layers.resolve("").unwrap().settings.alerts;
+        (alerts.webhook_admin, alerts.ping_admin)
+    };
+    let url = "https://c.test/hook";
+    let both = set_as_admin(&set_as_admin(&fresh(""), "alerts.webhook", url), "alerts.ping", url);
+    assert_eq!(admins(&both), (Some(ADMIN), Some(ADMIN)));
+    assert_eq!(admins(&set(&both, "alerts.webhook", url).unwrap()), (None, Some(ADMIN)));
 }

@@ -84,7 +84,8 @@ fn settings_and_relocations_have_their_golden_bytes() {
     use crate::social::hosts::{Machine, Relocation, Roster};
     use gaggle_base::topology::shared::{LocalCopy, Setting};
 
-    let setting = Setting { key: "ack".into(), stamp: 7, file_of: Some(host()), value: Some("all".into()) };
+    let setting =
+        Setting { key: "ack".into(), stamp: 7, file_of: Some(host()), value: Some("all".into()), admin: None };
     let mut copy = LocalCopy { adopted: Some([("ack".into(), "all".into())].into()), ..LocalCopy::default() };
     copy.merge([setting.clone()]);
     let machine = Machine { address: "b".into(), port: 1, listen: None, public: None, http: None, metrics: None };

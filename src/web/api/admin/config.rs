@@ -6,6 +6,7 @@ use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::task::spawn_blocking;
+use url::Url;
 
 use crate::error::{ApiError, ApiResult};
 use crate::oauth::mail;
@@ -87,11 +88,17 @@ async fn update(Admin(staff): Admin, Params(mut params): Params<BTreeMap<String,
         let key = Key::named(name).filter(|key| EVERYDAY.contains(&key.name));
         let key = key.ok_or_else(|| ApiError::invalid(format!("{name} is not a setting that admins can change")))?;
         let text = text.as_deref().filter(|text| !text.trim().is_empty());
-        changes.push(text.map_or(Ok(Change::unset(key)), |text| Change::set(key, text)).map_err(ApiError::invalid)?);
+        let change = text.map_or(Ok(Change::unset(key)), |text| Change::set(key, text)).map_err(ApiError::invalid)?;
+        changes.push(change.by(staff.user));
     }
     let before = current(&staff).await?;
     resolve(&before)?;
     let (after, settings) = before.changed(&changes, disk::now()).map_err(ApiError::invalid)?;
+    // Names are checked at each call, when they are resolved.
+    let urls = settings.iter().filter(|setting| matches!(setting.key.as_str(), "alerts.webhook" | "alerts.ping"));
+    for server in urls.filter_map(|setting| server_of(setting.value.as_deref()?)) {
+        staff.caller.gateway.outbound.check(&server).map_err(ApiError::invalid)?;
+    }
     let has_password = settings.iter().any(|setting| setting.key == PASSWORD && setting.value.is_some());
     if !has_password && redirects_password(&before, &after).map_err(ApiError::internal)? {
         return Err(ApiError::invalid("Enter the password again to use it with this SMTP server"));
@@ -100,6 +107,11 @@ async fn update(Admin(staff): Admin, Params(mut params): Params<BTreeMap<String,
         records::store(&staff.operator(), &settings, Some(staff.user)).await?;
     }
     render(&after)
+}
+
+/// A URL without its login and path.
+fn server_of(url: &str) -> Option<Url> {
+    Url::parse(&Url::parse(url).ok()?.origin().ascii_serialization()).ok()
 }
 
 /// Whether a stored password would go to a server that it was not given for. An admin could read it there.
