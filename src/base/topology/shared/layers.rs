@@ -239,6 +239,11 @@ impl Layers {
         let admin_of = |name: &str| Key::named(name).and_then(|key| self.replacement(key)?.admin);
         settings.alerts.webhook_admin = admin_of("alerts.webhook");
         settings.alerts.ping_admin = admin_of("alerts.ping");
+        // The gateway that accepted an admin's server could not see the password in this machine's file.
+        let has_own_password = Key::named("email.password").is_some_and(|key| self.origin(key) == Origin::File);
+        if let Some(email) = settings.email.as_mut().filter(|_| has_own_password && admin_of("email.smtp").is_some()) {
+            email.login = None;
+        }
         Ok(Resolved { topology, settings, rejected })
     }
 

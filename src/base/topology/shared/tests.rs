@@ -169,3 +169,13 @@ fn an_alert_url_belongs_to_an_admin_until_an_operator_sets_it() {
     assert_eq!(admins(&both), (Some(ADMIN), Some(ADMIN)));
     assert_eq!(admins(&set(&both, "alerts.webhook", url).unwrap()), (None, Some(ADMIN)));
 }
+
+#[test]
+fn the_password_of_a_file_does_not_go_to_a_server_that_an_admin_chose_on_another_machine() {
+    let file = format!("{MAIL}username = 'a'\npassword_file = 'p'");
+    let login = |other: &Layers| layers(&file, other.copy.clone()).resolve("").unwrap().settings.email.unwrap().login;
+    let moved = set_as_admin(&fresh(""), "email.smtp", "smtp://other.test");
+    assert_eq!(login(&moved), None);
+    assert!(login(&set_as_admin(&moved, "email.password", "new")).is_some());
+    assert!(login(&set(&moved, "email.smtp", "smtp://other.test").unwrap()).is_some());
+}
