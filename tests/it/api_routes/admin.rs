@@ -160,13 +160,14 @@ fn check_sanctions([ann, moe, bob, _]: &[App; 4]) {
     let account = format!("v1/admin/accounts/{}", eve.id);
     let action = |form| ok(moe, "POST", &format!("{account}/action"), form);
     let spam = act(&eve, "statuses", "status=@bob+cheap+pills");
-    for form in ["type=none", "type=none&text=No+ads", "type=silence"] {
+    for form in ["type=none&text=Staff+only", "type=none&warn=true&text=No+ads", "type=silence"] {
         action(form);
     }
     assert_eq!(column(&eve, "v1/notifications", "/moderation_warning/action"), json!(["silence", "none"]));
     let groups = eve.get("/api/v2/notifications?types[]=moderation_warning");
     assert_eq!(groups["notification_groups"][1]["moderation_warning"]["text"], "No ads");
     assert!(!groups.to_string().contains(&moe.id), "a warning does not name the moderator");
+    assert!(!groups.to_string().contains("Staff only"), "a note stays in the log");
     assert_eq!(column(moe, "v2/admin/accounts?status=silenced", "/account/limited"), json!([true]));
     assert_eq!(column(bob, "v1/timelines/public", "/id"), json!([]));
     assert_eq!(column(bob, "v1/notifications/requests", "/account/acct"), json!(["eve"]));

@@ -43,6 +43,8 @@ struct ActionParams {
     report_id: Option<String>,
     /// The reason. It goes into the audit log, and to a user who is warned or silenced.
     text: Option<String>,
+    /// Makes the action `none` a warning. Otherwise its text is a note that only staff can read, as it is in releases.
+    warn: Option<bool>,
 }
 
 /// Acts against an account, and resolves the report that led to it.
@@ -58,10 +60,11 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     let reason = convert::plain(params.text.as_deref().unwrap_or_default());
     let reason = reason.trim();
     let (action, ops) = match params.r#type {
-        Action::None if reason.is_empty() || !staff.operator().has_version_10().await? => {
-            ("review_account", Vec::new())
+        Action::None if params.warn == Some(true) => {
+            check_version(&staff).await?;
+            ("warn_account", vec![warning(&profile, Sanction::None, reason)?])
         }
-        Action::None => ("warn_account", vec![warning(&profile, Sanction::None, reason)?]),
+        Action::None => ("review_account", Vec::new()),
         Action::Silence => {
             check_possible(&staff, &profile).await?;
             // An account that is silenced already still gets the message.
@@ -118,10 +121,15 @@ async fn delete_account(Admin(staff): Admin, Path(id): Path<String>) -> ApiResul
     respond(&staff, &account).await
 }
 
-/// Rejects an action against an equal or higher role, or before cluster version 10. A client sends an older primary
-/// the steps one by one, so the action would be logged before it fails.
+/// Rejects an action against an equal or higher role, or before cluster version 10.
 async fn check_possible(staff: &Staff, profile: &Profile) -> ApiResult<()> {
     staff.check_outranks(profile)?;
+    check_version(staff).await
+}
+
+/// Rejects an action before cluster version 10. A client sends an older primary the steps one by one, so the action
+/// would be logged before it fails.
+async fn check_version(staff: &Staff) -> ApiResult<()> {
     let error = || ClientError::Refused(Reason::OldCluster.into()).into();
     if staff.operator().has_version_10().await? { Ok(()) } else { Err(error()) }
 }

@@ -50,7 +50,7 @@ function measuresFor({ of, reportId }) {
   if (!outranks(of)) return [];
   const [path, name] = [`/api/v1/admin/accounts/${of.id}`, of.username];
   /** @type {(type: string) => Measure["send"]} */
-  const action = (type) => (text) => post(`${path}/action`, { type, text, report_id: reportId });
+  const action = (type) => (text) => post(`${path}/action`, { type, text, warn: type === "none", report_id: reportId });
   const warn = {
     name: "warn",
     sign: "warning",

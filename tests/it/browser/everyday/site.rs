@@ -10,7 +10,7 @@ use gaggle_testkit::processes::app::text;
 pub(super) fn check_all(scene: &Scene) {
     let id = text(&scene.get("/api/v1/accounts/verify_credentials")["id"]);
     check_languages(scene);
-    let warning = json!({"type": "none", "text": "Less <b>honking</b>"});
+    let warning = json!({"type": "none", "warn": true, "text": "Less <b>honking</b>"});
     scene.bob.call("POST", &format!("/api/v1/admin/accounts/{id}/action"), "", &warning);
     scene.open("/notifications");
     scene.wait_for_texts(".warned [dir]", &["Less <b>honking</b>"]);
