@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
+import { runInNewContext } from "node:vm";
 import { ROOT, describe, firstLoad, load, modules } from "./sources.mjs";
 
 /** Strings that look like labels and are none: names of keys, headers, roles, exports and languages. */
@@ -79,4 +80,23 @@ test("a thread stands where its newest post would, unless that post is quiet", a
   assert.equal(rows({ id: "5", parent: "2" }, { id: "4" }, { id: "3", parent: "1" }, { id: "2", parent: "1" }, { id: "1" }), "1-2-5-3 4");
   assert.equal(rows({ id: "3", parent: "1", isQuiet: true }, { id: "2" }, { id: "1" }), "2 1-3");
   assert.equal(rows({ id: "3", parent: "1", isQuiet: true }, { id: "2", parent: "hidden" }, { id: "1", isQuiet: true }), "1-3 2");
+});
+
+test("the page does not move to another program that has a gateway's port", async () => {
+  const bodies = { "http://other": "Not found", "http://gateway": "OK" };
+  const fetch = async (url) => new Response(bodies[new URL(url).origin] ?? assert.fail("it is down"));
+  const moves = [];
+  const page = {
+    AbortSignal,
+    Signal: class {
+      set = (origin) => moves.push(origin);
+    },
+    window: { fetch },
+    location: { origin: "http://down" },
+    document: { getElementById: () => null },
+    localStorage: { getItem: () => JSON.stringify(Object.keys(bodies)) },
+  };
+  const script = readFileSync(`${ROOT}lib/gateways.js`, "utf8").replace(/^import .*|^export /gm, "");
+  await runInNewContext(`${script}; checkGateway()`, page);
+  assert.deepEqual(moves, ["http://gateway"]);
 });

@@ -20,14 +20,20 @@ export const hasOtherGateways = () => origins.length > 0;
 /** @type {(origin: string) => boolean} */
 export const isOwnOrigin = (origin) => origin === location.origin || origins.includes(origin);
 
-/** @type {(origin: string) => Promise<string>} */
-const probe = (origin) => fetch(`${origin}/api/v1/streaming/health?${Math.random()}`, { signal: AbortSignal.timeout(PROBE_MAX) }).then(() => origin);
+/** @type {(origin: string) => Promise<Response>} */
+const probe = (origin) => fetch(`${origin}/api/v1/streaming/health?${Math.random()}`, { signal: AbortSignal.timeout(PROBE_MAX) });
+
+/** @type {(origin: string) => Promise<string>} Another program may have taken a gateway's port, and must not get the user's requests. */
+async function identify(origin) {
+  if ((await (await probe(origin)).text()) !== "OK") throw new Error("not a gateway");
+  return origin;
+}
 
 async function move() {
   const current = gateway.value || location.origin;
-  const own = probe(current);
+  const own = probe(current).then(() => current);
   if (await Promise.race([own.catch(() => null), new Promise((done) => (AbortSignal.timeout(HEAD_START).onabort = () => done(null)))])) return;
-  const found = await Promise.any([own, ...origins.filter((origin) => origin !== current).map(probe)]).catch(() => current);
+  const found = await Promise.any([own, ...origins.filter((origin) => origin !== current).map(identify)]).catch(() => current);
   if (found !== current) gateway.set(found);
 }
 
