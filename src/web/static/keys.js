@@ -120,7 +120,9 @@ const ACTS = {
   "/": () => {
     if (search()) return;
     go("/search");
-    setTimeout(search);
+    // The view loads on demand.
+    const observer = new MutationObserver(() => (location.pathname !== "/search" || search()) && observer.disconnect());
+    observer.observe(document.body, { childList: true, subtree: true });
   },
   ".": toTop,
   "?": showKeys,
