@@ -117,6 +117,7 @@ async fn spend_a_day(size: [u32; 2]) {
         scene.ann.set_size(size[0], size[1]);
         let question = scene.bob.post("Who comes?");
         join(&scene);
+        site::check_first_load(&scene);
         reading::check_all(&scene, &question);
         messages::check_all(&scene);
         site::check_all(&scene);

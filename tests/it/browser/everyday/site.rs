@@ -20,7 +20,23 @@ pub(super) fn check_all(scene: &Scene) {
     check_emoji(scene, &id);
 }
 
-/// The browser chooses the language until the user does. Arabic has the largest catalogue.
+/// A new member's Home stays within the limit in Arabic, which has the largest catalogue.
+pub(super) fn check_first_load(scene: &Scene) {
+    let ann = &scene.ann;
+    let devtools = |cmd: &str, params| ann.send("/goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
+    // Files from the service worker report their uncompressed size.
+    devtools("Network.enable", json!({}));
+    devtools("Network.setBypassServiceWorker", json!({"bypass": true}));
+    ann.ask("localStorage.setItem('language', 'ar')");
+    scene.open("/");
+    scene.wait_for("html[dir=rtl] main .post");
+    check_size(ann, "Home in Arabic");
+    ann.ask("localStorage.removeItem('language')");
+    devtools("Network.setBypassServiceWorker", json!({"bypass": false}));
+    devtools("Network.disable", json!({}));
+}
+
+/// The browser chooses the language until the user does.
 fn check_languages(scene: &Scene) {
     let ann = &scene.ann;
     let devtools = |cmd: &str, params| ann.send("/goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
@@ -37,14 +53,8 @@ fn check_languages(scene: &Scene) {
         scene.wait_for_texts(&format!("html[lang={code}] main h1"), &[title]);
     };
     choose("ar", "الإعدادات");
-    // Files from the service worker report their uncompressed size.
-    devtools("Network.enable", json!({}));
-    devtools("Network.setBypassServiceWorker", json!({"bypass": true}));
     scene.open("/");
     scene.wait_for("html[dir=rtl] main .post");
-    check_size(ann, "a full Home in Arabic");
-    devtools("Network.setBypassServiceWorker", json!({"bypass": false}));
-    devtools("Network.disable", json!({}));
     scene.audit("arabic");
     let liked = text(&scene.cat.get("/api/v1/favourites")[0]["id"]);
     scene.open(&format!("/@bob/{liked}"));
