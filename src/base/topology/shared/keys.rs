@@ -116,6 +116,11 @@ impl Key {
         self.kind == Kind::Secret || self.is_file()
     }
 
+    /// Whether it can open the site or its network. One machine may have it on purpose, so an upgrade must not spread it.
+    pub(super) fn controls_access(&self) -> bool {
+        matches!(self.name, "people.registration" | "people.public" | "outbound.allow_private")
+    }
+
     /// Whether processes read its value from a file.
     pub fn is_file(&self) -> bool {
         matches!(self.kind, Kind::Password | Kind::Credentials)

@@ -262,7 +262,7 @@ impl Layers {
             };
             if self.is_edited(key) {
                 copy.merge([Setting { key: name, stamp, file_of: self.host(), value, admin: None }]);
-            } else if value.is_some() && !copy.settings.contains_key(&name) {
+            } else if value.is_some() && !copy.settings.contains_key(&name) && !key.controls_access() {
                 copy.merge([Setting { key: name, stamp: 0, file_of: self.host(), value, admin: None }]);
             }
         }

@@ -108,6 +108,13 @@ fn values_from_before_an_upgrade_only_fill_gaps() {
 }
 
 #[test]
+fn an_upgrade_opens_no_other_machine() {
+    for line in ["people.registration = 'open'", "people.public = true", "outbound.allow_private = true"] {
+        assert!(fresh(&format!("{MANAGED}{line}")).adopt(NOW).settings.is_empty(), "{line}");
+    }
+}
+
+#[test]
 fn keys_that_need_each_other_are_set_one_at_a_time() {
     let email = |layers: &Layers| layers.resolve("").unwrap().settings.email;
     let half = set(&set(&fresh(""), "email.password", "sesame").unwrap(), "email.smtp", "smtp://c.test").unwrap();
