@@ -173,6 +173,8 @@ impl Operation {
                 // A moderator's removal or suspension is logged first.
                 record.value == Value::Off
                     || matches!(record.collection, Collection::Remove | Collection::Suspend | Collection::AuditLog)
+                    // A setting can raise the store's limit, or lower retention.
+                    || record.collection == Collection::ClusterSetting
             }
             Self::RemoveFollower(_) => true,
             Self::Dated(dated) => dated.undated().frees_space(),
