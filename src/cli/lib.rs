@@ -253,7 +253,8 @@ mod tests {
         let alone = failure("gaggle device").to_text();
         let actions = "gaggle device add or gaggle device list or gaggle device revoke";
         assert_eq!(alone, format!("gaggle: device needs a subcommand; use {actions}"));
-        assert_eq!(failure("gaggle config --json").hint.unwrap(), "use gaggle config check");
+        let actions = "use gaggle config get or gaggle config set or gaggle config unset or gaggle config check";
+        assert_eq!(failure("gaggle config --json").hint.unwrap(), actions);
         let flag = failure("gaggle profile --name Ann");
         assert_eq!(flag.message, "unexpected argument '--name' found");
         assert!(flag.hint.unwrap().starts_with("gaggle profile takes NAME, --display-name, "));

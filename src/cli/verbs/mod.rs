@@ -92,7 +92,7 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Live chat, direct messages, notifications",
+                summary: "Live chat, messages, notifications",
                 entries: &[
                     entry::<chat::Chat>("chat"),
                     entry::<dm::Dm>("dm"),
@@ -129,7 +129,7 @@ const GROUPS: &[Group] = &[
         title: "Account",
         rows: &[
             Row {
-                summary: "Register, log in, and switch accounts",
+                summary: "Register, log in, switch accounts",
                 entries: &[
                     entry::<login::Login>("login"),
                     entry::<logout::Logout>("logout"),
@@ -138,7 +138,7 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Edit your profile, choose your followers",
+                summary: "Edit your profile, choose followers",
                 entries: &[
                     entry::<profile::ShowProfile>("profile"),
                     entry::<followers::Requests>("requests"),
@@ -165,7 +165,7 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Manage users and posts (operators only)",
+                summary: "Manage users and posts (operators)",
                 entries: &[
                     entry::<admin::Admin>("admin"),
                     entry::<invite::Invite>("invite"),
@@ -174,7 +174,7 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Change the site's pictures (operators)",
+                summary: "Set the site's pictures (operators)",
                 entries: &[entry::<site::Emoji>("emoji"), entry::<site::Icon>("icon")],
             },
         ],
@@ -209,7 +209,7 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Copy data out of and into the cluster",
+                summary: "Copy data out and in",
                 entries: &[
                     entry::<backup::Backup>("backup"),
                     entry::<export::Export>("export"),
@@ -218,7 +218,7 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Move media to S3, renew the certificate",
+                summary: "Move media, renew the certificate",
                 entries: &[entry::<media::Media>("media"), entry::<cert::Cert>("cert")],
             },
         ],

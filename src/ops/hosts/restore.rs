@@ -224,7 +224,7 @@ fn set_media_bucket(inventory: &Inventory, place: &HostPlace, prefix: &str) -> R
     let stored = copy.settings.get(MEDIA_BUCKET).and_then(|setting| setting.value.as_deref());
     let Some(old) = inventory.media_bucket.as_deref().or(stored) else { return Ok(None) };
     let (url, stamp) = (below(old, prefix), copy.next_stamp(disk::now()));
-    let setting = Setting { key: MEDIA_BUCKET.to_owned(), stamp, file_of: None, value: Some(url.clone()) };
+    let setting = Setting { key: MEDIA_BUCKET.to_owned(), stamp, file_of: None, admin: None, value: Some(url.clone()) };
     local::merge(&location, vec![setting]).map_err(|error| file_error(&location.certs, &error))?;
     Ok(Some(url))
 }

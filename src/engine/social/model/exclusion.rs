@@ -4,8 +4,6 @@
 
 use minicbor::{Decode, Encode};
 
-use super::collection::Collection;
-use super::record::RecordKey;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
@@ -39,17 +37,6 @@ pub(crate) struct Exclusion {
     /// The id of the write, or of the cutoff that has replaced it.
     #[n(2)]
     pub(crate) request: RequestId,
-}
-
-impl Exclusion {
-    /// The owner, collection and key of the record that it wrote.
-    pub(crate) fn record(&self, author: UserId) -> (UserId, Collection, RecordKey) {
-        match self.kind {
-            ExclusionKind::Unfollow => (self.account, Collection::Follow, RecordKey::Account(author)),
-            ExclusionKind::Block => (author, Collection::Block, RecordKey::Account(self.account)),
-            ExclusionKind::Lock(_) => (author, Collection::Locked, RecordKey::Own),
-        }
-    }
 }
 
 /// A node of an author's tree. It is the value of a record whose key is its hash, so it never changes.

@@ -13,6 +13,17 @@ use crate::social::tables::view::View;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 
+impl Exclusion {
+    /// The owner, collection and key of the record that it wrote.
+    pub(crate) fn record(&self, author: UserId) -> (UserId, Collection, RecordKey) {
+        match self.kind {
+            ExclusionKind::Unfollow => (self.account, Collection::Follow, RecordKey::Account(author)),
+            ExclusionKind::Block => (author, Collection::Block, RecordKey::Account(self.account)),
+            ExclusionKind::Lock(_) => (author, Collection::Locked, RecordKey::Own),
+        }
+    }
+}
+
 /// The author whose audience a record narrows, and how. `last` is the record's last write.
 pub(crate) fn of_record(rows: &dyn Rows, owner: UserId, last: &RecordRow) -> Option<(UserId, Exclusion)> {
     let (Record { collection, key, value }, id) = (&last.record, &last.cause.request);

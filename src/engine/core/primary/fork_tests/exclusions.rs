@@ -1,9 +1,8 @@
 //! A restricted post reaches a host without the write that had narrowed its audience (P12).
 
 use super::*;
-use crate::replica::keys;
-use crate::replica::rows::{RowsMut, Table};
 use crate::service::repair::{Finding, RepairQuery, RepairRequest, Span};
+use crate::service::rows::{RowsMut, Table};
 use crate::social::model::record::Record;
 use crate::social::tables::derived::{Derived, STATE_KEY};
 
@@ -58,8 +57,9 @@ const ROUTES: [fn(&mut Branch, &Branch, &PostId); 4] = [
     // The rows of a handover, or of a repair that was interrupted.
     |ours, theirs, post| {
         ours.pad_to(theirs);
-        let from = keys::request(post.author, &post.request);
-        let query = RepairQuery::Fetch(Span { to: keys::after(&from), from });
+        // The keys of requests begin with their id and a zero.
+        let [from, to] = [0, 1].map(|end| [post.request.as_str().as_bytes(), &[end]].concat());
+        let query = RepairQuery::Fetch(Span { from, to });
         let request = RepairRequest { id: 0, common: theirs.held(), query };
         let Finding::Rows(chunk, _) = request.evaluate(&theirs.rows) else { panic!() };
         ours.write(Write::Repair(chunk));
