@@ -15,6 +15,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::Ended;
 use gaggle_testkit::processes::garage::Garage;
 use gaggle_testkit::processes::ports::Ports;
+use gaggle_testkit::processes::site::eventually;
 use gaggle_testkit::processes::{App, LOOK, PATIENCE, skip};
 
 const OPEN: &str = "[people]\nregistration = 'open'\n";
@@ -159,6 +160,14 @@ async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
     let up_b = b.up();
     b.wait_healthy(&["a", "b"]).await;
     b.wait_for("backup now", r#""new_media_files":0"#).await;
+    // A new host fetches older media in the background. The names of media files are hashes.
+    let media = |folder: PathBuf| {
+        let all = if folder.exists() { files(&folder, "") } else { Vec::new() };
+        all.iter().filter(|path| path.file_name().unwrap().len() == 64).count()
+    };
+    let has_all = async || (media(b.path("data/b/media")) == media(a.path("data/a/media"))).then_some(()).ok_or(());
+    assert_ne!(media(a.path("data/a/media")), 0);
+    eventually("b has the picture", has_all).await;
     drop((up_a, up_b));
     ports.wait_until_free();
 
