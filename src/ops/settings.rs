@@ -1,5 +1,6 @@
 //! Changes the cluster's settings: validates a change, finds out what it would cost, stores it and waits for it.
 
+use std::io;
 use std::time::Duration;
 
 use tokio::task::spawn_blocking;
@@ -9,12 +10,13 @@ use crate::clock::now;
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
+use gaggle_base::limits::DISK_RESERVE;
 use gaggle_base::topology::shared::{Change, Key, Layers, Resolved, Setting, SettingError};
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClusterHealth, ErrorCode, Life};
 use gaggle_node::files::{Storage, disk};
-use gaggle_node::runtime::{count_expiring, hosts_here};
-use gaggle_node::settings::{REVISION_GAUGE, local, records};
+use gaggle_node::runtime::{HostPlace, count_expiring, hosts_here, store_bytes};
+use gaggle_node::settings::{Loss, REVISION_GAUGE, local, records};
 
 /// How long a read waits for the cluster, before this machine's copy is shown.
 const READ_WAIT: Duration = Duration::from_secs(2);
@@ -84,29 +86,51 @@ impl<'a> Proposal<'a> {
 
     /// What the change would delete or break. The operator must confirm each.
     pub async fn warnings(&self) -> Result<Vec<String>, Error> {
-        let found = [
-            self.deleted_posts(),
-            self.deleted_backups().await,
-            self.abandoned_media().await,
-            self.bucket_problem().await?,
-        ];
-        Ok(found.into_iter().flatten().collect())
+        let (before, after) = (&self.before, &self.after);
+        let losses = Loss::of((&before.topology, &before.settings), (&after.topology, &after.settings), || {
+            self.measure(store_bytes)
+        });
+        let mut found = Vec::new();
+        for loss in losses {
+            found.extend(match loss {
+                Loss::OldPosts | Loss::SurplusPosts => Some(self.deleted_posts()),
+                Loss::Backups => self.deleted_backups().await,
+                Loss::Bucket => self.abandoned_media().await,
+                Loss::ForeignFiles => Some(format!("this would {}", loss.effect())),
+                Loss::Writes => Some(self.full_store()),
+            });
+        }
+        found.dedup();
+        found.extend(self.bucket_problem().await?);
+        Ok(found)
     }
 
-    fn deleted_posts(&self) -> Option<String> {
-        let kept = Some(self.after.topology.posts).filter(|kept| kept.is_below(self.before.topology.posts))?;
+    /// Measures the first readable store on this machine.
+    fn measure<T>(&self, measure: impl Fn(&HostPlace) -> io::Result<T>) -> Option<T> {
         let hosts = hosts_here(&self.file.topology, &self.file.base());
-        let counted = hosts.iter().find_map(|host| count_expiring(&self.file.place(*host), kept).ok());
+        hosts.iter().find_map(|host| measure(&self.file.place(*host)).ok())
+    }
+
+    fn deleted_posts(&self) -> String {
+        let counted = self.measure(|place| count_expiring(place, self.after.topology.posts));
         let amount =
             counted.map_or("an unknown number of".to_owned(), |found| format!("{} of {}", found.removed, found.total));
-        Some(format!("this permanently deletes {amount} posts, and later every post that passes the limit"))
+        format!("this permanently deletes {amount} posts, and later every post that passes the limit")
+    }
+
+    fn full_store(&self) -> String {
+        let needed = self.measure(store_bytes).map(|bytes| (bytes + 2 * DISK_RESERVE).div_ceil(1_000_000));
+        needed.map_or_else(
+            || {
+                "this machine has no store to measure, and hosts reject new posts if theirs exceeds the limit"
+                    .to_owned()
+            },
+            |needed| format!("the store needs {needed} MB with its reserve, so hosts may reject new posts"),
+        )
     }
 
     async fn deleted_backups(&self) -> Option<String> {
         let (before, after) = self.before.settings.backup.as_ref().zip(self.after.settings.backup.as_ref())?;
-        if after.keep >= before.keep {
-            return None;
-        }
         let (to, base) = (before.to.clone(), self.file.base());
         let listed = spawn_blocking(move || backups::list(&Destination::open(&to, &base)?)).await;
         // A destination that cannot be listed may have as many as the old limit allows.
@@ -115,8 +139,7 @@ impl<'a> Proposal<'a> {
     }
 
     async fn abandoned_media(&self) -> Option<String> {
-        let place = |resolved: &Resolved| resolved.settings.bucket.clone().map(|at| (at.endpoint, at.name, at.prefix));
-        let (_, name, _) = place(&self.before).filter(|old| Some(old) != place(&self.after).as_ref())?;
+        let name = &self.before.settings.bucket.as_ref()?.name;
         let health = self.health().await;
         let gauges = health.processes.iter().flat_map(|report| &report.gauges);
         let files = gauges.filter(|gauge| gauge.name == "media_bucket_files").map(|gauge| gauge.value).max();

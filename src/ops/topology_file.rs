@@ -65,9 +65,11 @@ impl TopologyFile {
 
     /// The `[backup]` table, for commands that need it.
     pub fn backup(&self) -> Result<&BackupConfig, Error> {
-        self.settings.backup.as_ref().ok_or_else(|| {
-            Error::invalid("automatic backups are off").hint("turn them on: gaggle config set backup.to FOLDER-OR-URL")
-        })
+        let hint = match self.settings.is_drill {
+            true => "this cluster is a drill; to make it the real one: gaggle config unset backup.drill",
+            false => "turn them on: gaggle config set backup.to FOLDER-OR-URL",
+        };
+        self.settings.backup.as_ref().ok_or_else(|| Error::invalid("automatic backups are off").hint(hint))
     }
 
     /// The location of a host's data.

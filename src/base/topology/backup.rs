@@ -59,6 +59,8 @@ pub(super) struct RawBackup {
     keep: Option<NonZeroU16>,
     encrypt_to: Option<Spanned<String>>,
     s3_credentials: Option<PathBuf>,
+    #[serde(default)]
+    pub(super) drill: bool,
 }
 
 impl RawBackup {

@@ -22,13 +22,15 @@ pub struct BucketConfig {
     pub credentials: Option<PathBuf>,
     /// The size to which the cache is trimmed.
     pub cache_bytes: u64,
+    /// Whether unused files are deleted. A restore turns that off, because the original cluster may still use them.
+    pub may_delete: bool,
 }
 
 impl BucketConfig {
     /// The bucket at a URL, with the default cache.
     pub(super) fn at(url: &str, credentials: Option<PathBuf>) -> Option<Self> {
         let (endpoint, name, prefix) = location(url)?;
-        Some(Self { endpoint, name, prefix, credentials, cache_bytes: CACHE_BYTES })
+        Some(Self { endpoint, name, prefix, credentials, cache_bytes: CACHE_BYTES, may_delete: true })
     }
 
     /// Validates `s3` and `cache`.

@@ -8,6 +8,7 @@ use toml::Spanned;
 use url::{Host, Url};
 
 use super::source::{Source, TopologyError};
+use crate::id::UserId;
 
 /// How the connection to the server is protected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,6 +29,8 @@ pub struct Email {
     pub security: SmtpSecurity,
     /// The user name, and the file whose first line is the password.
     pub login: Option<(String, PathBuf)>,
+    /// The admin who chose the server; `None` for an operator.
+    pub admin: Option<UserId>,
 }
 
 #[derive(Deserialize)]
@@ -55,7 +58,7 @@ impl RawEmail {
             (Some(name), None) => return Err(source.error(name.span(), reason)),
             (None, Some(file)) => return Err(source.error(file.span(), reason)),
         };
-        Ok(Email { from, host, port, security, login })
+        Ok(Email { from, host, port, security, login, admin: None })
     }
 }
 

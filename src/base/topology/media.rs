@@ -41,6 +41,7 @@ pub(super) struct RawMedia {
     scrub_seconds: Option<NonZeroU32>,
     s3: Option<Spanned<String>>,
     s3_credentials: Option<Spanned<PathBuf>>,
+    s3_delete: Option<bool>,
     cache: Option<Spanned<String>>,
 }
 
@@ -50,7 +51,8 @@ impl RawMedia {
         let (cache, credentials) = (self.cache.as_ref(), self.s3_credentials.as_ref());
         match (&self.s3, cache.map(Spanned::span).or(credentials.map(Spanned::span))) {
             (Some(s3), _) => {
-                BucketConfig::check(source, s3, cache, credentials.map(|path| path.get_ref().clone())).map(Some)
+                let bucket = BucketConfig::check(source, s3, cache, credentials.map(|path| path.get_ref().clone()))?;
+                Ok(Some(BucketConfig { may_delete: self.s3_delete.unwrap_or(true), ..bucket }))
             }
             (None, Some(span)) => Err(source.error(span, "cache and s3_credentials need s3")),
             (None, None) => Ok(None),

@@ -314,6 +314,7 @@ impl Checker<'_> {
             email: raw.email.as_ref().map(|table| table.check(source)).transpose()?,
             alerts: raw.alerts.check(source)?,
             backup: raw.backup.check(source)?,
+            is_drill: raw.backup.drill,
             floating_address: raw.web.floating_address,
             media: raw.media.config(),
             store_limit: raw.store.limit(source)?,

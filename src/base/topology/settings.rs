@@ -30,6 +30,9 @@ pub struct Settings {
     pub alerts: Alerts,
     /// Automatic backups.
     pub backup: Option<BackupConfig>,
+    /// Whether the cluster is a practice restore, which must not act in the original's name. It has no e-mail, alert URLs
+    /// or backups, whatever the other keys say. Everything else that sends on the site's behalf must check this.
+    pub is_drill: bool,
     /// The address that keepalived moves to a machine whose gateway is ready.
     pub floating_address: Option<IpAddr>,
     /// The limits and the maintenance of media files.

@@ -96,6 +96,12 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         let message = format!("the backup lacks {} media files, which no reachable host had", contents.missing_files);
         context.output.notice("missing-media", &message);
     }
+    let keeps_files = || context.topology().is_ok_and(|file| file.settings.bucket.is_some_and(|one| !one.may_delete));
+    if matches!(work, Work::Restore(..)) && keeps_files() {
+        let message = "the cluster now deletes nothing from its media bucket; once no other cluster uses that, run \
+                       `gaggle config unset media.s3_delete`";
+        context.output.notice("restore", message);
+    }
     context.output.print(work.to_json(&contents), &work.to_text(&contents))
 }
 

@@ -27,6 +27,8 @@ use gaggle_web::delegation;
 
 /// The first UDP port of a new cluster's hosts.
 const PORT: u16 = 6101;
+/// The URL of a drill that names none. With the original's, it would claim the floating address and order certificates.
+const DRILL_URL: &str = "http://localhost:6080";
 /// The standard port of DNS.
 const DNS_PORT: u16 = 53;
 
@@ -51,6 +53,9 @@ pub(crate) struct Init {
     /// Restore the data and settings of the newest automatic backup in this folder or bucket
     #[arg(long, value_name = "FROM", conflicts_with = "token")]
     restore: Option<String>,
+    /// Practise the restore: send no e-mail, push messages or alerts, and make no backups. A --url on loopback implies it
+    #[arg(long, requires = "restore", conflicts_with = "floating_address")]
+    drill: bool,
     #[command(flatten)]
     source: SourceOptions,
 }
@@ -142,6 +147,7 @@ impl Verb for Init {
             }));
         }
         let NameOptions { url, host, floating_address, dns, dns_port } = self.name;
+        let url = url.or_else(|| self.drill.then(|| DRILL_URL.to_owned()));
         // The topology's parser reports an invalid URL.
         let url = url.map(|url| origin(&url).unwrap_or(url));
         let https = url.as_ref().map(|url| self.https.choose(url)).transpose()?;
@@ -156,6 +162,8 @@ impl Verb for Init {
             // Root's key and credentials are read before it acts as another user.
             let source = self.source.open(context, Some(from), self.cluster)?;
             let changes = Changes::new(cluster.as_ref(), floating_address, host)?;
+            let is_drill = self.drill || cluster.is_some_and(|site| matches!(site.https, Https::None));
+            let changes = if is_drill { changes.for_drill() } else { changes };
             return on_one_thread(async {
                 let restored = cancellable(move |cancel| {
                     let _owner = FolderOwner::assume(&new.path)?;

@@ -195,6 +195,17 @@ impl FileServer {
         }
         report::bucket_usage(&survey);
         let missing = self.repair("the bucket", &survey).await;
+        if bucket.config.may_delete {
+            self.collect_objects(bucket, &survey).await?;
+        } else {
+            report::undeleted(survey.unused.len());
+        }
+        // An alarm ends only with a pass, and the host that has the files may be starting.
+        Ok(pause(bucket_pause(self.tick(), missing), survey.files, PAUSE_MICROS_PER_OBJECT))
+    }
+
+    /// Deletes the objects that have a newer copy, and the unused ones to which all hosts consent.
+    async fn collect_objects(&self, bucket: &Bucket, survey: &Survey) -> Result<(), FileError> {
         for object in &survey.superseded {
             bucket.delete(*object).await?;
         }
@@ -206,8 +217,7 @@ impl FileServer {
                 }
             }
         }
-        // An alarm ends only with a pass, and the host that has the files may be starting.
-        Ok(pause(bucket_pause(self.tick(), missing), survey.files, PAUSE_MICROS_PER_OBJECT))
+        Ok(())
     }
 
     /// Copies the missing files to their holder, which is this host or the bucket. Reports and counts those that remain.

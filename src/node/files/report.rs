@@ -12,6 +12,7 @@ use gaggle_net::LocalStatus;
 const MISSING_SOURCE: &str = "missing files";
 const DISK_SOURCE: &str = "media folder";
 const BUCKET_SOURCE: &str = "bucket";
+const UNDELETED_SOURCE: &str = "undeleted files";
 
 /// Reports what is on the disk.
 pub(super) fn usage(survey: &Survey) {
@@ -38,6 +39,14 @@ pub(super) fn bucket(host: HostId, failure: Option<FileError>) {
     let alarm =
         failure.map(|error| Alarm::new("media_bucket", format!("{host} {}", io::Error::from(error)), next_step));
     LocalStatus::get().set_alarms(BUCKET_SOURCE, alarm.into_iter().collect());
+}
+
+/// Reports the unused files that stay in the bucket because `media.s3_delete` is off.
+pub(super) fn undeleted(count: usize) {
+    let problem = "the media bucket keeps files that this cluster does not use, as it does after a restore";
+    let next_step = "once no other cluster uses the bucket, run `gaggle config unset media.s3_delete`";
+    let alarm = (count > 0).then(|| Alarm::new("media_undeleted", problem, next_step));
+    LocalStatus::get().set_alarms(UNDELETED_SOURCE, alarm.into_iter().collect());
 }
 
 /// Reports the files that a host or the bucket lacks. `cause` is why their repair failed, or `None` while it runs.

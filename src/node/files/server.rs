@@ -106,12 +106,18 @@ impl FileServer {
         Ok(Replica { held: state.vector, is_intact: is_whole && self.store.check().is_ok() })
     }
 
-    /// The proposed files that may be deleted: none during a backup, which may have yet to fetch one. Blocks.
+    /// The proposed files that may be deleted: none during a backup, which may have yet to fetch one, and none while
+    /// another cluster may use the bucket. Blocks.
     pub(super) fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
         let inner = &self.files.0;
         let agreed = read(&*self.store, |rows| plan::consent(rows, &inner.hosts, proposal, disk::now()))?;
+        let is_shared = inner.storage.bucket.as_ref().is_some_and(|bucket| !bucket.config.may_delete);
         // A backup that starts later reads rows that have released the files.
-        Ok(if inner.storage.disk.is_removal_prevented()? { Consent { files: Vec::new(), ..agreed } } else { agreed })
+        Ok(if is_shared || inner.storage.disk.is_removal_prevented()? {
+            Consent { files: Vec::new(), ..agreed }
+        } else {
+            agreed
+        })
     }
 
     async fn send_file(&self, out: &mut SendStream, content: Content) -> io::Result<()> {

@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use super::clock::Clock;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
+use super::settings::{self, BucketUse};
 use crate::files::EventFolder;
 use crate::files::{Content, Storage};
 use crate::store::DataFolder;
@@ -334,13 +335,25 @@ pub fn restore_backup(
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupSummary, BackupError> {
-    restore(place, None, path, cancel).map(|contents| contents.summary)
+    // The topology file is unknown here.
+    restore_host(place, None, BucketUse::Possible, path, cancel).map(|contents| contents.summary)
 }
 
 /// [`restore_backup`], with a report on the media.
 pub fn restore(
     place: &HostPlace,
     bucket: Option<&BucketConfig>,
+    path: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupContents, BackupError> {
+    let usage = if bucket.is_some() { BucketUse::Possible } else { BucketUse::AsStored };
+    restore_host(place, bucket, usage, path, cancel)
+}
+
+fn restore_host(
+    place: &HostPlace,
+    bucket: Option<&BucketConfig>,
+    usage: BucketUse,
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupContents, BackupError> {
@@ -375,6 +388,8 @@ pub fn restore(
     }
     // A process that was started meanwhile has created a store. Then the rename fails.
     check_stopped(place)?;
+    let certs = place.base.join(&place.topology.certs);
+    settings::protect_bucket(place, draft.path(), usage).map_err(|error| BackupError::io(&certs, &error))?;
     DataFolder(folder.clone()).abandon_repairs().map_err(|error| failed(&error))?;
     let moved = fs::rename(draft.path().join(SUBFOLDER), folder.join(SUBFOLDER));
     moved.map_err(|error| match error.kind() == ErrorKind::DirectoryNotEmpty {
@@ -382,7 +397,7 @@ pub fn restore(
         false => failed(&error),
     })?;
     sync_folder(&folder).and_then(|()| sync_folder(&parent(&folder))).map_err(|error| failed(&error))?;
-    if let Err(error) = super::settings::recover(place) {
+    if let Err(error) = settings::recover(place) {
         tracing::warn!(%error, "cannot save the restored settings: the host tries again when it runs");
     }
     record(place, "a restore was requested", format!("read {} rows from {}", contents.summary.rows, path.display()));

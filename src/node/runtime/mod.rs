@@ -58,7 +58,7 @@ pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occup
 pub use repair::crash::{exit_on_crash, exit_on_crash_below};
 pub use restart::{LocalNode, OPEN_DOOR};
 #[doc(hidden)]
-pub use settings::count_expiring;
+pub use settings::{count_expiring, store_bytes};
 
 /// The header of a backup.
 pub use crate::store::BackupHead;

@@ -38,6 +38,7 @@ use crate::settings::report::compare_gateways;
 use crate::store::{LmdbStore, OpenError, Store};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
+use gaggle_base::topology::shared::Layers;
 use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology};
 use gaggle_engine::core::damage::Upkeep;
 use gaggle_engine::core::io::Input;
@@ -191,6 +192,18 @@ impl LocalProcess {
         }
     }
 
+    /// What decides when this process starts again.
+    fn restart(
+        &self,
+        options: &NodeOptions,
+        settings: Settings,
+        (file, program): (PathBuf, PathBuf),
+        store: Weak<LmdbStore>,
+    ) -> Restart {
+        let (turn, layers) = (pids::pid_folder(&self.data, self.spec.host).join("turn"), Layers::read(&file).ok());
+        Restart { me: options.id, file, topology: options.topology.clone(), settings, layers, store, turn, program }
+    }
+
     /// Nobody starts it again.
     fn note_shutdown(&self) {
         if let Err(error) = pids::write_left(&self.pid_path) {
@@ -241,7 +254,7 @@ async fn run(
     let lmdb = repair.open(|place| usable(place.open()), RunError::Start).await?;
     let lmdb = Arc::new(lmdb.with_limit(settings.store_limit));
     let store: Arc<dyn Store> = Arc::<LmdbStore>::clone(&lmdb);
-    let store_in_use = Arc::downgrade(&store);
+    let store_in_use = Arc::downgrade(&lmdb);
     let endpoint = NodeEndpoint::over(socket, identity.clone()).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
     let (signals, mut ends) = (Signals::new().map_err(start_error)?, Signals::new().map_err(start_error)?);
@@ -268,8 +281,7 @@ async fn run(
     tracker.spawn(signals.run(cancel.clone(), events.clone()));
     tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(metrics, options.id, events.clone())));
     let (ending, mut successor) = oneshot::channel();
-    let turn = pids::pid_folder(&process.data, process.spec.host).join("turn");
-    let restart = Restart { me: options.id, file, topology: options.topology.clone(), settings, turn, program };
+    let restart = process.restart(options, settings, (file, program), store_in_use.clone());
     tracker.spawn(restart.run(asked, applied, cancel.clone(), events, ending));
     ChildMessage::Ready { ready: options.id }.send();
     tracker.spawn(cancel.clone().run_until_cancelled_owned(tell_systemd()));
@@ -336,7 +348,7 @@ async fn conclude(
     process: &LocalProcess,
     outcome: Outcome,
     successor: Option<Successor>,
-    store: &Weak<dyn Store>,
+    store: &Weak<LmdbStore>,
     ends: &mut Signals,
 ) -> Result<Option<Successor>, RunError> {
     let is_free = outcome != Outcome::ShutDown || successor.is_none() || is_closed(store).await;
@@ -373,7 +385,7 @@ async fn tell_systemd() {
 }
 
 /// Waits until nobody uses the store any more. Says whether it is so.
-async fn is_closed(store: &Weak<dyn Store>) -> bool {
+async fn is_closed(store: &Weak<LmdbStore>) -> bool {
     let closed = async {
         while store.strong_count() > 0 {
             tokio::time::sleep(FLUSH_WAIT).await;

@@ -17,6 +17,7 @@ use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Weak;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -27,10 +28,11 @@ use tokio_util::sync::CancellationToken;
 use super::clock::sleep_until_beat;
 use super::event::Event;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
-use crate::settings::report;
+use crate::settings::{Loss, report};
+use crate::store::LmdbStore;
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::shared::{Key, Layers, Origin, Resolved};
-use gaggle_base::topology::{PostsKept, ProcessSpec, Settings, Topology};
+use gaggle_base::topology::{ProcessSpec, Settings, Topology};
 use gaggle_engine::core::io::Input;
 use gaggle_net::{Handover, lookup};
 
@@ -67,8 +69,8 @@ enum Change {
     Something,
     /// It does not have this process any more.
     Removed,
-    /// It keeps fewer posts. A slip in a number would remove them for good, so to save the file is not enough.
-    KeepsFewer,
+    /// An edit costs data. A typing mistake could not be undone, so saving the file is not enough.
+    Costs(Vec<Loss>),
 }
 
 /// Announces the layers that this process runs with.
@@ -87,6 +89,10 @@ pub(super) struct Restart {
     pub(super) topology: Topology,
     /// The file's other settings at that time.
     pub(super) settings: Settings,
+    /// The file and the cluster's settings at that time, if they could be read.
+    pub(super) layers: Option<Layers>,
+    /// The host's store.
+    pub(super) store: Weak<LmdbStore>,
     /// The file whose lock says whose turn it is.
     pub(super) turn: PathBuf,
     /// What the successor runs.
@@ -129,7 +135,7 @@ impl Restart {
     async fn wait(&self, mut signal: Signal, applied: &Applied) -> Successor {
         let pid_path = self.turn.with_file_name(self.me.to_string());
         let _ = std::fs::remove_file(outdated_path(&pid_path));
-        let mut last = Layers::read(&self.file).ok();
+        let mut last = self.layers.clone();
         self.settle().await;
         let (mut refused, mut asked, mut has_moved) = (String::new(), false, false);
         let door = self.topology.process(self.me).and_then(|process| process.http);
@@ -153,11 +159,7 @@ impl Restart {
                     }
                     continue;
                 }
-                Ok(Change::KeepsFewer) if !asked => {
-                    "`[posts]` would delete posts permanently at the next start (`gaggle config check` shows which): \
-                     revert the change, or confirm it with `gaggle restart`"
-                        .to_owned()
-                }
+                Ok(Change::Costs(losses)) if !asked => confirmation_request(&losses),
                 Ok(change) => match self.try_turn(last.as_ref()) {
                     Ok(lock) if change == Change::Removed => {
                         drop(lock);
@@ -272,13 +274,20 @@ impl Restart {
                 return Err(cannot_use(error));
             }
         }
-        // `gaggle config set` has asked for confirmation already.
-        let is_typed = |name| Key::named(name).is_none_or(|key| layers.origin(key) != Origin::Cluster);
-        let typed = PostsKept {
-            max_age: topology.posts.max_age.filter(|_| is_typed("posts.max_age")),
-            max_count: topology.posts.max_count.filter(|_| is_typed("posts.max_count")),
-        };
-        Ok(if typed.is_below(self.topology.posts) { Change::KeepsFewer } else { Change::Something })
+        let store_bytes = || self.store.upgrade()?.taken().ok();
+        let mut losses = Loss::of((&self.topology, &self.settings), (&topology, &settings), store_bytes);
+        // `gaggle config` has asked for confirmation already.
+        losses.retain(|loss| Key::named(loss.key()).is_none_or(|key| self.is_typed(layers, key)));
+        Ok(if losses.is_empty() { Change::Something } else { Change::Costs(losses) })
+    }
+
+    /// Whether the file decides the new value of a key: it has the value, or its line was deleted.
+    fn is_typed(&self, layers: &Layers, key: &Key) -> bool {
+        match layers.origin(key) {
+            Origin::File => true,
+            Origin::Default => !layers.is_in_file(key) && self.layers.as_ref().is_none_or(|old| old.is_in_file(key)),
+            Origin::Cluster => false,
+        }
     }
 
     /// The lock, if it is this process's turn.
@@ -308,6 +317,12 @@ impl Restart {
             PidFile::Process(_) | PidFile::Missing | PidFile::Left => Ok(()),
         }
     }
+}
+
+/// Why an edit is not applied, and how to apply it.
+fn confirmation_request(losses: &[Loss]) -> String {
+    let effects: Vec<_> = losses.iter().map(|loss| format!("`{}` would {}", loss.key(), loss.effect())).collect();
+    format!("at the next start, {}: revert the change, or confirm it with `gaggle restart`", effects.join(", and "))
 }
 
 /// Whether two different addresses cannot both be bound, because one of them is the unspecified address with the same port.
@@ -442,105 +457,4 @@ fn running(pid_path: &Path) -> io::Result<Option<ProcessHandle>> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::runtime::pids::OsProcess;
-    use gaggle_engine::core::testing::TWO_HOSTS;
-
-    #[tokio::test]
-    async fn a_program_that_cannot_start_is_refused() {
-        assert_eq!(try_program(Path::new("true"), None).await, Ok(()));
-        for program in ["false", "/dev/null", "/missing"] {
-            assert!(
-                try_program(Path::new(program), None)
-                    .await
-                    .unwrap_err()
-                    .starts_with(&format!("{program} cannot start"))
-            );
-        }
-    }
-
-    fn file(text: &str) -> Layers {
-        Layers::with_text(Path::new("t.toml"), text.to_owned())
-    }
-
-    fn restart(topology: &str, turn: PathBuf) -> Restart {
-        let topology = Topology::parse(topology, "t.toml").unwrap();
-        Restart {
-            me: "W1".parse().unwrap(),
-            file: "t.toml".into(),
-            topology,
-            settings: Settings::default(),
-            turn,
-            program: PathBuf::new(),
-        }
-    }
-
-    #[test]
-    fn nobody_goes_while_who_went_last_is_dead() {
-        let folder = tempfile::tempdir().unwrap();
-        let pair = TWO_HOSTS.replace("[[host]]\n    name = \"b\"", "");
-        let restart = restart(&pair, folder.path().join("turn"));
-        std::fs::write(&restart.turn, "").unwrap();
-        assert!(restart.check_last(&file(&pair)).is_ok(), "nobody has gone yet");
-        std::fs::write(&restart.turn, "W2").unwrap();
-        let (path, me) = (folder.path().join("W2"), OsProcess::current().unwrap());
-        pids::write_pid_file(&path, OsProcess { start: me.start + 1, ..me }).unwrap();
-        assert!(restart.check_last(&file(&pair)).unwrap_err().to_string().starts_with("W2 has not come up"));
-        assert!(restart.check_last(&file(&pair.replace("W2", "W3"))).is_ok(), "it was taken out");
-        assert!(restart.check_last(&file(TWO_HOSTS)).is_ok(), "it has moved to another host");
-        pids::write_left(&path).unwrap();
-        assert!(restart.check_last(&file(&pair)).is_ok(), "it was stopped");
-        pids::write_pid_file(&path, me).unwrap();
-        assert!(restart.check_last(&file(&pair)).is_err(), "it may die again");
-        File::options().write(true).open(&path).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
-        assert!(restart.check_last(&file(&pair)).is_ok(), "it runs");
-    }
-
-    #[test]
-    fn a_process_may_need_a_port_that_it_has_itself() {
-        let own = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = own.local_addr().unwrap().port();
-        let with = |metrics: &str| {
-            let addr = "addr = \"127.0.0.1:7001\"";
-            TWO_HOSTS.replace(addr, &format!("{addr}\nmetrics = \"{metrics}:{port}\""))
-        };
-        let has_it = restart(&with("127.0.0.1"), PathBuf::new());
-        assert_eq!(has_it.change(&file(&with("0.0.0.0"))), Ok(Change::Something));
-        assert!(has_it.change(&file(&with("192.0.2.1"))).is_err(), "an address of no machine");
-        let other = restart(TWO_HOSTS, PathBuf::new());
-        assert!(other.change(&file(&with("0.0.0.0"))).is_err(), "another program has it");
-    }
-
-    #[test]
-    fn a_file_with_which_the_process_could_not_start_is_refused() {
-        let restart = restart(TWO_HOSTS, PathBuf::new());
-        let change = |from: &str, to: &str| restart.change(&file(&TWO_HOSTS.replace(from, to)));
-        assert_eq!(change("cluster", " cluster"), Ok(Change::Nothing));
-        assert_eq!(change("127.0.0.1:7002", "127.0.0.1:7003"), Ok(Change::Something));
-        assert_eq!(change("127.0.0.1:7001", "127.0.0.9:10009"), Ok(Change::Something));
-        assert_eq!(change("W1", "W3"), Ok(Change::Removed));
-        // An address of no machine.
-        assert!(change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().starts_with("W1 cannot use its new address"));
-        assert!(change("\"test\"", "\"other\"").unwrap_err().contains("stop the whole host"));
-        assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
-        let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"").replace("W1", "Z1");
-        assert!(restart.change(&file(&renamed)).unwrap_err().contains("cannot be renamed"));
-        assert!(change("\"b\"", "\"z\"").unwrap_err().contains("cannot be renamed"), "it would go on alone");
-        let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
-        assert_eq!(
-            restart.change(&file(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001"))),
-            Ok(Change::Something)
-        );
-        assert!(change("worker", "boss").is_err());
-    }
-
-    #[test]
-    fn a_lower_limit_of_posts_needs_a_word_of_the_operator() {
-        let with = |limit: &str| format!("{TWO_HOSTS}\n[posts]\n{limit}\n");
-        let restart = restart(&with("max_count = 100"), PathBuf::new());
-        let changes =
-            ["max_count = 10", "max_age = \"9d\"", "max_count = 1000", ""].map(|new| restart.change(&file(&with(new))));
-        assert_eq!(changes, [Change::KeepsFewer, Change::KeepsFewer, Change::Something, Change::Something].map(Ok));
-    }
-}
+mod tests;

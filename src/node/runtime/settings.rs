@@ -3,7 +3,7 @@
 //! Processes notice a changed copy as they notice a changed topology file, and restart one at a time.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use tokio::task::spawn_blocking;
 use super::clock::{Clock, sleep_until_beat};
 use super::place::HostPlace;
 use super::repair::host::is_writer;
-use crate::settings::{local, records};
+use crate::settings::{Loss, local, records};
 use crate::store::{DataFolder, LmdbStore, Store};
 use gaggle_base::limits::VERSION_10;
 use gaggle_base::topology::PostsKept;
@@ -75,6 +75,9 @@ impl SettingsSync {
         let Ok((stored, version)) = found else { return Ok(Vec::new()) };
         let location = Location::of(&self.place.topology, &self.place.base);
         let before = local::read_unredacted(&location);
+        if before.fallback.is_some() {
+            local::drop_unused_fallback(&self.file)?;
+        }
         let applied = self.layers.borrow().clone();
         if let Some(layers) = applied.filter(|layers| layers.adopt(Clock::start().now().wall) != layers.copy) {
             local::adopt(&layers)?;
@@ -114,6 +117,32 @@ fn read<T: Default>(store: &LmdbStore, take: impl Fn(&dyn Rows) -> T) -> io::Res
     Ok(found)
 }
 
+/// Whether the cluster of a restored store has media in a bucket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum BucketUse {
+    /// The topology file names one, or may.
+    Possible,
+    /// Only if the store's settings name one.
+    AsStored,
+}
+
+/// Turns `media.s3_delete` off before the restored store in the folder `draft` is installed.
+///
+/// The original cluster may still run. To this one, the original's newer files look unused, and nothing tells a copy
+/// from a successor. So only an operator can allow deletions again.
+pub(super) fn protect_bucket(place: &HostPlace, draft: &Path, usage: BucketUse) -> io::Result<()> {
+    let store = LmdbStore::open_existing(draft, &place.identity()).map_err(io::Error::other)?;
+    let mut stored = LocalCopy::default();
+    stored.merge(read(&store, cluster::stored::<Setting>)?.into_iter().map(|record| record.value));
+    if usage == BucketUse::AsStored && stored.settings.get("media.s3").is_none_or(|bucket| bucket.value.is_none()) {
+        return Ok(());
+    }
+    let location = Location::of(&place.topology, &place.base);
+    // The store's value comes first, so that the new one gets a higher stamp.
+    local::merge(&location, stored.settings.remove(Loss::ForeignFiles.key()).into_iter().collect())?;
+    local::set(&location, &[(Loss::ForeignFiles.key(), Some("false"))])
+}
+
 /// Copies the settings of a restored store, so that the host never starts without them. A new machine may be on another
 /// network, so there its own file decides the URL, the certificates and DNS.
 pub(super) fn recover(place: &HostPlace) -> io::Result<()> {
@@ -137,4 +166,9 @@ pub(super) fn recover(place: &HostPlace) -> io::Result<()> {
 pub fn count_expiring(place: &HostPlace, kept: PostsKept) -> io::Result<Expiry> {
     let now = Clock::start().now().wall;
     read(&place.open_existing().map_err(io::Error::other)?, |rows| expiry::count(rows, kept, now))
+}
+
+/// The bytes that a host's rows take. Its processes may run. Blocks.
+pub fn store_bytes(place: &HostPlace) -> io::Result<u64> {
+    place.open_existing().map_err(io::Error::other)?.taken().map_err(io::Error::other)
 }

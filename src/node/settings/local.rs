@@ -27,13 +27,39 @@ pub fn adopt(layers: &Layers) -> io::Result<()> {
     })
 }
 
+/// Drops the copy's fallback, if the topology file does not need it.
+pub(crate) fn drop_unused_fallback(file: &Path) -> io::Result<()> {
+    let Some(layers) = Layers::read(file).ok().filter(Layers::has_unused_fallback) else { return Ok(()) };
+    update(layers.location(), |copy| {
+        if layers.copy.settings == copy.settings {
+            copy.fallback = None;
+        }
+    })
+}
+
+/// Sets keys in the copy as an operator's command would. `None` unsets one. The host publishes them when it runs.
+pub fn set(location: &Location, values: &[(&str, Option<&str>)]) -> io::Result<()> {
+    update(location, |copy| {
+        let stamp = copy.next_stamp(disk::now());
+        copy.merge(values.iter().map(|(key, value)| Setting {
+            key: (*key).to_owned(),
+            stamp,
+            file_of: None,
+            value: value.map(str::to_owned),
+            admin: None,
+        }));
+    })
+}
+
 /// Changes the copy under a lock, because hosts and commands may share it. Blocks.
 pub(crate) fn update(location: &Location, change: impl FnOnce(&mut LocalCopy)) -> io::Result<()> {
     fs::create_dir_all(&location.certs)?;
     let lock = File::open(&location.certs)?;
     lock.lock()?;
-    let mut copy = read_unredacted(location);
+    let before = read_unredacted(location);
+    let mut copy = before.clone();
     change(&mut copy);
+    copy.keep_fallback(&before);
     if copy == LocalCopy::default() {
         return Ok(());
     }

@@ -3,7 +3,9 @@
 //! `gaggle_base::topology::shared` decides which value counts, and `runtime::settings` keeps both in step.
 
 pub mod local;
+mod loss;
 pub mod records;
 pub(crate) mod report;
 
+pub use loss::Loss;
 pub use report::REVISION_GAUGE;

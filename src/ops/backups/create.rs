@@ -31,6 +31,8 @@ use gaggle_node::runtime::{MediaSource, RowsBackup, create_rows};
 
 /// The file in a host's data folder with the time of the newest backup that the host has made or seen.
 pub(super) const LAST: &str = "backup.last";
+/// The file there with the `backup.keep` that the host's processes run with.
+pub(super) const KEEP: &str = "backup.keep";
 /// The file there that is locked during a backup.
 const LOCK: &str = "backup.lock";
 /// The folder there for temporary files.
@@ -84,6 +86,8 @@ impl Job {
         // A killed backup leaves its files here.
         disk::found(fs::remove_dir_all(folder.join(SCRATCH))).map_err(failed)?;
         DirBuilder::new().mode(0o700).create(folder.join(SCRATCH)).map_err(failed)?;
+        // The topology file may have a lower number that the operator has not confirmed.
+        let applied = fs::read_to_string(folder.join(KEEP)).ok().and_then(|text| text.parse().ok());
         let name = file.topology.cluster.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         Ok(Some(Self {
             file: file.clone(),
@@ -91,7 +95,7 @@ impl Job {
             destination: Destination::open(&config.to, &file.base())?,
             series: format!("{name:.64}-{:.12}", format::sum(&format!("{} {founder}", file.topology.cluster))),
             encryption: Encryption::new(config.encrypt_to.as_deref())?,
-            keep: config.keep,
+            keep: config.keep.max(applied.unwrap_or(0)),
             scratch: TempDir::new_in(folder.join(SCRATCH)).map_err(failed)?,
             _lock: lock,
         }))

@@ -14,7 +14,7 @@ use serde_json::Value;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
-use super::create::LAST;
+use super::create::{KEEP, LAST};
 use super::plan;
 use crate::clock::{now, timestamp, unix_time};
 use crate::error::Error;
@@ -24,6 +24,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_client::{Alarm, LocalStatus};
 use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_node::settings::local::replace_file;
 
 /// What a scheduled backup prints as `backup` if its host is catching up, or is being backed up already.
 pub const POSTPONED: &str = "postponed";
@@ -40,9 +41,9 @@ const TURN: Duration = Duration::from_secs(20);
 
 /// Starts the scheduler on a thread of its own, if backups are configured. A process restarts when that changes.
 pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
-    let Some(process) = file.topology.process(id).filter(|_| file.settings.backup.is_some()) else { return Ok(()) };
-    let scheduler =
-        Scheduler { topology: file.path.clone(), host: process.host, folder: file.place(process.host).folder() };
+    let Some((process, config)) = file.topology.process(id).zip(file.settings.backup.as_ref()) else { return Ok(()) };
+    let folder = file.place(process.host).folder();
+    let scheduler = Scheduler { topology: file.path.clone(), host: process.host, folder, keep: config.keep };
     let failed = |error| Error::failed(format!("cannot start the backup scheduler: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
     let thread = std::thread::Builder::new().name("backups".to_owned());
@@ -60,6 +61,8 @@ struct Scheduler {
     host: HostId,
     /// The host's data folder.
     folder: PathBuf,
+    /// The `backup.keep` that this process started with.
+    keep: usize,
 }
 
 /// The error that the child process prints.
@@ -77,6 +80,9 @@ impl Scheduler {
                 break lock;
             }
         };
+        if let Err(error) = replace_file(&self.folder.join(KEEP), self.keep.to_string().as_bytes(), 0o600) {
+            tracing::warn!(%error, "cannot record how many backups to keep");
+        }
         tokio::select! {
             never = self.back_up() => never,
             never = self.watch() => never,

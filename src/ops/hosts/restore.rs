@@ -3,6 +3,7 @@
 //! The whole backup is verified before anything is installed, and the topology file is written last. The machine gets new
 //! keys and becomes a new founder, so the backup's members do not count, and the old cluster's backups are never pruned.
 //! It also gets a new prefix in the media bucket: the old cluster may still run, and each would collect the other's files.
+//! A drill gets `backup.drill`, so that it neither sends messages nor makes backups that a real restore could choose.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::Write;
@@ -23,9 +24,9 @@ use crate::error::Error;
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::{HostId, UserId};
 use gaggle_base::topology::BackupTarget;
-use gaggle_base::topology::shared::{Location, Setting};
+use gaggle_base::topology::shared::Location;
 use gaggle_client::hosts::{Member, Roster, render};
-use gaggle_node::files::{Storage, disk};
+use gaggle_node::files::Storage;
 use gaggle_node::runtime::{self, HostPlace, parse_topology, restore_to_bucket};
 use gaggle_node::settings::local;
 
@@ -37,6 +38,9 @@ const SITE_KEYS: [&str; 5] = ["url", "cert", "key", "behind_proxy", "floating_ad
 const SCRATCH: &str = ".restore-";
 /// The setting with the URL of the media bucket.
 const MEDIA_BUCKET: &str = "media.s3";
+/// What a drill tells the operator.
+const DRILL_NOTICE: &str = "this is a drill: it sends no e-mail, push messages or alerts, and makes no backups, until \
+                            `gaggle config unset backup.drill`";
 
 /// What the operator's flags change in the backup's settings.
 #[derive(Debug, Default)]
@@ -45,6 +49,7 @@ pub struct Changes {
     floating_address: Option<IpAddr>,
     /// The host that the backup is expected to be of.
     host: Option<HostId>,
+    is_drill: bool,
 }
 
 impl Changes {
@@ -54,7 +59,13 @@ impl Changes {
         floating_address: Option<IpAddr>,
         host: Option<HostId>,
     ) -> Result<Self, Error> {
-        Ok(Self { site: site.map(Configuration::new).transpose()?, floating_address, host })
+        Ok(Self { site: site.map(Configuration::new).transpose()?, floating_address, host, is_drill: false })
+    }
+
+    /// The same for a practice restore.
+    #[must_use]
+    pub fn for_drill(self) -> Self {
+        Self { is_drill: true, ..self }
     }
 }
 
@@ -111,7 +122,7 @@ impl NewMachine {
         scratch: &Path,
         cancel: &CancellationToken,
     ) -> Result<Restored, Error> {
-        let (id, host) = (fetched.backup.id, fetched.head.host);
+        let (id, host, is_drill) = (fetched.backup.id, fetched.head.host, changes.is_drill);
         if changes.host.is_some_and(|wanted| wanted != host) {
             return Err(Error::invalid(format!("the backup {id} is of the host {host}")).hint("leave out --host"));
         }
@@ -133,6 +144,10 @@ impl NewMachine {
         let mut warnings = restore_data(fetched, &place, &prefix, scratch, cancel)?;
         if let Some(url) = set_media_bucket(&fetched.inventory, &place, &prefix)? {
             warnings.push(format!("{MEDIA_BUCKET} is now {url}; the old cluster's files stay until you delete them"));
+        }
+        if is_drill {
+            set(&place, &[("backup.drill", Some("true"))])?;
+            warnings.push(DRILL_NOTICE.to_owned());
         }
         let (_, keys) = self.make_keys(host)?;
         secrets.iter().try_for_each(|(path, text)| write_secret(&self.folder().join(path), text))?;
@@ -218,15 +233,20 @@ fn below(url: &str, prefix: &str) -> String {
 
 /// Overrides the media bucket of the restored rows with a prefix below it. Returns the new URL, if there is a bucket.
 fn set_media_bucket(inventory: &Inventory, place: &HostPlace, prefix: &str) -> Result<Option<String>, Error> {
-    let location = Location::of(&place.topology, &place.base);
-    let copy = location.read();
+    let copy = Location::of(&place.topology, &place.base).read();
     // The rows may name a bucket that the backed-up host did not use yet.
     let stored = copy.settings.get(MEDIA_BUCKET).and_then(|setting| setting.value.as_deref());
     let Some(old) = inventory.media_bucket.as_deref().or(stored) else { return Ok(None) };
-    let (url, stamp) = (below(old, prefix), copy.next_stamp(disk::now()));
-    let setting = Setting { key: MEDIA_BUCKET.to_owned(), stamp, file_of: None, admin: None, value: Some(url.clone()) };
-    local::merge(&location, vec![setting]).map_err(|error| file_error(&location.certs, &error))?;
+    let url = below(old, prefix);
+    // No other cluster has files below the new prefix.
+    set(place, &[(MEDIA_BUCKET, Some(&url)), ("media.s3_delete", None)])?;
     Ok(Some(url))
+}
+
+/// Overrides settings of the restored rows.
+fn set(place: &HostPlace, values: &[(&str, Option<&str>)]) -> Result<(), Error> {
+    let location = Location::of(&place.topology, &place.base);
+    local::set(&location, values).map_err(|error| file_error(&location.certs, &error))
 }
 
 /// The restored host's media storage: its disk, or a prefix below the bucket that the backed-up host had.

@@ -58,6 +58,9 @@ impl Pusher {
 
     /// Sends a message through the queue of its service.
     pub(super) async fn run(&self, gateway: &Arc<Gateway>, push: Message<'_>, slot: &mut Slot) -> Result<(), Retry> {
+        if gateway.settings.is_drill {
+            return Ok(());
+        }
         let Message { owner, key, .. } = push;
         let stored = gateway.client().account_record(owner, Collection::PushSubscription, RecordKey::Id(key)).await?;
         let Some(endpoint) = stored.get::<PushSubscription>().and_then(|to| Url::parse(&to.endpoint).ok()) else {

@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use lettre::message::header::ContentType;
 use lettre::transport::smtp::authentication::Credentials;
+use lettre::transport::smtp::client::{Tls, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
 use url::{Host, Url};
 
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
+use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
@@ -90,7 +92,8 @@ fn new_code() -> Result<String, Retry> {
 pub(crate) async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Result<(), Retry> {
     let config = gateway.settings.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
     let (client, info) = (gateway.client(), gateway.info().await);
-    let (site, sender) = (info.name().unwrap_or(&gateway.topology.cluster), Sender { config, id: task.key(), base });
+    let site = info.name().unwrap_or(&gateway.topology.cluster);
+    let sender = Sender { config, outbound: &gateway.outbound, id: task.key(), base };
     match mail {
         Mail::Invite(to, days, _) => {
             let (code, until) = (new_code()?, client.time_in(Duration::from_hours(24 * days)));
@@ -147,7 +150,7 @@ pub(crate) async fn send_to_account(
     let Some(config) = &gateway.settings.email else { return Ok(()) };
     let Some(mailbox) = gateway.client().mailboxes(format!("~{user}")).await?.pop() else { return Ok(()) };
     let base = gateway.topology.web.url.as_deref().unwrap_or_default();
-    Sender { config, id, base }.send(&mailbox.address, subject, body).await.map(drop)
+    Sender { config, outbound: &gateway.outbound, id, base }.send(&mailbox.address, subject, body).await.map(drop)
 }
 
 enum Outcome {
@@ -159,6 +162,8 @@ enum Outcome {
 /// One message's way to the SMTP server.
 struct Sender<'a> {
     config: &'a Email,
+    /// Decides which addresses an admin's server may have.
+    outbound: &'a Outbound,
     id: UserId,
     /// The site's URL.
     base: &'a str,
@@ -174,17 +179,33 @@ impl Sender<'_> {
             .header(ContentType::TEXT_PLAIN)
             .body(body)
             .map_err(Retry::of)?;
-        // A server's response may quote the address, which must not reach a log.
-        match self.transport()?.send(message).await.map_err(|error| (error.status().map(u16::from), error)) {
-            Ok(_) => Ok(Outcome::Sent),
-            // Other permanent errors, such as a wrong password, are the operator's to correct.
-            Err((Some(status @ 550..=554), _)) => {
-                tracing::warn!(status, "the SMTP server has rejected an e-mail");
-                Ok(Outcome::Rejected)
+        let mut failure = Retry::of("the SMTP server has no address");
+        for server in self.servers().await? {
+            let sent = self.transport(&server)?.send(message.clone()).await;
+            // A server's response may quote the address, which must not reach a log.
+            match sent.map_err(|error| (error.status().map(u16::from), error)) {
+                Ok(_) => return Ok(Outcome::Sent),
+                // Other permanent errors, such as a wrong password, are the operator's to correct.
+                Err((Some(status @ 550..=554), _)) => {
+                    tracing::warn!(status, "the SMTP server has rejected an e-mail");
+                    return Ok(Outcome::Rejected);
+                }
+                Err((Some(status), _)) => return Err(Retry::of(format!("the SMTP server responded with {status}"))),
+                Err((None, error)) => failure = Retry::of(format!("SMTP: {error}")),
             }
-            Err((Some(status), _)) => Err(Retry::of(format!("the SMTP server responded with {status}"))),
-            Err((None, error)) => Err(Retry::of(format!("SMTP: {error}"))),
         }
+        Err(failure)
+    }
+
+    /// Where to connect. An operator's server may be private. An admin's is resolved once, and only its checked addresses
+    /// are used, so that a changing DNS response cannot lead into a private network.
+    async fn servers(&self) -> Result<Vec<String>, Retry> {
+        let Email { host, port, admin, .. } = self.config;
+        if admin.is_none() {
+            return Ok(vec![host.clone()]);
+        }
+        let addrs = self.outbound.addresses(host, *port).await.map_err(Retry::of)?;
+        Ok(addrs.iter().map(|addr| addr.ip().to_string()).collect())
     }
 
     /// The name in `EHLO`: the site's, or the sender's domain if the site has none. Relays reject `localhost` and addresses.
@@ -196,16 +217,17 @@ impl Sender<'_> {
         ClientId::Domain(Host::parse(name).map_or_else(|_| name.to_owned(), |host| host.to_string()))
     }
 
-    fn transport(&self) -> Result<AsyncSmtpTransport<Tokio1Executor>, Retry> {
-        type Transport = AsyncSmtpTransport<Tokio1Executor>;
+    /// The transport to one of [`Self::servers`]. The certificate must always have the configured name.
+    fn transport(&self, server: &str) -> Result<AsyncSmtpTransport<Tokio1Executor>, Retry> {
         let Email { host, port, security, login, .. } = self.config;
-        let builder = match security {
-            SmtpSecurity::Tls => Transport::relay(host),
-            SmtpSecurity::StartTls => Transport::starttls_relay(host),
-            SmtpSecurity::Plain => Ok(Transport::builder_dangerous(host)),
+        let parameters = || TlsParameters::new(host.clone()).map_err(Retry::of);
+        let tls = match security {
+            SmtpSecurity::Tls => Tls::Wrapper(parameters()?),
+            SmtpSecurity::StartTls => Tls::Required(parameters()?),
+            SmtpSecurity::Plain => Tls::None,
         };
-        let mut builder =
-            builder.map_err(Retry::of)?.hello_name(self.hello_name()).port(*port).timeout(Some(SMTP_TIMEOUT));
+        let builder = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(server).tls(tls);
+        let mut builder = builder.hello_name(self.hello_name()).port(*port).timeout(Some(SMTP_TIMEOUT));
         if let Some((name, file)) = login {
             let password = text::read_file(file, PASSWORD_FILE_BYTES_MAX)
                 .map_err(|error| Retry::of(format!("cannot read {}: {error}", file.display())))?;
@@ -217,8 +239,8 @@ impl Sender<'_> {
 }
 
 /// Sends a test message at once, without a job, so that the admin sees why it fails.
-pub(crate) async fn send_test(config: &Email, base: &str, to: &str) -> ApiResult<()> {
-    let sender = Sender { config, id: key_of(typed_code()?), base };
+pub(crate) async fn send_test(config: &Email, outbound: &Outbound, base: &str, to: &str) -> ApiResult<()> {
+    let sender = Sender { config, outbound, id: key_of(typed_code()?), base };
     let sent = sender.send(to, "Test e-mail", format!("This is a test: {base} can send e-mail.\n"));
     let reason = match tokio::time::timeout(SMTP_TIMEOUT, sent).await {
         Ok(Ok(Outcome::Sent)) => return Ok(()),

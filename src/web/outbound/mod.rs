@@ -125,7 +125,8 @@ impl Outbound {
         (self.is_allowed)(std::net::Ipv4Addr::LOCALHOST.into())
     }
 
-    fn check_address(&self, ip: IpAddr) -> Result<(), OutboundError> {
+    /// Rejects a forbidden address.
+    pub(crate) fn check_address(&self, ip: IpAddr) -> Result<(), OutboundError> {
         if (self.is_allowed)(ip) {
             Ok(())
         } else {
@@ -176,12 +177,15 @@ impl Outbound {
     async fn resolve(&self, url: &Url) -> Result<Vec<SocketAddr>, OutboundError> {
         self.check(url)?;
         let port = url.port_or_known_default().unwrap_or_default();
-        let addrs: Vec<SocketAddr> = match literal(url) {
-            Some(ip) => vec![SocketAddr::new(ip, port)],
-            None => {
-                tokio::net::lookup_host((url.host_str().unwrap_or_default(), port)).await.map_err(failed)?.collect()
-            }
-        };
+        match literal(url) {
+            Some(ip) => Ok(vec![SocketAddr::new(ip, port)]),
+            None => self.addresses(url.host_str().unwrap_or_default(), port).await,
+        }
+    }
+
+    /// The addresses of a name or an IP address, for a caller that connects by itself. One forbidden address rejects all.
+    pub(crate) async fn addresses(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, OutboundError> {
+        let addrs: Vec<SocketAddr> = tokio::net::lookup_host((host, port)).await.map_err(failed)?.collect();
         addrs.iter().try_for_each(|addr| self.check_address(addr.ip()))?;
         Ok(addrs)
     }

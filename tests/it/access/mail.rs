@@ -190,6 +190,8 @@ async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
 
     let server = format!("smtp://127.0.0.1:{port}");
     let form = json!({"email.from": "club@example.org", "email.smtp": server, "email.username": "club", "email.password": "x"});
+    ann.send("PATCH", config, &form).is(422, "not a public address");
+    single.gaggle(&["config", "set", "outbound.allow_private", "true", "--json"], b"").await.json();
     ann.send("PATCH", config, &form).ok();
     ann.post(test, to()).is(422, "535");
     let set = single.gaggle(&["config", "set", "email.password", "-", "--json"], b"sesame\n").await;
@@ -204,4 +206,18 @@ async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
         let body = ann.get(path).body;
         assert!(body.contains("email.password") && !body.contains("sesame"), "{body}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_an_operator_chooses_a_private_smtp_server() {
+    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+    let single = start("").await;
+    let (mut ann, test) = (admin(&single).await, "/api/gaggle/admin/config/test_email");
+    let server = format!("smtp://localhost:{port}");
+    let form = json!({"email.from": "club@example.org", "email.smtp": server, "email.username": "club", "email.password": "sesame"});
+    ann.send("PATCH", "/api/gaggle/admin/config", &form).ok();
+    ann.post(test, json!({"to": "guarded@example.org"})).is(422, "not a public address");
+    single.gaggle(&["config", "set", "email.smtp", &server, "--json"], b"").await.json();
+    ann.post(test, json!({"to": "ann@example.org"})).ok();
+    smtp.next("ann@example.org").await;
 }

@@ -1,6 +1,7 @@
 //! Automatic backups to a folder and to a bucket, and `gaggle init --restore`.
 
 use std::fs;
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use age::secrecy::ExposeSecret;
@@ -232,6 +233,94 @@ async fn media_in_a_bucket_are_backed_up_and_restored_under_a_new_prefix() {
     assert!(prefix.starts_with("live/restored-"), "{setting}");
     let keys = garage.keys("live").await;
     assert!(keys.iter().all(|key| key.to_string().starts_with(prefix)), "{keys:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_from_a_single_file_deletes_nothing_in_the_bucket_of_the_original() {
+    let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
+    let (ports, [a, copy], client) = (Ports::reserve(), [1, 2].map(Machine::new), garage.client());
+    let file = format!("{}/s3.env", a.home.path().display());
+    fs::write(&file, garage.variables().map(|(name, value)| format!("{name}={value}\n")).concat()).unwrap();
+    a.found_with(&ports, "").await;
+    let up = a.up();
+    let set = a.gaggle(&format!("config set media.s3 {}/live media.s3_credentials {file}", garage.url())).await;
+    assert_eq!(set.status, Some(0), "{set:?}");
+    a.gaggle("backup create cluster/backup").await.json();
+    post_picture(&register(&ports, "ann"), 50);
+    drop(up);
+    // The original's newer files are past the grace period.
+    let files = async || {
+        let keys = garage.keys("live").await;
+        keys.into_iter().filter(|key| key.filename() != Some("probe")).collect::<Vec<_>>()
+    };
+    for key in files().await {
+        client.rename(&key, &key.parent().unwrap().join("1")).await.unwrap();
+    }
+    let newer = files().await;
+    assert!(!newer.is_empty());
+
+    copy.found(&ports).await;
+    copy.gaggle(&format!("backup restore {} --host a", a.path("backup").display())).await.json();
+    let _up = copy.up();
+    eventually("a pass over the bucket", async || {
+        let status = copy.gaggle("status").await;
+        let is_over = status.out.contains("media.s3_delete") || files().await != newer;
+        if is_over { Ok(()) } else { Err(status) }
+    })
+    .await;
+    assert_eq!(files().await, newer);
+    assert_fails(&copy.gaggle("config unset media.s3_delete").await, 2, "even if another does");
+    copy.gaggle("config unset media.s3_delete --yes").await.json();
+    eventually("the collection", async || files().await.is_empty().then_some(()).ok_or(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_typed_keep_prunes_only_after_it_is_confirmed() {
+    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    a.found_with(&ports, "[backup]\nto = 'to'\nkeep = 3").await;
+    let _up = a.up();
+    a.wait_for("events", "saved and verified").await;
+    let path = a.path("topology.toml");
+    fs::write(&path, fs::read_to_string(&path).unwrap().replace("keep = 3", "keep = 1")).unwrap();
+    assert_eq!(a.gaggle("backup now").await.json()["pruned"], 0);
+    a.wait_for("status", "`backup.keep` would delete backups permanently").await;
+    assert_eq!(a.gaggle("restart").await.status, Some(0));
+    eventually("the pruning", async || {
+        a.gaggle("backup now").await.json();
+        Some(files(&a.path("to"), ".manifest")).filter(|kept| kept.len() == 1).ok_or(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose() {
+    let (ports, [a, drill, flagged, real]) = (Ports::reserve(), [1, 1, 1, 1].map(Machine::new));
+    let (to, smtp) = (a.home.path().join("to"), TcpListener::bind("127.0.0.1:0").unwrap());
+    let mail = format!("[email]\nfrom = 'club@example.org'\nsmtp = 'smtp://{}'", smtp.local_addr().unwrap());
+    a.found_with(&ports, &format!("{mail}\n[backup]\nto = '{}'", to.display())).await;
+    let up = a.up();
+    a.wait_for("events", "saved and verified").await;
+    drop(up);
+    ports.wait_until_free();
+    let (from, stored, gateway) = (to.display().to_string(), files(&to, ""), format!("127.0.0.1:{}", ports.get(8)));
+    let has_mail = || {
+        let instance = App::at(vec![gateway.clone()], "").get("/api/v2/instance");
+        instance.to_string().contains(r#""email_enabled":true"#)
+    };
+
+    drill.restore(&ports, &format!("{from} --url http://{gateway}")).await.json();
+    let up = drill.up();
+    assert!(!has_mail());
+    assert_fails(&drill.gaggle("backup now").await, 2, "this cluster is a drill");
+    drop(up);
+    ports.wait_until_free();
+    assert_eq!(files(&to, ""), stored);
+
+    assert_eq!(flagged.restore(&ports, &format!("{from} --drill")).await.json()["url"], "http://localhost:6080");
+    assert_fails(&flagged.gaggle("backup now").await, 2, "this cluster is a drill");
+    real.restore(&ports, &from).await.json();
+    let _up = real.up();
+    assert!(has_mail());
 }
 
 /// The recorded cluster had a hand-written topology.

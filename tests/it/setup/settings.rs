@@ -14,7 +14,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::garage::Garage;
 use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::site::{Site, eventually};
-use gaggle_testkit::processes::{App, PATIENCE};
+use gaggle_testkit::processes::{App, Cluster, PATIENCE, Status, Ups, store};
 
 const MAIL: &str = "# Our relay.\n[email]\nfrom = 'club@example.org'\nsmtp = 'smtp://127.0.0.1:1'\nusername = 'club'\n\
                     password_file = 'smtp'\n";
@@ -179,4 +179,48 @@ async fn a_mistyped_backup_key_is_rejected_and_keeping_fewer_of_no_backups_needs
     assert_fails(&a.gaggle(&mistyped).await, 2, "not a valid age public key");
     a.gaggle("config set backup.to cluster --offline").await.json();
     assert_eq!(a.gaggle("config set backup.keep 2 --offline").await.json()["value"], 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_host_boots_after_another_machine_unsets_a_value_that_its_file_needs() {
+    let mut site = Site::new(&[("A1", None), ("B1", None)], "");
+    let (a, b) = (site.path("a/site.toml"), site.path("b/site.toml"));
+    site.start(&["A1", "B1"]).await;
+    // Each machine has its own copy of the settings.
+    site.kill("B1");
+    fs::create_dir_all(site.path("b/certs/private")).unwrap();
+    for name in ["A1.pub", "B1.pub", "private/B1.key"] {
+        fs::copy(site.path("certs").join(name), site.path("b/certs").join(name)).unwrap();
+    }
+    fs::write(&b, fs::read_to_string(&b).unwrap().replace("../certs", "certs")).unwrap();
+    site.start(&["B1"]).await;
+    site.wait("B1", "both hosts", |status| status["alarms"] == json!([])).await;
+    site.gaggle("B1", &["config", "set", "log.kept", "10", "--json"]).await.json();
+    // The default of `kept` is higher.
+    fs::write(&a, fs::read_to_string(&a).unwrap() + "[log]\nmax = 20\n").unwrap();
+    site.gaggle("B1", &["config", "unset", "log.kept", "--json"]).await.json();
+    let is_reported =
+        |status: &Value| status["alarms"].to_string().contains("a ignores the cluster's settings of [log]");
+    site.wait("A1", "the alarm", is_reported).await;
+    site.kill("A1");
+    site.start(&["A1"]).await;
+    site.wait("A1", "the alarm after a boot", is_reported).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_limit_that_fills_the_store_is_confirmed_and_can_be_raised_again() {
+    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let process = format!("{{ id = 'W5', role = 'worker', addr = '{}' }}", cluster.addr(5));
+    fs::write(cluster.topology(), format!("cluster = 'lenss'\nhost = [{{ name = 'lenss3', process = [{process}] }}]"))
+        .unwrap();
+    store::fill(&cluster, "lenss3", 18_000, |_| "🪿".repeat(1_000), None);
+    cluster.start_host("lenss3");
+    let gaggle = async |words: &str| cluster.gaggle(&words.split(' ').chain(["--json"]).collect::<Vec<_>>()).await;
+    cluster.wait("healthy", Status::is_healthy).await;
+    gaggle("login bob").await.json();
+    assert_fails(&gaggle("config set store.max_size 200MB").await, 2, "so hosts may reject new posts");
+    gaggle("config set store.max_size 200MB --yes").await.json();
+    assert_fails(&gaggle("post rejected").await, 1, "disk-full");
+    gaggle("config set store.max_size 1GB").await.json();
+    gaggle("post accepted").await.json();
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use minicbor::{Decode, Encode};
 
-use super::keys::Key;
+use super::keys::{Key, Scope};
 use crate::id::{HostId, UserId};
 use crate::time::Wall;
 use crate::topology::model::Topology;
@@ -49,6 +49,14 @@ pub struct LocalCopy {
     /// The values of a managed topology file when they were last adopted. What differs from them is an edit.
     #[n(1)]
     pub adopted: Option<BTreeMap<String, String>>,
+    /// The settings that a file can depend on, as they were when this machine's was last valid, if they have changed since.
+    #[n(2)]
+    pub fallback: Option<BTreeMap<String, Setting>>,
+}
+
+/// Whether a file can be valid only thanks to the cluster's value of this key, as `[acme]` needs `web.url`. None is a secret.
+fn is_prerequisite(key: &Key) -> bool {
+    key.scope == Scope::Network || key.table() == "log"
 }
 
 impl fmt::Debug for LocalCopy {
@@ -65,6 +73,27 @@ impl LocalCopy {
                 self.settings.insert(setting.key.clone(), setting);
             }
         }
+    }
+
+    /// Makes the prerequisites of an earlier copy the fallback, if they differ and there is no older one.
+    pub fn keep_fallback(&mut self, earlier: &Self) {
+        let prerequisites = |copy: &Self| {
+            let mut settings = copy.settings.clone();
+            settings.retain(|name, _| Key::named(name).is_some_and(is_prerequisite));
+            settings
+        };
+        if prerequisites(earlier) != prerequisites(self) {
+            self.fallback.get_or_insert_with(|| prerequisites(earlier));
+        }
+    }
+
+    /// The copy with its prerequisites set back to the fallback, if it has one.
+    pub(super) fn reverted(&self) -> Option<Self> {
+        let mut copy = self.clone();
+        let fallback = copy.fallback.take()?;
+        copy.settings.retain(|name, _| !Key::named(name).is_some_and(is_prerequisite));
+        copy.settings.extend(fallback);
+        Some(copy)
     }
 
     /// The highest stamp.

@@ -5,6 +5,9 @@
 //! 3. the file's value;
 //! 4. a value that was found in another machine's managed file;
 //! 5. the default.
+//!
+//! No change of the cluster's settings may keep a host from starting. Where its values do not fit the file, the file's
+//! count. If the file is invalid on its own too, the cluster's values with which it was last valid count.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -50,9 +53,16 @@ pub struct Resolved {
     pub topology: Topology,
     /// Its other settings.
     pub settings: Settings,
-    /// The tables in which the cluster's values do not fit this file or each other, so that the file's count. Two valid
-    /// changes on both sides of a partition can cause that, and it must not keep processes from starting.
+    /// The tables in which the cluster's values do not fit this file or each other, so that they are ignored. A change
+    /// that was validated against another machine's file can cause that, and so can changes on both sides of a partition.
     pub rejected: BTreeMap<&'static str, TopologyError>,
+}
+
+/// A valid combination of a file and the cluster's settings.
+struct Combination {
+    parsed: (Topology, Settings),
+    overrides: Overrides,
+    rejected: BTreeMap<&'static str, TopologyError>,
 }
 
 /// The topology and settings in effect for a file, if it is readable and valid. DNS names are not resolved.
@@ -107,6 +117,11 @@ impl Layers {
 
     fn in_file(&self, key: &Key) -> Option<&str> {
         self.typed.values.get(key.name).map(String::as_str)
+    }
+
+    /// Whether the file has a value for a key, in effect or not.
+    pub fn is_in_file(&self, key: &Key) -> bool {
+        self.in_file(key).is_some()
     }
 
     /// Whether the cluster adopts this file's value of a key.
@@ -192,7 +207,10 @@ impl Layers {
             // It is empty in a redacted copy.
             (!value.is_empty()).then(|| key.literal(value))
         };
-        let is_shared = |table| KEYS.iter().any(|key| key.table() == table && self.in_cluster(key).is_some());
+        // An unset key counts too: a hand-written file may have relied on it.
+        let is_unset = |key: &Key| self.copy.settings.get(key.name).is_some_and(|setting| setting.value.is_none());
+        let is_shared =
+            |table| KEYS.iter().any(|key| key.table() == table && (self.in_cluster(key).is_some() || is_unset(key)));
         let mut overrides = Overrides::new();
         for key in KEYS.iter().filter(|key| is_wanted(key.table())) {
             // An incomplete edit stays an error, so that it does not turn a feature off on every host.
@@ -208,29 +226,56 @@ impl Layers {
 
     /// What replaces the file's values.
     pub fn overrides(&self) -> Overrides {
-        let rejected = self.resolve("").map(|resolved| resolved.rejected).unwrap_or_default();
-        self.overrides_in(|table| !rejected.contains_key(table))
+        self.combine("").map_or_else(|_| self.overrides_in(|_| true), |combination| combination.overrides)
     }
 
-    /// Validates the combination. `file_name` appears in errors only.
-    pub fn resolve(&self, file_name: &str) -> Result<Resolved, TopologyError> {
+    /// Combines the file with as many of the cluster's tables as fit it.
+    fn combine_tables(&self, file_name: &str) -> Result<Combination, TopologyError> {
         let parse = |tables: &[&str]| {
-            Topology::parse_overridden(&self.text, file_name, &self.overrides_in(|table| tables.contains(&table)))
+            let overrides = self.overrides_in(|table| tables.contains(&table));
+            Topology::parse_overridden(&self.text, file_name, &overrides).map(|parsed| (parsed, overrides))
         };
         let mut tables: Vec<&'static str> = KEYS.iter().map(Key::table).collect();
         tables.dedup();
         let mut rejected = BTreeMap::new();
-        let parsed = parse(&tables).or_else(|error| {
-            let (mut parsed, mut accepted) = (parse(&[]).map_err(|_| error)?, Vec::new());
-            for table in &tables {
+        let (parsed, overrides) = parse(&tables).or_else(|error| {
+            // The file may be valid only with the first tables, which the later ones depend on.
+            let start = (0..tables.len()).find_map(|count| Some((count, parse(&tables[..count]).ok()?)));
+            let (count, mut best) = start.ok_or(error)?;
+            let mut accepted = tables[..count].to_vec();
+            for table in &tables[count..] {
                 accepted.push(*table);
                 match parse(&accepted) {
-                    Ok(more) => parsed = more,
+                    Ok(more) => best = more,
                     Err(error) => rejected.extend(accepted.pop().map(|table| (table, error))),
                 }
             }
-            Ok::<_, TopologyError>(parsed)
+            Ok::<_, TopologyError>(best)
         })?;
+        Ok(Combination { parsed, overrides, rejected })
+    }
+
+    /// Like [`Self::combine_tables`], with the copy's fallback as the last resort.
+    fn combine(&self, file_name: &str) -> Result<Combination, TopologyError> {
+        self.combine_tables(file_name).or_else(|error| {
+            let Some(copy) = self.copy.reverted() else { return Err(error) };
+            let earlier = Self { copy, ..self.clone() };
+            let mut combination = earlier.combine_tables(file_name).map_err(|_| error.clone())?;
+            let reverted = KEYS.iter().filter(|key| earlier.value(key) != self.value(key));
+            combination.rejected.extend(reverted.map(|key| (key.table(), error.clone())));
+            Ok(combination)
+        })
+    }
+
+    /// Whether the copy has a fallback although the file is valid without it. It must then be dropped, or it could make
+    /// a later mistake in the file valid with outdated settings.
+    pub fn has_unused_fallback(&self) -> bool {
+        self.copy.fallback.is_some() && self.combine_tables("").is_ok()
+    }
+
+    /// Validates the combination. `file_name` appears in errors only.
+    pub fn resolve(&self, file_name: &str) -> Result<Resolved, TopologyError> {
+        let Combination { parsed, rejected, .. } = self.combine(file_name)?;
         let (topology, mut settings) = expand_paths(parsed, &self.path);
         let credentials = Key::named("media.s3_credentials").and_then(|key| self.replacement(key));
         settings.credentials_stamp =
@@ -241,8 +286,12 @@ impl Layers {
         settings.alerts.ping_admin = admin_of("alerts.ping");
         // The gateway that accepted an admin's server could not see the password in this machine's file.
         let has_own_password = Key::named("email.password").is_some_and(|key| self.origin(key) == Origin::File);
-        if let Some(email) = settings.email.as_mut().filter(|_| has_own_password && admin_of("email.smtp").is_some()) {
-            email.login = None;
+        if let Some(email) = &mut settings.email {
+            email.admin = admin_of("email.smtp");
+            email.login.take_if(|_| has_own_password && email.admin.is_some());
+        }
+        if settings.is_drill {
+            (settings.email, settings.alerts.webhook, settings.alerts.ping, settings.backup) = (None, None, None, None);
         }
         Ok(Resolved { topology, settings, rejected })
     }

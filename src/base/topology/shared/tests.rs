@@ -186,3 +186,64 @@ fn the_password_of_a_file_does_not_go_to_a_server_that_an_admin_chose_on_another
     assert!(login(&set_as_admin(&moved, "email.password", "new")).is_some());
     assert!(login(&set(&moved, "email.smtp", "smtp://other.test").unwrap()).is_some());
 }
+
+/// The layers after they have received changes that were made on a machine whose file has no settings.
+fn after_change_elsewhere(file: &Layers, change: impl Fn(&Layers) -> Layers) -> Layers {
+    let mut after = file.clone();
+    after.copy.merge(change(&layers("", file.copy.clone())).copy.settings.into_values());
+    after.copy.keep_fallback(&file.copy);
+    after
+}
+
+#[test]
+fn a_file_stays_valid_when_the_cluster_withdraws_a_value_that_it_needs() {
+    for (text, name, value, other) in [
+        ("[acme]", "web.url", "https://c.test", "http://c.test"),
+        ("[dns]", "web.url", "https://c.test", "https://192.0.2.1"),
+        ("log.max = 20", "log.kept", "10", "30"),
+    ] {
+        let file = layers(text, set(&fresh(""), name, value).unwrap().copy);
+        let removed = after_change_elsewhere(&file, |there| unset(there, name));
+        let replaced = after_change_elsewhere(&removed, |there| set(there, name, other).unwrap());
+        for after in [&removed, &replaced] {
+            let (before, now) = (file.resolve("").unwrap(), after.resolve("").unwrap());
+            assert_eq!((now.topology, now.settings), (before.topology, before.settings), "{text}");
+            assert_eq!(now.rejected.into_keys().collect::<Vec<_>>(), [key(name).table()]);
+            assert!(after.overrides() == file.overrides() && !after.has_unused_fallback());
+        }
+        let repaired = after_change_elsewhere(&replaced, |there| set(there, name, value).unwrap());
+        assert!(repaired.resolve("").unwrap().rejected.is_empty() && repaired.has_unused_fallback());
+        assert!(repaired.changed(&[Change::unset(key(name))], NOW).is_err(), "its own machine knows better");
+    }
+}
+
+#[test]
+fn a_conflict_costs_only_its_table_in_a_file_that_needs_the_cluster() {
+    let start = set(&fresh(""), "web.url", "https://c.test").unwrap();
+    let mut file = layers("[acme]", set(&start, "log.kept", "500000").unwrap().copy);
+    file.copy.merge(set(&start, "log.max", "200000").unwrap().copy.settings.into_values());
+    assert_eq!(file.resolve("").unwrap().rejected.into_keys().collect::<Vec<_>>(), ["log"]);
+}
+
+#[test]
+fn a_typed_key_loses_its_effect_when_the_cluster_unsets_the_one_that_it_needs() {
+    for (text, name, value) in
+        [("email.from = 'a@c.test'", "email.smtp", "smtp://c.test"), ("media.cache = '1 GB'", "media.s3", "s3://b")]
+    {
+        assert!(fresh(text).resolve("").is_err());
+        let file = layers(text, set(&fresh(""), name, value).unwrap().copy);
+        let settings = after_change_elsewhere(&file, |there| unset(there, name)).resolve("").unwrap().settings;
+        assert_eq!((settings.email, settings.bucket), (None, None));
+    }
+}
+
+#[test]
+fn a_drill_has_no_mail_alert_urls_or_backups_until_it_ends() {
+    let file = fresh(&format!("backup.to = 'b'\nalerts = {{ webhook = 'http://w', ping = 'http://p' }}\n{MAIL}"));
+    let outputs = |layers: &Layers| {
+        let found = layers.resolve("").unwrap().settings;
+        [found.email.is_some(), found.alerts.webhook.is_some(), found.alerts.ping.is_some(), found.backup.is_some()]
+    };
+    let drill = set(&file, "backup.drill", "true").unwrap();
+    assert_eq!([outputs(&drill), outputs(&unset(&drill, "backup.drill"))], [[false; 4], [true; 4]]);
+}

@@ -1,6 +1,7 @@
 //! The cluster's everyday settings. Those that can delete data, send it elsewhere or take the site down are for operators.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use axum::routing::{get, post};
 use serde::Deserialize;
@@ -95,9 +96,10 @@ async fn update(Admin(staff): Admin, Params(mut params): Params<BTreeMap<String,
     resolve(&before)?;
     let (after, settings) = before.changed(&changes, disk::now()).map_err(ApiError::invalid)?;
     // Names are checked at each call, when they are resolved.
-    let urls = settings.iter().filter(|setting| matches!(setting.key.as_str(), "alerts.webhook" | "alerts.ping"));
-    for server in urls.filter_map(|setting| server_of(setting.value.as_deref()?)) {
-        staff.caller.gateway.outbound.check(&server).map_err(ApiError::invalid)?;
+    let urls =
+        settings.iter().filter(|setting| matches!(setting.key.as_str(), "alerts.webhook" | "alerts.ping" | SMTP));
+    for ip in urls.filter_map(|setting| address_in(setting.value.as_deref()?)) {
+        staff.caller.gateway.outbound.check_address(ip).map_err(ApiError::invalid)?;
     }
     let has_password = settings.iter().any(|setting| setting.key == PASSWORD && setting.value.is_some());
     if !has_password && redirects_password(&before, &after).map_err(ApiError::internal)? {
@@ -109,9 +111,9 @@ async fn update(Admin(staff): Admin, Params(mut params): Params<BTreeMap<String,
     render(&after)
 }
 
-/// A URL without its login and path.
-fn server_of(url: &str) -> Option<Url> {
-    Url::parse(&Url::parse(url).ok()?.origin().ascii_serialization()).ok()
+/// The IP address in a URL, unless that has a name.
+fn address_in(url: &str) -> Option<IpAddr> {
+    Url::parse(url).ok()?.host_str()?.trim_matches(['[', ']']).parse().ok()
 }
 
 /// Whether a stored password would go to a server that it was not given for. An admin could read it there.
@@ -132,8 +134,11 @@ struct TestParams {
 
 async fn test_email(Admin(staff): Admin, Params(params): Params<TestParams>) -> ApiResult {
     let to = mail::read_address(&params.to)?;
-    let config = resolve(&current(&staff).await?)?.settings.email;
-    let config = config.ok_or_else(|| ApiError::unprocessable("Save a sender and an SMTP server first"))?;
-    mail::send_test(&config, &staff.caller.base, &to).await?;
+    let settings = resolve(&current(&staff).await?)?.settings;
+    if settings.is_drill {
+        return Err(ApiError::unprocessable("This cluster is a practice restore, and sends no e-mail"));
+    }
+    let config = settings.email.ok_or_else(|| ApiError::unprocessable("Save a sender and an SMTP server first"))?;
+    mail::send_test(&config, &staff.caller.gateway.outbound, &staff.caller.base, &to).await?;
     Ok(empty_object())
 }
