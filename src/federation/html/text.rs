@@ -1,0 +1,119 @@
+//! Plain text: from HTML, to HTML, and without control characters.
+
+use html5gum::{StartTag, Token, Tokenizer};
+
+/// Escapes text for use as HTML content or in a double-quoted attribute.
+pub fn escape(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        if c == '"' { out += "&quot;" } else { escape_char(c, &mut out) }
+    }
+    out
+}
+
+/// Appends a character of HTML content, escaped as the HTML standard serialises it.
+pub(super) fn escape_char(c: char, out: &mut String) {
+    match c {
+        '&' => *out += "&amp;",
+        '<' => *out += "&lt;",
+        '>' => *out += "&gt;",
+        '\u{a0}' => *out += "&nbsp;",
+        _ => out.push(c),
+    }
+}
+
+pub(super) fn attribute(tag: &StartTag<()>, name: &str) -> Option<String> {
+    tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(&value.value).into_owned())
+}
+
+/// Plain text as HTML paragraphs.
+pub(crate) fn from_text(text: &str) -> String {
+    let text = escape(&plain(text, usize::MAX));
+    text.split("\n\n").map(|paragraph| format!("<p>{}</p>", paragraph.replace('\n', "<br>"))).collect()
+}
+
+/// Trimmed text of bounded length whose only control character is the newline.
+pub(crate) fn plain(text: &str, chars_max: usize) -> String {
+    let chars = text.trim().chars().map(|c| if c == '\t' { ' ' } else { c });
+    chars.filter(|c| *c == '\n' || !c.is_control()).take(chars_max).collect::<String>().trim().into()
+}
+
+/// Like [`plain`], on one line.
+pub(crate) fn line(text: &str, chars_max: usize) -> String {
+    plain(text, chars_max).replace('\n', " ")
+}
+
+/// Converts sanitised HTML to text whose only control character is the newline.
+///
+/// A mention or hashtag becomes its label, and another link its target. A label that is not part of the target is kept
+/// in front of it, so that search and keyword filters see every visible word.
+pub fn to_text(html: &str) -> String {
+    // `link` has the open link's target, and the text before the link.
+    let (mut text, mut link, mut pre_depth) = (String::new(), None::<(String, String)>, 0_usize);
+    for token in Tokenizer::new(html).flatten() {
+        if let Token::String(string) = &token {
+            let string = String::from_utf8_lossy(&string.value);
+            if pre_depth > 0 { text += &string } else { push_collapsed(&string, &mut text) }
+        } else if let Token::StartTag(tag) = &token {
+            match tag.name.as_slice() {
+                b"a" if link.is_none() => {
+                    let is_mention = attribute(tag, "class").is_some_and(|class| class.contains("mention"));
+                    let href = attribute(tag, "href").filter(|_| !is_mention);
+                    link = href.map(|href| (href, std::mem::take(&mut text)));
+                }
+                b"br" => text.push('\n'),
+                b"li" => {
+                    end_line(&mut text, 1);
+                    text += "- ";
+                }
+                b"p" | b"blockquote" if !text.ends_with("- ") => end_line(&mut text, 2),
+                b"pre" => {
+                    end_line(&mut text, 2);
+                    pre_depth += 1;
+                }
+                _ => {}
+            }
+        } else if let Token::EndTag(tag) = &token {
+            match tag.name.as_slice() {
+                b"a" => text = close_link(link.take(), text),
+                b"p" | b"blockquote" | b"ol" | b"ul" => end_line(&mut text, 2),
+                b"pre" => {
+                    end_line(&mut text, 2);
+                    pre_depth = pre_depth.saturating_sub(1);
+                }
+                _ => {}
+            }
+        }
+    }
+    plain(&close_link(link, text), usize::MAX)
+}
+
+/// Appends text with each run of white space as one space, as a browser shows it.
+fn push_collapsed(string: &str, text: &mut String) {
+    for c in string.chars() {
+        if !c.is_ascii_whitespace() {
+            text.push(c);
+        } else if !text.ends_with([' ', '\n']) {
+            text.push(' ');
+        }
+    }
+}
+
+/// Makes the text end with at least this many newlines.
+fn end_line(text: &mut String, newlines: usize) {
+    text.truncate(text.trim_end_matches(' ').len());
+    let present = text.bytes().rev().take(newlines).take_while(|byte| *byte == b'\n').count();
+    text.extend(std::iter::repeat_n('\n', newlines - present));
+}
+
+fn close_link(link: Option<(String, String)>, label: String) -> String {
+    let Some((href, before)) = link else { return label };
+    let visible = label.trim().trim_end_matches(['…', '.']);
+    if visible.starts_with(['@', '#', '＃']) {
+        before + &label
+    } else if href.contains(visible) || crate::origin::http_url(visible).is_some_and(|url| url.as_str() == href) {
+        before + &href
+    } else {
+        before + &label + " (" + &href + ")"
+    }
+}
