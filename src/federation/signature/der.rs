@@ -24,7 +24,7 @@ pub(super) fn write(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
 /// The content of the first value, if it has this tag, and the bytes after it.
 pub(super) fn read(tag: u8, bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     match bytes.strip_prefix(&[tag])? {
-        [length @ 0..0x80, rest @ ..] | [0x81, length, rest @ ..] => rest.split_at_checked(usize::from(*length)),
+        [length @ 0..=0x7f, rest @ ..] | [0x81, length, rest @ ..] => rest.split_at_checked(usize::from(*length)),
         [0x82, high, low, rest @ ..] => rest.split_at_checked(usize::from(u16::from_be_bytes([*high, *low]))),
         _ => None,
     }
