@@ -95,7 +95,8 @@ impl WebFinger {
         let is_actor = |link: &&Value| {
             let media_type = link["type"].as_str().unwrap_or_default();
             link["rel"] == "self"
-                && (media_type.starts_with(crate::MEDIA_TYPE) || media_type.starts_with("application/ld+json"))
+                && (media_type.starts_with(crate::vocabulary::MEDIA_TYPE)
+                    || media_type.starts_with("application/ld+json"))
         };
         let links = value["links"].as_array().into_iter().flatten();
         Self {

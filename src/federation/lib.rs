@@ -17,6 +17,7 @@ mod origin;
 pub mod outgoing;
 mod parse;
 pub mod signature;
+mod vocabulary;
 
 pub use model::{
     Activity, Actor, Attachment, AttachmentKind, Audience, Collection, Document, Emoji, Field, Kind, Mention, Note,
@@ -25,8 +26,4 @@ pub use model::{
 pub use origin::{authority, http_url, same_origin};
 pub use parse::{ParseError, parse};
 pub use url::Url;
-
-/// The collection that stands for everyone.
-pub const PUBLIC: &str = "https://www.w3.org/ns/activitystreams#Public";
-/// The media type of ActivityPub documents.
-pub const MEDIA_TYPE: &str = "application/activity+json";
+pub use vocabulary::{MEDIA_TYPE, PUBLIC};

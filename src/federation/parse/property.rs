@@ -124,7 +124,10 @@ pub(super) fn image(value: &Value, name: &str) -> Option<Url> {
 /// Where the public collection is addressed, and the other recipients.
 pub(super) fn addressing(value: &Value) -> Result<(PublicIn, Vec<Url>), ParseError> {
     let is_public = |recipient: &Value| {
-        matches!(recipient.as_str().or_else(|| recipient.text("id")), Some(crate::PUBLIC | "as:Public" | "Public"))
+        matches!(
+            recipient.as_str().or_else(|| recipient.text("id")),
+            Some(crate::vocabulary::PUBLIC | "as:Public" | "Public")
+        )
     };
     let public = if value.all("to").any(is_public) {
         PublicIn::To

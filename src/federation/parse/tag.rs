@@ -44,7 +44,8 @@ pub(super) fn quote(value: &Value) -> Option<Url> {
         // A link with another relation only refers to the object.
         let mut relations = tag.all("rel").filter_map(Value::as_str);
         tag.is("Link")
-            && (media_type == crate::MEDIA_TYPE || media_type.contains("https://www.w3.org/ns/activitystreams"))
+            && (media_type == crate::vocabulary::MEDIA_TYPE
+                || media_type.contains("https://www.w3.org/ns/activitystreams"))
             && (!tag.has("rel") || relations.any(|relation| relation.ends_with("quote")))
     };
     let named = ["quote", "quoteUrl", "quoteUri", "_misskey_quote"].into_iter().find_map(|name| value.link(name));

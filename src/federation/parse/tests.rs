@@ -5,9 +5,9 @@ use serde_json::json;
 use url::Url;
 
 use super::*;
-use crate::PUBLIC;
 use crate::limits::{RECIPIENTS_MAX, TAGS_MAX};
 use crate::model::{AttachmentKind, Audience, Note, Poll};
+use crate::vocabulary::PUBLIC;
 
 const BOB: &str = "https://a.example/bob";
 const POST: &str = "https://a.example/1";
@@ -177,7 +177,7 @@ fn every_form_of_quote_is_read() {
     for name in ["quote", "quoteUrl", "quoteUri", "_misskey_quote"] {
         assert_eq!(note(json!({ name: FOREIGN })).quote, Some(url(FOREIGN)));
     }
-    let link = json!({ "type": "Link", "mediaType": crate::MEDIA_TYPE, "href": FOREIGN });
+    let link = json!({ "type": "Link", "mediaType": crate::vocabulary::MEDIA_TYPE, "href": FOREIGN });
     assert_eq!(note(json!({ "tag": link })).quote, Some(url(FOREIGN)));
     assert_eq!(note(json!({ "tag": merged(link, json!({ "rel": "related" })) })).quote, None);
 }
