@@ -12,3 +12,5 @@ pub const VERSION_8: u16 = 8;
 pub const VERSION_9: u16 = 9;
 /// The wire and cluster version that adds repair between replicas, compaction and the cluster's events.
 pub const VERSION_10: u16 = 10;
+/// The wire and cluster version that adds federation.
+pub const VERSION_11: u16 = 11;

@@ -2,6 +2,7 @@
 
 mod command;
 mod dates;
+mod remote_expiry;
 
 use std::collections::BTreeMap;
 use std::time::Duration;

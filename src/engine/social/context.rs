@@ -3,6 +3,7 @@
 use crate::replica::rows::Rows;
 use crate::social::model::job::job_account;
 use crate::social::model::query::Scope;
+use crate::social::model::remote::is_remote_key;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
@@ -81,6 +82,11 @@ impl<'a> Context<'a> {
     /// Whether a background job writes for the account.
     pub(crate) fn is_job(&self) -> bool {
         job_account(&self.key).is_some()
+    }
+
+    /// Whether a gateway writes what another server has sent.
+    pub(crate) fn is_remote(&self) -> bool {
+        is_remote_key(&self.key)
     }
 
     /// Whether the write is imported. It was admitted once already, so most checks do not apply.

@@ -1,19 +1,22 @@
 //! The writes that an admitted request implies: the evidence of a report, the uploads that a delete keeps, the
-//! withdrawal of a scheduled post, and the exclusions that a restricted post names.
+//! withdrawal of a scheduled post, the exclusions that a restricted post names, and the activities for other servers.
 //!
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
 //! them, and no host sees a file released before it sees the new reference.
 
 use crate::replica::rows;
 use crate::social::context::Context;
+use crate::social::federation::outbox;
 use crate::social::model::collection::Collection;
+use crate::social::model::federation::Outgoing;
 use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
+use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::{Change, Revision};
-use crate::social::model::record::{key_of, operator_id};
+use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::posts::exclusion_tree;
+use crate::social::tables::{names, remote};
 use crate::social::uploads::redraft;
-use crate::social::{evidence, withdrawal};
+use crate::social::{evidence, graph, withdrawal};
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
 
@@ -32,19 +35,50 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         (Operation::Revision(Revision { post, change: Change { text: None, redraft: Some(seed), .. } }), _) => {
             (cx.user, of_records(redraft::keep(cx, post, *seed)))
         }
+        (_, Payload::Revision(Revision { post, change }))
+            if change.is_delete() && names::is_remote(cx.rows, post.author) =>
+        {
+            let part = |key| Record { collection: Collection::RemotePart, key: RecordKey::Id(key), value: Value::Off };
+            (post.author, of_records(remote::parts_of(cx.rows, post).into_iter().map(part).collect()))
+        }
         (_, Payload::Record(report)) if report.collection == Collection::Report && cx.version >= limits::VERSION_9 => {
             (operator_id(), of_records(evidence::capture(cx, report)))
+        }
+        // A server that learns of a block ends the follow, which would otherwise resume here after an unblock.
+        (
+            _,
+            Payload::Record(Record { collection: Collection::Block, key: RecordKey::Account(user), value: Value::On }),
+        ) if names::is_remote(cx.rows, *user)
+            && cx.view().is_on(*user, Collection::Follow, &RecordKey::Account(cx.user)) =>
+        {
+            (*user, of_records(vec![graph::removal(cx.user)]))
         }
         (_, Payload::Record(record)) => (cx.user, withdrawal::implied(cx, record)),
         (_, _) => return Vec::new(),
     };
     let implied = |(index, payload): (usize, Payload)| {
-        let [unique @ .., _, _, _, _, _, _] = key_of(rows::encode(&(next, index))).0;
-        let request = uuid::Builder::from_unix_timestamp_millis(cx.wall.0 / 1_000, &unique).into_uuid().into();
+        let request = timed_id(cx, key_of(rows::encode(&(next, index))));
         let fixed = withdrawal::REQUEST.parse().ok().filter(|_| matches!(payload, Payload::Revision(_)));
         Implied { owner, request: fixed.unwrap_or(request), payload }
     };
     payloads.into_iter().enumerate().map(implied).collect()
+}
+
+/// A UUIDv7 with the time of the commit.
+fn timed_id(cx: Context<'_>, UserId([unique @ .., _, _, _, _, _, _]): UserId) -> RequestId {
+    uuid::Builder::from_unix_timestamp_millis(cx.wall.0 / 1_000, &unique).into_uuid().into()
+}
+
+/// The records of the outbox for an entry. Their keys start with its timestamp, so that they are sent in order.
+pub(super) fn activities(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
+    let implied = |(index, outgoing): (u32, Outgoing)| {
+        let mut key = key_of(rows::encode(&entry.id));
+        key.0[..8].copy_from_slice(&entry.hlc.0.to_be_bytes());
+        key.0[8..12].copy_from_slice(&index.to_be_bytes());
+        let record = Record { collection: Collection::Outbox, key: RecordKey::Id(key), value: Value::of(&outgoing) };
+        Implied { owner: operator_id(), request: timed_id(cx, key_of(key.0)), payload: Payload::Record(record) }
+    };
+    (0..).zip(outbox::activities(cx, (entry.user, &entry.request), &entry.payload)).map(implied).collect()
 }
 
 /// Ties a restricted post or edit to its author's exclusions. Returns the records that this needs.

@@ -25,6 +25,7 @@ pub(crate) mod dates;
 pub mod evidence;
 pub mod expiry;
 mod export;
+pub(crate) mod federation;
 mod graph;
 pub mod hosts;
 pub(crate) mod implied;

@@ -21,7 +21,9 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::trends;
 use crate::social::viewer::{PostCache, Viewer};
-use crate::social::{admin, conversations, export, graph, jobs, notifications, records, site, timelines, uploads};
+use crate::social::{
+    admin, conversations, export, federation, graph, jobs, notifications, records, site, timelines, uploads,
+};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
@@ -115,6 +117,7 @@ impl QueryRequest {
             Query::Jobs(scanned, now) => QueryResponse::Value(Value::of(&jobs::read(view, user, scanned, *now)?)),
             Query::AccountRecord(owner, collection, key) => jobs::record(view, user, (*owner, *collection, key))?,
             Query::Admin(query) => admin::read(view, user, query)?,
+            Query::Federation(query) => federation::reads::read(view, user, query)?,
             Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
         })

@@ -6,8 +6,10 @@
 use super::Writer;
 use crate::social::admission::Accepted;
 use crate::social::commands;
+use crate::social::commands::inbox::{self, Sender};
 use crate::social::commands::plan::Plan;
 use crate::social::commands::stored::{CommandRequest, Performed, StoredFacts};
+use crate::social::model::command::Action;
 use crate::social::model::record::operator_id;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -17,7 +19,14 @@ use gaggle_base::limits;
 impl Writer<'_> {
     pub(super) fn command(&mut self, request: &CommandRequest) -> Result<Performed, Refusal> {
         let user = request.authorize(&self.commit.rows, &self.commit.meta().vector)?;
-        let mut plan = commands::plan(&mut self.facts(user), &request.id, &request.command.0)?;
+        let mut plan = if let Action::Receive(received) = &*request.command.0 {
+            let StoredFacts { view, now, .. } = self.facts(user);
+            inbox::plan(Sender { view, user, now }, &request.id, received)?
+        } else if let Action::ExpireRemote(from, before) = *request.command.0 {
+            return self.expire_remote(&request.id, from, before);
+        } else {
+            commands::plan(&mut self.facts(user), &request.id, &request.command.0)?
+        };
         if plan.steps.len() > 1 && self.wasted.get(&Some(user)) > Some(&limits::REFUSED_ROWS_MAX) {
             return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
         }

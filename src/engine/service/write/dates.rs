@@ -8,6 +8,7 @@ use crate::social::model::calendar::Calendar;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, PostId};
 use crate::social::model::record::operator_id;
+use crate::social::tables::posts;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -34,6 +35,8 @@ impl Writer<'_> {
     /// Trims, and deletes the expired posts that a trim cannot reach.
     pub(super) fn expire(&mut self, keep: &RetentionLimits) -> WriteOutcome {
         let commit = &mut self.commit;
+        // The limit is on the site's own posts. Otherwise other servers could displace them.
+        let keep = &RetentionLimits { posts: keep.posts.map(|max| max + posts::remote_count(&commit.rows)), ..*keep };
         let result = commit.trim(keep).and_then(|()| {
             let Ok(id) = retention::REQUEST.parse::<RequestId>() else { return Ok(()) };
             retention::expired(&commit.rows, keep, commit.wall).into_iter().try_for_each(

@@ -24,6 +24,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names::{self, UserRow};
 use crate::social::tables::records::RecordRow;
+use crate::social::tables::remote;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
@@ -51,8 +52,10 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
 /// [`read`], even if the account is suspended.
 pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
     let (view, is_own) = (viewer.view, user == viewer.user);
-    let (since, _) = view.registration(user)?;
-    let locked = view.is_on(user, Collection::Locked, &RecordKey::Own);
+    let (since, registration) = view.registration(user)?;
+    let remote = registration.is_remote().then(|| Box::new(remote::profile(view.rows, user).unwrap_or_default()));
+    let locked =
+        remote.as_ref().map_or_else(|| view.is_on(user, Collection::Locked, &RecordKey::Own), |one| one.locked);
     let counter = Counter::new(view.rows);
     let counts = counter.account(user);
     let knows_all = counts.private_posts == 0 || knows_private_posts(viewer, user);
@@ -67,7 +70,8 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
     let texts = Vec::from_iter(std::iter::once(about.as_str()).chain(values)).join("\n");
     Some(Profile {
         date: None,
-        mentions: mentions(view, &texts, &preferences),
+        mentions: remote.is_none().then(|| mentions(view, &texts, &preferences)).flatten(),
+        remote,
         search_opt_out: view.is_on(user, Collection::SearchOptOut, &RecordKey::Own).then_some(true),
         hides_follows: view.is_on(user, Collection::HiddenFollows, &RecordKey::Own).then_some(true),
         extras: extras.map(Box::new),
@@ -165,7 +169,8 @@ pub(crate) fn check_display_name(cx: Context<'_>, name: &str) -> Result<(), Refu
     if text::graphemes(name) > max {
         return Err(bad_request(format!("a display name may have up to {max} characters")));
     }
-    if cx.is_import() {
+    // Remote names often hold a handle. The gateway removes their invisible characters.
+    if cx.is_import() || cx.is_remote() {
         return Ok(());
     }
     if name.contains(is_unseen) || !name.contains(is_visible_alone) {

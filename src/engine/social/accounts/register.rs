@@ -8,7 +8,7 @@ use crate::social::context::{Context, Source};
 use crate::social::model::account::{Login, Register};
 use crate::social::tables::names;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{EntryId, UserId};
+use gaggle_base::id::{EntryId, UserId, UserName};
 use gaggle_base::time::Hlc;
 
 /// The held registration that a login only confirms, whatever its request id was.
@@ -30,6 +30,9 @@ pub(crate) fn check_writer(cx: Context<'_>, user: UserId) -> Result<(), Refusal>
 
 /// Admits a registration.
 pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<Register, Refusal> {
+    if cx.is_remote() {
+        return admit_remote(cx, name);
+    }
     let folded = name.folded();
     if let Some((_, row)) = names::registration(cx.rows, cx.user) {
         // The registration may be an orphan of a snapshot, so it is created again.
@@ -76,5 +79,13 @@ pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<R
         }
     }
     invites::check_registration(cx, invite.as_ref())?;
+    Ok(Register { key: cx.key, name: name.clone() })
+}
+
+/// Admits a remote account, which needs no invite and claims no name.
+fn admit_remote(cx: Context<'_>, name: &UserName) -> Result<Register, Refusal> {
+    if names::has_twin(cx.rows, cx.user) {
+        return Err(Refusal::new(ErrorCode::OtherName, "the id of this account is too similar to another account's"));
+    }
     Ok(Register { key: cx.key, name: name.clone() })
 }

@@ -4,6 +4,7 @@
 //! upgrade, in a client whose primary knows no commands. Each step then passes the ordinary admission.
 
 mod deletion;
+pub(crate) mod inbox;
 pub mod plan;
 mod posts;
 mod settings;
@@ -15,7 +16,7 @@ use plan::{Condition, Facts, Plan};
 use crate::social::context::bad_request;
 use crate::social::model::command::Action;
 use crate::social::model::operation::Operation;
-use gaggle_base::error::Refusal;
+use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 
@@ -53,6 +54,8 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
             staff::moderate(&mut plan, events, ops);
         }
         Action::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
+        // Only a primary plans these, on its rows.
+        Action::Receive(_) | Action::ExpireRemote(..) => return Err(Reason::OldCluster.into()),
     }
     Ok(plan)
 }

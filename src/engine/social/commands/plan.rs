@@ -122,6 +122,11 @@ impl Plan {
         self.steps.push(Step { id: self.id_of(&op), op, condition });
     }
 
+    /// Adds a step whose id follows from its cause, and not from the command.
+    pub(super) fn push_as(&mut self, id: RequestId, op: Operation, condition: Condition) {
+        self.steps.push(Step { id, op, condition });
+    }
+
     /// Notes a step of [`Self::push_derived`] that would change nothing.
     pub(super) fn omit(&mut self, op: &Operation) {
         self.omitted.push(self.id_of(op));

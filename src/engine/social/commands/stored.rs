@@ -16,6 +16,7 @@ use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::PostId;
 use crate::social::model::query::Scope;
 use crate::social::model::record::{RecordKey, Value, operator_id, operator_key};
+use crate::social::model::remote::is_remote_key;
 use crate::social::tables::lists::{self, Merged};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
@@ -58,6 +59,12 @@ impl CommandRequest {
     /// The account that the steps write as, if the caller may send this command.
     pub(crate) fn authorize(&self, rows: &dyn Rows, held: &VersionVector) -> Result<UserId, Refusal> {
         let user = devices::authenticate_writer(rows, &self.key, self.rules.source)?;
+        if matches!(*self.command.0, Action::Receive(_)) {
+            return if is_remote_key(&self.key) { Ok(user) } else { Err(not_allowed()) };
+        }
+        if matches!(*self.command.0, Action::ExpireRemote(..)) && user != operator_id() {
+            return Err(not_allowed());
+        }
         // A gateway limits sign-ups per address.
         if user == operator_id() || (self.command.0.is_sign_up() && self.rules.source == Source::Door) {
             return Ok(user);
@@ -101,6 +108,10 @@ impl CommandRequest {
         let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
         OperationRequest { key: operator_key(), id, op, rules, scope: Scope::All, readers: Readers::People }
     }
+}
+
+fn not_allowed() -> Refusal {
+    Refusal::new(ErrorCode::NotOperator, "only a gateway may send this")
 }
 
 /// All that a host holds, as one account sees it.

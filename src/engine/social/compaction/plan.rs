@@ -22,7 +22,7 @@ pub(super) fn keeps_history(collection: Collection) -> bool {
 
 /// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.
 pub(super) fn drops_tombstones(collection: Collection) -> bool {
-    matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX)
+    collection.is_outbox() || matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX)
 }
 
 /// Whether a lockout or the deletion of the account ends a collection's values without overwriting them.

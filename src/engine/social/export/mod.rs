@@ -8,6 +8,7 @@ mod tables;
 
 use crate::replica::entry;
 use crate::replica::log::{self, LogReader};
+use crate::replica::payload::Payload as _;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
 use crate::social::compaction::removed;
@@ -74,6 +75,43 @@ fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
     }
 }
 
+/// An entry without what it says about other servers; `None` if that is all. Those keep their own data, and a cluster that
+/// imports this one is a new site to them.
+fn without_remote(rows: &dyn Rows, user: UserId, mut payload: Payload) -> Option<Payload> {
+    if !records::is_in_use(rows, Collection::RemoteHandle) && payload.since() < limits::VERSION_11 {
+        return Some(payload);
+    }
+    let is_remote = |user: UserId| names::is_remote(rows, user);
+    match &mut payload {
+        Payload::Post(post) => {
+            post.extension.federated = None;
+            post.extension
+                .audience
+                .iter_mut()
+                .for_each(|audience| audience.recipients.retain(|user| !is_remote(*user)));
+            post.reply_to.take_if(|parent| is_remote(parent.author));
+            post.extension.quote.take_if(|quoted| is_remote(quoted.author));
+        }
+        Payload::Revision(Revision { change, .. }) => {
+            change.federated = None;
+            change.parent.take_if(|parent| is_remote(parent.author));
+        }
+        Payload::Record(Record {
+            key: RecordKey::Account(other) | RecordKey::Post(PostId { author: other, .. }),
+            ..
+        }) if is_remote(*other) => {
+            return None;
+        }
+        Payload::Record(Record { collection: Collection::ListMember, value, .. })
+            if value.get::<ListMember>().is_some_and(|member| is_remote(member.account)) =>
+        {
+            return None;
+        }
+        Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => {}
+    }
+    (!is_remote(user)).then_some(payload)
+}
+
 /// The post that an entry deletes.
 fn deleted(payload: &Payload) -> Option<&PostId> {
     let Payload::Revision(Revision { post, change }) = payload else { return None };
@@ -132,9 +170,12 @@ impl Page<'_> {
             return self.push(entry.hlc, entry.user, (entry.request, entry.payload), cursor);
         }
         let (at, user, payload) = removed::tombstone(view.rows, &request, &payload).unwrap_or((at, user, payload));
-        let Some((user, mut payload)) = exported(user, payload).filter(|(user, payload)| {
-            !self.is_replaced(at, *user, payload) && !is_internal(view.rows, &request, payload)
-        }) else {
+        let payload = without_remote(view.rows, user, payload);
+        let Some((user, mut payload)) =
+            payload.and_then(|payload| exported(user, payload)).filter(|(user, payload)| {
+                !self.is_replaced(at, *user, payload) && !is_internal(view.rows, &request, payload)
+            })
+        else {
             return;
         };
         // The files of a deleted account are collected, and its notes, lists, filters and votes end with it.
@@ -175,7 +216,8 @@ impl Page<'_> {
         let name = if key.is_some() { names::shown_or_id(view.rows, user) } else { String::new() };
         let about = payload.concerns(view.rows, user);
         let restricted = audience.as_ref().map(|audience| audience.visibility);
-        let post_recipients = deleted(&payload).and(audience).map(|audience| audience.recipients);
+        let mut post_recipients = deleted(&payload).and(audience).map(|audience| audience.recipients);
+        post_recipients.iter_mut().for_each(|all| all.retain(|user| !names::is_remote(view.rows, *user)));
         self.bytes += timelines::item_bytes(rows::encode(&(&payload, &post_recipients)).len(), 2 * view.upto.len());
         self.items.push(ExportItem {
             post_recipients,

@@ -10,6 +10,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::record::{Record, RecordKey, operator_id};
+use crate::social::model::remote::is_remote_key;
 use crate::social::records::list;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
@@ -45,7 +46,7 @@ fn topic(view: View<'_>, entry: &Entry) -> Option<StaffTopic> {
         Payload::Record(_) => reported(entry).map(|_| StaffTopic::Report),
         Payload::Register(register) => {
             let was_approved = view.record(operator_id(), Collection::SignUp, &RecordKey::Id(entry.user)).is_some();
-            (!was_approved).then(|| StaffTopic::Account(register.name.clone()))
+            (!was_approved && !is_remote_key(&register.key)).then(|| StaffTopic::Account(register.name.clone()))
         }
         Payload::Post(_) | Payload::Trim(_) | Payload::Revision(_) => None,
     }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::admin::Role;
 use super::files::MediaFiles;
 use super::post::Visibility;
+use super::remote::RemoteProfile;
 use super::tagged::positional;
 use gaggle_base::id::{PostText, PublicKey, UserId, UserName};
 use gaggle_base::time::{Hlc, Wall};
@@ -122,6 +123,10 @@ pub struct Profile {
     #[n(150)]
     #[doc(hidden)]
     pub date: Option<Wall>,
+    /// Set for an account of another server. Its name is then `name@domain`.
+    #[n(240)]
+    #[doc(hidden)]
+    pub remote: Option<Box<RemoteProfile>>,
 }
 
 impl Profile {

@@ -12,6 +12,7 @@ use super::acme;
 use super::admin;
 use super::alert::Incident;
 use super::evidence::Evidence;
+use super::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
 use super::files::MediaId;
 use super::host;
 use super::job;
@@ -20,6 +21,7 @@ use super::poll::Vote;
 use super::post::{AUDIENCES_SINCE, Visibility};
 use super::preview::LinkPreview;
 use super::quote::QuotePolicy;
+use super::remote;
 use super::tagged::{self, positional};
 use crate::replica::cutoff::Scope;
 use crate::replica::fork::Missed;
@@ -370,6 +372,30 @@ collections! {
     DeletionOrder: Account, Toggle, Operators, Local, ("delete", "deleted"), limits::VERSION_10;
     /// A part of the blocks, unfollows and locks that precede a restricted post, by its hash. Only the primary writes it.
     Exclusions: Id, large::<super::exclusion::ExclusionNode>(), Operators, Local, ("store", "stored"), limits::VERSION_10;
+    /// The site's URL and signing key towards other servers.
+    FederationSite: Id, typed::<FederationSite>(), Operators, Cluster, ("store", "stored"), limits::VERSION_11;
+    /// While it is on, new posts leave the site. A gateway makes it follow the setting.
+    Federating: Own, Toggle, Operators, Local, ("federate", "federated"), limits::VERSION_11;
+    /// What admins have decided about a domain.
+    DomainRule: Id, typed::<DomainRule>(), Operators, Cluster, ("store", "stored"), limits::VERSION_11;
+    /// An activity that no gateway has finished with. Only the primary creates one.
+    Outbox: Id, large::<Outgoing>(), Operators, Cluster, ("store", "stored"), limits::VERSION_11;
+    /// An activity that waits for some servers, under the key that it had in the outbox.
+    Delayed: Id, large::<Outgoing>(), Operators, Cluster, ("store", "stored"), limits::VERSION_11;
+    /// How delivery to a server goes.
+    ServerStatus: Id, typed::<ServerStatus>(), Operators, Cluster, ("store", "stored"), limits::VERSION_11;
+    /// The aliases of a local account, and where it has moved.
+    Migration: Own, typed::<remote::Migration>(), Owner(ANY), Local, ("move", "moved"), limits::VERSION_11;
+    /// The description of a remote account. Only remote accounts write this collection and the next four.
+    RemoteActor: Own, large::<remote::RemoteActor>(), Owner(ANY), Local, ("describe", "described"), limits::VERSION_11;
+    /// A remote account's handle, by its hash.
+    RemoteHandle: Id, Toggle, Owner(ANY), Local, ("claim", "claimed"), limits::VERSION_11;
+    /// A part of a remote post or profile that is too large for one entry.
+    RemotePart: Id, large::<minicbor::bytes::ByteVec>(), Owner(FEW), Local, ("store", "stored"), limits::VERSION_11;
+    /// The results of a remote poll.
+    RemoteTally: OwnPost, typed::<remote::RemoteTally>(), Owner(ANY), Local, ("count", "counted"), limits::VERSION_11;
+    /// The URI of a remote account's latest request to follow a local one.
+    FollowActivity: Account, typed::<String>(), Owner(ANY), Local, ("follow", "followed"), limits::VERSION_11;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.
@@ -435,6 +461,18 @@ impl OperatorRecord for host::ConfigurationPart {
     const COLLECTION: Collection = Collection::HostConfiguration;
 }
 
+impl OperatorRecord for FederationSite {
+    const COLLECTION: Collection = Collection::FederationSite;
+}
+
+impl OperatorRecord for DomainRule {
+    const COLLECTION: Collection = Collection::DomainRule;
+}
+
+impl OperatorRecord for ServerStatus {
+    const COLLECTION: Collection = Collection::ServerStatus;
+}
+
 impl Collection {
     /// The collections that hide an account from their owner.
     pub(crate) const HIDING: [Self; 2] = [Self::Mute, Self::Block];
@@ -449,6 +487,16 @@ impl Collection {
     #[doc(hidden)]
     pub fn is_scheduled(self) -> bool {
         matches!(self, Self::ScheduledPost | Self::ScheduledMedia)
+    }
+
+    /// Whether it holds activities that wait for delivery.
+    pub(crate) fn is_outbox(self) -> bool {
+        matches!(self, Self::Outbox | Self::Delayed)
+    }
+
+    /// Whether only remote accounts write it.
+    pub(crate) fn is_for_remote_accounts(self) -> bool {
+        (Self::RemoteActor..=Self::FollowActivity).contains(&self)
     }
 
     /// Whether it holds the cutoffs of compaction.
@@ -487,6 +535,7 @@ impl Collection {
     pub(crate) fn configures_hosts(self) -> bool {
         matches!(self, Self::HostMember | Self::HostGrant | Self::HostRemoval | Self::HostConfiguration)
             || matches!(self, Self::HostRelocation | Self::ClusterSetting)
+            || matches!(self, Self::FederationSite | Self::Federating | Self::Outbox | Self::Delayed)
     }
 
     /// Whether only moderators may read it. It may refer to restricted posts.

@@ -5,6 +5,7 @@ use minicbor::{Decode, Encode};
 use super::admin::Event;
 use super::attachment::Attachment;
 use super::collection::Collection;
+use super::federation::Received;
 use super::files::MediaId;
 use super::operation::Operation;
 use super::post::{NewPost, PostId, Revision, Visibility};
@@ -67,6 +68,13 @@ pub enum Action {
     /// Changes the caller's profile, and returns it.
     #[n(10)]
     UpdateProfile(#[n(0)] ProfileUpdate),
+    /// Stores an activity of the remote account that a gateway acts for. Since cluster version 11.
+    #[n(240)]
+    Receive(#[n(0)] Received),
+    /// Deletes some of the remote posts from one timestamp up to another that no local user has touched. Only for
+    /// operators. Since cluster version 11.
+    #[n(241)]
+    ExpireRemote(#[n(0)] Hlc, #[n(1)] Hlc),
 }
 
 /// The changes of a profile. Apps send every setting with each update, so only those that differ are stored.
@@ -179,6 +187,10 @@ pub struct Outcome {
     #[n(5)]
     #[doc(hidden)]
     pub has_more: bool,
+    /// Where the expiry of remote posts continues.
+    #[n(240)]
+    #[doc(hidden)]
+    pub next: Option<Hlc>,
 }
 
 impl Command {
@@ -210,6 +222,7 @@ impl Action {
             Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
             Self::Write(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount => Vec::new(),
+            Self::Receive(_) | Self::ExpireRemote(..) => Vec::new(),
         }
     }
 
@@ -236,7 +249,8 @@ impl Action {
 
     /// Whether it counts against no quota. A deletion is bounded by what the account has written.
     pub(crate) fn is_exempt_from_quota(&self) -> bool {
-        matches!(self, Self::DeleteAccount)
+        matches!(self, Self::DeleteAccount | Self::ExpireRemote(..))
+            || matches!(self, Self::Write(ops) if !ops.is_empty() && ops.iter().all(Operation::records_delivery))
             || matches!(self, Self::Moderate(_, ops) if ops.iter().all(Operation::is_exempt_from_quota))
     }
 
@@ -247,5 +261,6 @@ impl Action {
         }
         matches!(self, Self::Write(ops) | Self::Moderate(_, ops) if ops.iter().all(Operation::frees_space))
             || matches!(self, Self::DeleteAccount | Self::Mark(.., Value::Off))
+            || matches!(self, Self::ExpireRemote(..) | Self::Receive(Received::Delete(_) | Received::Undo(..)))
     }
 }

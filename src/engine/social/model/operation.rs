@@ -165,6 +165,12 @@ impl Operation {
         matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
     }
 
+    /// Whether it records the progress of delivery, which only operators can, and which no quota must stop.
+    pub(crate) fn records_delivery(&self) -> bool {
+        let Self::Record(Record { collection, .. }) = self else { return false };
+        collection.is_outbox() || *collection == Collection::ServerStatus
+    }
+
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.
     pub(crate) fn frees_space(&self) -> bool {
         match self {

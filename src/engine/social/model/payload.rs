@@ -10,6 +10,7 @@ use super::evidence::Evidence;
 use super::files::MediaFiles;
 use super::post::{Post, PostExtension, PostId, Presentation, Revision};
 use super::record::Record;
+use super::remote::Federated;
 use super::tagged::{self, positional};
 use crate::replica::trim::Trim;
 use gaggle_base::id::PostText;
@@ -35,6 +36,11 @@ pub enum Payload {
 }
 
 impl Payload {
+    /// What a post has if other servers may know it.
+    pub(crate) fn federated(&self) -> Option<&Federated> {
+        if let Self::Post(post) = self { post.extension.federated.as_deref() } else { None }
+    }
+
     /// The files that it refers to.
     #[doc(hidden)]
     pub fn media_files(&self) -> Vec<MediaFiles> {

@@ -10,6 +10,7 @@ pub use super::conversation::ConversationId;
 use super::files::{MediaFiles, MediaId};
 use super::poll::Poll;
 use super::quote::QuotePolicy;
+use super::remote::Federated;
 use super::tagged::{self, positional};
 use super::text::Syntax;
 use gaggle_base::id::{Language, PostText, RequestId, UserId, is_word};
@@ -121,6 +122,13 @@ pub struct NewPost {
     /// Who may quote it; `None` follows the author's setting.
     #[n(52)]
     pub quote_policy: Option<QuotePolicy>,
+    /// `Some(true)` keeps it from other servers on a site that federates. Since cluster version 11.
+    #[n(241)]
+    pub local_only: Option<bool>,
+    /// Set in the post of a remote account.
+    #[n(240)]
+    #[doc(hidden)]
+    pub federated: Option<Box<Federated>>,
 }
 
 impl NewPost {
@@ -137,6 +145,8 @@ impl NewPost {
             poll: None,
             quote: None,
             quote_policy: None,
+            local_only: None,
+            federated: None,
         }
     }
 
@@ -198,9 +208,18 @@ pub struct PostExtension {
     #[n(20)]
     #[doc(hidden)]
     pub syntax: Option<Syntax>,
+    /// Set if other servers may know it.
+    #[n(240)]
+    #[doc(hidden)]
+    pub federated: Option<Box<Federated>>,
 }
 
 impl PostExtension {
+    /// Whether another server wrote the post.
+    pub(crate) fn is_remote(&self) -> bool {
+        self.federated.as_ref().is_some_and(|federated| federated.remote.is_some())
+    }
+
     /// Whether no field is set.
     #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
@@ -210,6 +229,9 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.federated.is_some() {
+            return limits::VERSION_11;
+        }
         if self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some()) {
             return limits::VERSION_10;
         }
@@ -295,6 +317,7 @@ impl Post {
             audience.exclusions = change.exclusions.or(audience.exclusions);
         }
         self.extension.syntax = change.syntax;
+        self.extension.federated = change.federated.clone().or(self.extension.federated);
         let text = change.text.clone().unwrap_or(self.text);
         Self { text, presentation: change.presentation.clone().or(self.presentation), ..self }
     }
@@ -371,6 +394,10 @@ pub struct Change {
     /// The root of the author's exclusions at an edit of a restricted post. Since version 10.
     #[n(210)]
     pub(crate) exclusions: Option<UserId>,
+    /// Replaces that of the post. In a request of a local account, any value lets the post leave the site.
+    #[n(240)]
+    #[doc(hidden)]
+    pub federated: Option<Box<Federated>>,
 }
 
 impl Change {
@@ -389,6 +416,7 @@ impl Change {
             parent: None,
             audience: None,
             exclusions: None,
+            federated: self.federated.clone().filter(|federated| federated.remote.is_some()),
             ..self.clone()
         }
     }
@@ -401,11 +429,15 @@ impl Change {
             || self.exclusions.is_some()
             || self.attachments.is_some()
             || self.poll.is_some()
+            || self.federated.is_some()
     }
 
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.federated.is_some() {
+            return limits::VERSION_11;
+        }
         if self.audience.is_some() || self.exclusions.is_some() {
             return limits::VERSION_10;
         }
@@ -469,6 +501,8 @@ struct ReadableChange {
     audience: Option<Box<Audience>>,
     #[serde(skip)]
     exclusions: Option<UserId>,
+    #[serde(skip)]
+    federated: Option<Box<Federated>>,
 }
 
 impl Serialize for Change {

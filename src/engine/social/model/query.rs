@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::admin::{AccountFilter, ReportFilter};
 use super::collection::Collection;
 use super::export::ExportCursor;
+use super::federation::FederationQuery;
 use super::files::MediaId;
 use super::personal::PersonalQuery;
 use super::post::{ConversationId, PostId};
@@ -92,6 +93,12 @@ pub enum Timeline {
     /// The posts and boosts of the members of one of the viewer's lists.
     #[n(80)]
     List(#[n(0)] u64),
+    /// The public posts of this site's accounts. Since cluster version 11.
+    #[n(240)]
+    Local,
+    /// The public posts of other servers' accounts. Since cluster version 11.
+    #[n(241)]
+    Remote,
 }
 
 impl Timeline {
@@ -496,6 +503,10 @@ pub enum Query {
     #[n(150)]
     #[doc(hidden)]
     Calendar,
+    /// A read for federation. Only for gateways and operators. Since cluster version 11.
+    #[n(240)]
+    #[doc(hidden)]
+    Federation(#[n(0)] FederationQuery),
 }
 
 impl Query {
@@ -547,7 +558,7 @@ impl Query {
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
             Self::Invites(_) | Self::Mailboxes(_) => true,
-            Self::Security | Self::Calendar => false,
+            Self::Security | Self::Calendar | Self::Federation(_) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
             Self::Admin(query) => !matches!(query, AdminQuery::Site | AdminQuery::Account(_)),
             Self::ClusterRecords(..) | Self::Records(..) => false,
@@ -566,7 +577,7 @@ impl Query {
     /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
     pub(crate) fn reads_secrets(&self) -> bool {
         matches!(self, Self::ClusterRecords(..) | Self::AppToken(_) | Self::Jobs(..) | Self::AccountRecord(..))
-            || matches!(self, Self::Invites(_) | Self::Mailboxes(_) | Self::Security)
+            || matches!(self, Self::Invites(_) | Self::Mailboxes(_) | Self::Security | Self::Federation(_))
             || matches!(self, Self::Record(collection, _) | Self::Records(collection, _) if collection.is_secret())
     }
 }

@@ -11,6 +11,7 @@ use super::attachment::Attachment;
 pub use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
 use super::files::MediaId;
+use super::job::ScheduledPost;
 use super::post::PostId;
 use super::preview::LinkPreview;
 use super::tagged::{self, positional};
@@ -192,6 +193,11 @@ impl Record {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        let scheduled =
+            (self.collection == Collection::ScheduledPost).then(|| self.value.get::<ScheduledPost>()).flatten();
+        if scheduled.is_some_and(|one| one.post.local_only.is_some() || one.post.federated.is_some()) {
+            return limits::VERSION_11;
+        }
         if self.preview_image().is_some() {
             return limits::VERSION_10;
         }

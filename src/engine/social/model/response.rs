@@ -15,6 +15,7 @@ use super::post::{Audience, ConversationId, PostId, Presentation, Visibility};
 use super::preview::LinkPreview;
 use super::quote::{QuotePolicy, QuoteState};
 use super::record::{RecordKey, Value};
+use super::remote::{FederatedView, RemoteContent};
 use super::text::{NO_TEXT, Part, Syntax};
 use super::trend::{Activity, Trend};
 use crate::replica::keys::Timestamp;
@@ -132,6 +133,10 @@ pub struct PostDetails {
     #[n(150)]
     #[doc(hidden)]
     pub dates: Option<Box<PostDates>>,
+    /// Set if other servers may know it.
+    #[n(240)]
+    #[doc(hidden)]
+    pub federated: Option<Box<FederatedView>>,
 }
 
 /// A quoted post, as a viewer gets it.
@@ -159,6 +164,12 @@ impl PostDetails {
     /// Who may read the post.
     pub fn visibility(&self) -> Visibility {
         Visibility::of(self.audience.as_ref(), self.presentation.as_deref())
+    }
+
+    /// What it has if another server wrote it.
+    #[doc(hidden)]
+    pub fn remote(&self) -> Option<&RemoteContent> {
+        self.federated.as_ref()?.remote.as_ref()
     }
 
     /// The accounts that a restricted post is addressed to.
@@ -208,10 +219,12 @@ impl PostView {
         self.details.syntax.unwrap_or_default().parts(&self.text)
     }
 
-    /// The names that its text mentions, as written and without `@`.
+    /// The names that it mentions, without `@`. A name in the text of a remote post is one of that server, and does not count.
     #[doc(hidden)]
     pub fn mentions(&self) -> impl Iterator<Item = &str> {
-        self.details.syntax.unwrap_or_default().mentions(&self.text)
+        let text = if self.details.remote().is_some() { "" } else { &self.text };
+        let by_id = self.details.federated.iter().flat_map(|federated| &federated.mentions);
+        self.details.syntax.unwrap_or_default().mentions(text).chain(by_id.map(|(_, name)| name.as_str()))
     }
 
     /// The post that it quotes, if the viewer may read that.
@@ -242,6 +255,7 @@ impl PostView {
         let attachments = self.attachments().iter().map(Attachment::content_bytes).chain(annotations);
         let added = self.details.poll.as_ref().map_or(0, |view| 2 * view.poll.content_bytes())
             + self.details.preview.as_deref().map_or(0, LinkPreview::content_bytes)
+            + self.details.federated.as_deref().map_or(0, FederatedView::content_bytes)
             + self.quoted().map_or(0, Self::embedded_bytes);
         added + self.text.len() + self.warning().map_or(0, str::len) + recipients.chain(attachments).sum::<usize>()
     }

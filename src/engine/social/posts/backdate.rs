@@ -11,9 +11,9 @@ use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::context::{Context, bad_request};
 use crate::social::model::calendar::Calendar;
 use crate::social::model::post::Post;
-use crate::social::tables::backdated;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
+use crate::social::tables::{backdated, posts};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::Origin;
 use gaggle_base::time::{Hlc, Wall};
@@ -39,6 +39,12 @@ pub(crate) struct NextEntry {
 pub(crate) fn place(cx: Context<'_>, entry: NextEntry, post: &mut Post) -> Result<(), Refusal> {
     let Some(requested) = post.extension.created else { return Ok(()) };
     let found = free_timestamp(cx.rows, entry, requested.wall());
+    if cx.is_remote() {
+        // A thread lists each reply after its parent.
+        let parent = post.reply_to.as_ref().and_then(|parent| posts::find(cx.rows, parent));
+        post.extension.created = found.ok().filter(|found| parent.is_none_or(|(at, _)| at.hlc < *found));
+        return Ok(());
+    }
     if cx.is_import() {
         post.extension.created = found.ok();
         return Ok(());

@@ -4,7 +4,7 @@ use crate::social::model::payload::Payload;
 use crate::social::model::poll::{Poll, PollView};
 use crate::social::model::post::PostId;
 use crate::social::model::response::{PostView, QueryResponse, shown_text};
-use crate::social::tables::posts;
+use crate::social::tables::{posts, remote};
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Filter, Reader, Viewer};
 use gaggle_base::error::Refusal;
@@ -31,6 +31,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
         let mut version = current.clone();
         let attachments = post.extension.attachments;
         version.details.syntax = post.extension.syntax;
+        let federated = post.extension.federated.map(|one| remote::view(view.rows, &current.post_id(), &one));
+        version.details.federated = federated.map(Box::new);
         if post.extension.poll.as_deref() != current.details.poll.as_ref().map(|view| &view.poll) {
             let earlier = |poll: Box<Poll>| PollView {
                 ends: poll.end(current.details.created),

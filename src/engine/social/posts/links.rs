@@ -9,11 +9,14 @@ use crate::social::viewer::unknown_post;
 use gaggle_base::error::Refusal;
 
 /// The first link of a post's current text. A direct message has none, because fetching a one-time link would use it up.
+/// A remote post has none either: every server that gets it would fetch the page.
 pub(crate) fn previewed(rows: &dyn Rows, post: &PostId) -> Option<String> {
     let (_, row) = posts::find(rows, post)?;
     let PostRow { text, extension, .. } = PostRow::decode(&row)?;
     let is_direct = Visibility::of(extension.audience.as_ref(), None) == Visibility::Direct;
-    first_link(&extension.syntax.unwrap_or_default().parts(text)).filter(|_| !is_direct).map(str::to_owned)
+    first_link(&extension.syntax.unwrap_or_default().parts(text))
+        .filter(|_| !is_direct && !extension.is_remote())
+        .map(str::to_owned)
 }
 
 /// Rejects the preview of a link that the post no longer has. It could replace the preview of the current one.

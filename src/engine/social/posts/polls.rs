@@ -47,7 +47,7 @@ pub(super) fn check_new(cx: Context<'_>, poll: &Poll, created: Hlc) -> Result<()
 /// Rejects an edit that would change a poll that has ended. It may still be removed.
 pub(super) fn check_edit(cx: Context<'_>, post: &PostId, poll: &Poll) -> Result<(), Refusal> {
     let before = find(cx.rows, post);
-    if cx.is_import() || before.as_ref().is_some_and(|(before, _)| **before == *poll) {
+    if cx.is_import() || cx.is_remote() || before.as_ref().is_some_and(|(before, _)| **before == *poll) {
         return Ok(());
     }
     if before.is_some_and(|(_, end)| cx.wall >= end) || embeds::is_poll_closed(cx.rows, post) {
@@ -67,7 +67,9 @@ pub(crate) fn check_vote(cx: Context<'_>, post: &PostId, value: &Value) -> Resul
     let (poll, end) = find(cx.rows, post).ok_or_else(|| bad_request("this post has no poll"))?;
     let Vote { poll: seen, choices } = value.get().ok_or_else(|| bad_request("a vote cannot be withdrawn"))?;
     let earlier = cx.view().value(cx.user, Collection::Vote, &RecordKey::Post(post.clone())).get::<Vote>();
-    if earlier.is_some_and(|earlier| earlier.poll == poll.fingerprint()) {
+    // Other servers send each choice on its own.
+    let adds_choice = |earlier: &Vote| cx.is_remote() && poll.multiple && choices.len() > earlier.choices.len();
+    if earlier.is_some_and(|earlier| earlier.poll == poll.fingerprint() && !adds_choice(&earlier)) {
         return Err(Refusal::new(ErrorCode::AlreadyJoined, "you have already voted in this poll"));
     }
     let problem = if has_ended(cx, post, end) {

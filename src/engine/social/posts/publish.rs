@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{polls, quotes};
+use super::{federated, polls, quotes};
 use crate::replica::rows::Rows;
 use crate::social::accounts::{namesakes, profile};
 use crate::social::context::{Context, bad_request};
@@ -26,8 +26,10 @@ use gaggle_base::time::Hlc;
 
 /// Admits a post.
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
-    // The parent of an imported post may be gone.
-    let parent = request.reply_to.as_ref().filter(|_| !cx.is_import());
+    // The parent of an imported post may be gone. Who may reply to a remote post from elsewhere is for its server to decide.
+    let is_checked =
+        |parent: &&PostId| !(cx.is_import() || (cx.is_remote() && names::is_remote(cx.rows, parent.author)));
+    let parent = request.reply_to.as_ref().filter(is_checked);
     parent.map_or(Ok(()), |parent| check_target(cx, parent).and_then(|()| check_thread(cx, parent)))?;
     check_old_client(cx)?;
     let mut recipients = BTreeSet::new();
@@ -44,12 +46,31 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     let mut post =
         stored(request, visibility, PostExtension { audience, has_restricted_parent, ..PostExtension::default() });
     post.extension.created = request.created;
+    post.extension.federated = federated::of_new(cx, request)?;
     post.extension.syntax = syntax(cx, &post);
     check_text(cx, &post)?;
     post.check(cx.user).map_err(bad_request)?;
-    check_embeds(cx, request, visibility)?;
+    if cx.is_remote() {
+        // The post exists on its server in any case, and its text links to what it quotes.
+        post.extension.quote.take_if(|quoted| quotes::check(cx, quoted, visibility).is_err());
+    } else {
+        check_embeds(cx, request, visibility)?;
+    }
+    check_leaves_site(cx, &post)?;
     post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
+}
+
+/// Rejects a restricted post that stays on the site although it has a recipient elsewhere, who would get nothing.
+fn check_leaves_site(cx: Context<'_>, post: &Post) -> Result<(), Refusal> {
+    let audience = post.extension.audience.as_ref().filter(|_| post.extension.federated.is_none() && !cx.is_import());
+    match audience.iter().flat_map(|audience| &audience.recipients).find(|user| names::is_remote(cx.rows, **user)) {
+        Some(user) => {
+            let name = names::shown_or_id(cx.rows, *user);
+            Err(bad_request(format!("this post stays on this site, so it cannot reach {name}")))
+        }
+        None => Ok(()),
+    }
 }
 
 /// Rejects a poll or a quote that a new post with this visibility may not have.
@@ -114,7 +135,7 @@ fn audience(
         recipients.insert(namesakes::in_thread(cx.rows, parent, name).ok_or_else(|| names::unknown(name))?);
     }
     // A mention in an imported text may name another account by now.
-    if !cx.is_import() && request.created.is_none() {
+    if !cx.is_import() && !cx.is_remote() && request.created.is_none() {
         recipients.extend(mentioned(cx.rows, parent, &request.text));
     }
     recipients.remove(&cx.user);
@@ -136,6 +157,7 @@ fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -
 /// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
 pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
     let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
+    let federated = federated::earlier(cx, request);
     let candidates = |visibility, audience: Option<Audience>| {
         let extension = |(has_restricted_parent, syntax)| PostExtension {
             audience: audience.clone(),
@@ -145,7 +167,11 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
         };
         let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
         let marks = syntaxes.into_iter().flat_map(|syntax| [(None, syntax), (Some(true), syntax)]);
-        marks.map(|marks| stored(request, visibility, extension(marks))).collect::<Vec<_>>()
+        let with_federated = |marks| {
+            let extension = extension(marks);
+            federated.iter().map(move |federated| PostExtension { federated: federated.clone(), ..extension.clone() })
+        };
+        marks.flat_map(with_federated).map(|extension| stored(request, visibility, extension)).collect::<Vec<_>>()
     };
     let Some(audience) = Post::audience_in(subject) else {
         let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);
@@ -167,7 +193,10 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
 /// version.
 pub(super) fn mentioned(rows: &dyn Rows, parent: Option<&PostId>, text: &PostText) -> impl Iterator<Item = UserId> {
     let names: BTreeSet<&str> = Syntax::SecondWithHyphens.mentions(text.as_str()).collect();
-    names.into_iter().filter_map(move |name| namesakes::in_thread(rows, parent, name))
+    names
+        .into_iter()
+        .filter_map(move |name| namesakes::in_thread(rows, parent, name))
+        .chain(federated::mentioned(rows, text))
 }
 
 /// The parsing rules that a new post or edit records. It records none if those of the first release read it the same way, or
@@ -191,7 +220,7 @@ pub(super) fn check_text(cx: Context<'_>, post: &Post) -> Result<(), Refusal> {
         text::check_length(post.text.as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
     }
     let max = limits::POST_TOPICS_MAX;
-    if !cx.is_import() && posts::named(post).nth(max).is_some() {
+    if !cx.is_import() && !cx.is_remote() && posts::named(post).nth(max).is_some() {
         return Err(bad_request(format!("it has more than {max} mentions and hashtags: write several posts")));
     }
     Ok(())

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{polls, publish};
+use super::{federated, polls, publish};
 use crate::replica::payload::{Carrier, KnownRevision};
 use crate::replica::requests::RequestRow;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, Post, PostId, Revision};
 use crate::social::tables::topic::Topic;
-use crate::social::tables::{names, posts};
+use crate::social::tables::{names, posts, remote};
 use crate::social::uploads;
 use crate::social::viewer::unknown_post;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -22,12 +22,16 @@ use gaggle_base::limits;
 /// The held entry that has already done what a revision asks for.
 pub(crate) fn done_before(cx: Context<'_>, Revision { post, change }: &Revision) -> Option<Carrier> {
     let row = RequestRow::<Payload>::get(cx.rows, post.author, &post.request).filter(|_| post.author == cx.user)?;
-    let change = &change.requested();
+    let (is_shared, change) = (change.federated.is_some(), &change.requested());
     let is_done = |known: &&KnownRevision<Change>| {
         let is_retry = known.request == *cx.id && known.change.requested() == *change;
         cx.held.holds(known.entry.id()) && (is_retry || (known.change.is_delete() && change.is_delete()))
     };
-    row.revisions.iter().find(is_done).map(|known| known.entry.clone()).or_else(|| unchanged_since(cx, row, change))
+    row.revisions.iter().find(is_done).map(|known| known.entry.clone()).or_else(|| {
+        // An edit that only lets a post leave the site is a change too.
+        let starts_federating = is_shared && remote::federated(cx.rows, post).is_none();
+        unchanged_since(cx, row, change).filter(|_| !starts_federating)
+    })
 }
 
 /// The entry since which the post says what an edit would make it say.
@@ -55,18 +59,25 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
             format!("the post {id} is not yours: only its author can change it"),
         ));
     }
+    // The delete of a remote post may overtake it.
+    if cx.is_remote() && change.is_delete() && posts::find(cx.rows, post).is_none() {
+        return Ok(Revision { post: post.clone(), change: Change::default() });
+    }
     publish::check_exists(cx.rows, post)?;
+    let requested = change.federated.as_deref();
     let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?.with_payload(cx.rows, *author);
     let Some(Payload::Post(before)) = row.effect() else { return Err(unknown_post(post)) };
     let (mut change, is_upgraded) = (change.requested(), cx.version >= limits::VERSION_6);
     if change.is_delete() {
-        change.parent = before.reply_to.filter(|_| is_upgraded);
+        (change.parent, change.federated) = (before.reply_to.filter(|_| is_upgraded), None);
     } else {
         check_repeats(cx, id, &row, &change)?;
         publish::check_thread(cx, post)?;
         let mut after = before.clone().revised(&change);
+        after.extension.federated = after.extension.federated.or(requested.map(|_| Box::default()));
+        change.federated = federated::of_edit(cx, &after, requested)?;
         change.syntax = publish::syntax(cx, &after);
-        after.extension.syntax = change.syntax;
+        (after.extension.syntax, after.extension.federated) = (change.syntax, change.federated.clone());
         check_edit(cx, &before, &after)?;
         after.extension.poll.as_deref().map_or(Ok(()), |poll| polls::check_edit(cx, post, poll))?;
         change.notifies = (is_upgraded && !cx.is_import()).then(|| newly_mentioned(cx, &row, &after)).flatten();
@@ -106,7 +117,8 @@ fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> 
     let Some(Payload::Post(first)) = &row.payload else { return None };
     let mentioned = |post: &Post| -> BTreeSet<UserId> {
         let account = |topic| if let Topic::Mention(name) = topic { names::resolve_name(cx.rows, &name) } else { None };
-        posts::named(post).filter_map(account).collect()
+        let by_id = post.extension.federated.iter().filter(|one| one.remote.is_some()).flat_map(|one| &one.mentions);
+        posts::named(post).filter_map(account).chain(by_id.copied()).collect()
     };
     let mut added = if after.extension.audience.is_none() { mentioned(after) } else { BTreeSet::new() };
     added.retain(|user| *user != cx.user && after.reply_to.as_ref().is_none_or(|parent| parent.author != *user));
@@ -121,7 +133,9 @@ fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> 
 
 /// Rejects an edit of a restricted post that adds a mention of a non-recipient, who would get nothing.
 fn check_mentions(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
-    let Some(audience) = before.extension.audience.as_ref().filter(|_| !cx.is_import()) else { return Ok(()) };
+    let Some(audience) = before.extension.audience.as_ref().filter(|_| !cx.is_import() && !cx.is_remote()) else {
+        return Ok(());
+    };
     let known: BTreeSet<UserId> = publish::mentioned(cx.rows, before.reply_to.as_ref(), &before.text)
         .chain(audience.recipients.iter().copied())
         .collect();

@@ -20,12 +20,16 @@ use gaggle_base::limits;
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
-    // An app has no account, and a user sets the password before registering. Only a gateway may write these, because it
-    // limits them per address: any other client could generate keys without end.
+    // An app has no account, a user sets the password before registering, and the parts of a remote profile come first.
+    // Only a gateway may write these, because it limits them per address: any other client could generate keys without end.
     let precedes_account = source == Source::Door
         && matches!(
             request.collection,
-            Collection::App | Collection::AppToken | Collection::AppSlot | Collection::Password
+            Collection::App
+                | Collection::AppToken
+                | Collection::AppSlot
+                | Collection::Password
+                | Collection::RemotePart
         );
     !precedes_account && !request.collection.is_for_operators() && !request.presents_code()
 }
@@ -87,6 +91,12 @@ fn check_spelling(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 /// The rules that a feature adds to those of its collection's declaration.
 fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     match (record.collection, &record.key, &record.value) {
+        (collection, _, _) if collection.is_for_remote_accounts() && !cx.is_remote() => {
+            Err(bad_request("only other servers write these records"))
+        }
+        (Collection::FederationSite, key, _) if records::last(cx.rows, cx.user, record.collection, key).is_some() => {
+            Err(Refusal::new(ErrorCode::AlreadyJoined, "the site's URL and key for federation cannot change"))
+        }
         (Collection::DisplayName, _, Value::Text(name)) => profile::check_display_name(cx, name.as_str()),
         (Collection::About, _, Value::Text(bio)) if bio.is_long() => {
             text::check_length(bio.as_str(), "").map_err(|error| bad_request(error.to_string()))
@@ -134,7 +144,7 @@ fn check_change(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let (verb, done) = schema.verb;
     let last = view.record(cx.user, record.collection, &record.key).map(|(_, row)| row.record.value);
     let reject = |code, message: String| Err(Refusal::new(code, message));
-    let name = || records::key_name(cx.rows, cx.user, &record.key);
+    let name = || names::of_key(cx.rows, cx.user, &record.key);
     if record.value == Value::On && record.key == RecordKey::Account(cx.user) && !record.deletes_account_of(cx.user) {
         return reject(ErrorCode::Oneself, format!("you cannot {verb} yourself"));
     }
@@ -188,6 +198,8 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         // A repeated like would notify again. And apps send "not locked" with every profile change, which must not undo a
         // lock on the other side of a partition.
         (true, _) | (false, Locked) => is_import,
+        // An undo may overtake what it undoes.
+        (false, Follow | Block | Collection::Like | Collection::Boost) if cx.is_remote() => true,
         // The other side of a partition may hold the grant.
         (false, Collection::Role) => is_import || is_cut_off,
         // Apps take "nothing to do" as done, and so does whoever clears a text. But a host that is cut off may lack a write.

@@ -16,6 +16,7 @@ pub mod names;
 pub(crate) mod newest;
 pub mod posts;
 pub mod records;
+pub(crate) mod remote;
 pub(crate) mod scan;
 mod schema;
 pub(crate) mod search_state;

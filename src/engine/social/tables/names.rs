@@ -2,6 +2,8 @@
 //!
 //! A name belongs to the claim with the smallest timestamp. Later claims (possible only during a partition) are shown with
 //! `~`, which names cannot hold, and the first digits of the user's id: four, or as many as tell the claimants apart.
+//!
+//! A remote account claims no name. It is shown by its handle, `name@domain`, which belongs to its latest claimant.
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use serde::{Deserialize, Serialize};
@@ -11,6 +13,10 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::social::model::account::Register;
+use crate::social::model::collection::Collection;
+use crate::social::model::record::{RecordKey, key_of};
+use crate::social::model::remote::{RemoteActor, is_remote_key};
+use crate::social::tables::records;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, UserName};
 
@@ -24,6 +30,12 @@ const ID_BYTES_MIN: usize = 7;
 pub struct UserRow {
     pub cause: Cause,
     pub registered: Register,
+}
+
+impl UserRow {
+    pub(crate) fn is_remote(&self) -> bool {
+        is_remote_key(&self.registered.key)
+    }
 }
 
 /// A row of Names: what LIST needs of the registration that claims the name.
@@ -65,7 +77,7 @@ pub(super) fn unindex(rows: &mut Digested<'_>, user: UserId) {
 
 /// Adds an account's claim after its registrations have changed.
 pub(super) fn index(rows: &mut Digested<'_>, user: UserId) {
-    if let Some((at, row)) = registration(rows, user) {
+    if let Some((at, row)) = registration(rows, user).filter(|(_, row)| !row.is_remote()) {
         let claim = NameRow { entries: row.cause.entries, name: row.registered.name };
         rows.put(Table::Names, &claim_key(&claim.name, at, user), &rows::encode(&claim));
     }
@@ -79,6 +91,19 @@ pub(crate) fn registration(rows: &dyn Rows, user: UserId) -> Option<(Timestamp, 
         Walk::Stop
     });
     found
+}
+
+/// Whether an account belongs to another server.
+pub(crate) fn is_remote(rows: &dyn Rows, user: UserId) -> bool {
+    registration(rows, user).is_some_and(|(_, row)| row.is_remote())
+}
+
+/// The remote account with a lowercase handle. A server may give the name of a deleted account to a new one.
+fn handle_owner(rows: &dyn Rows, handle: &str) -> Option<UserId> {
+    let key = RecordKey::Id(key_of(handle));
+    let claimed = |user: &UserId| records::last(rows, *user, Collection::RemoteHandle, &key).map(|(at, _)| at);
+    let claimants = records::owners(rows, &[Collection::RemoteHandle], &key);
+    if claimants.len() > 1 { claimants.into_iter().max_by_key(claimed) } else { claimants.first().copied() }
 }
 
 /// Who owns a name.
@@ -129,6 +154,11 @@ pub(crate) fn shown(claims: &Claims, index: usize) -> String {
 /// The name of an account, with its suffix if it has one; `None` if it is not registered.
 pub fn shown_name(rows: &dyn Rows, user: UserId) -> Option<String> {
     let (_, row) = registration(rows, user)?;
+    if row.is_remote() {
+        let (_, row) = records::last(rows, user, Collection::RemoteActor, &RecordKey::Own)?;
+        let handle = row.record.value.get::<RemoteActor>()?.handle;
+        return (handle_owner(rows, &handle) == Some(user)).then_some(handle);
+    }
     let folded = row.registered.name.folded();
     if owner(rows, &folded) == Some(user) {
         return Some(row.registered.name.to_string());
@@ -202,10 +232,14 @@ pub(crate) fn later_twins(rows: &dyn Rows, user: UserId) -> Vec<UserId> {
     all.iter().copied().filter(|twin| Some(twin) != all.first()).collect()
 }
 
-/// Resolves a name, ignoring case: `ann` is its owner, `ann~3f2a` a later claimant, and `~3f2a...` an account id.
+/// Resolves a name, ignoring case: `ann` is its owner, `ann~3f2a` a later claimant, `ann@example.org` a remote account, and
+/// `~3f2a...` an account id.
 pub fn resolve_name(rows: &dyn Rows, text: &str) -> Option<UserId> {
     if let Some(id) = text.strip_prefix('~') {
         return by_id(rows, id);
+    }
+    if let Some(handle) = Some(text.trim_start_matches('@')).filter(|handle| handle.contains('@')) {
+        return handle_owner(rows, &handle.to_lowercase());
     }
     let (folded, digits) = parts(text)?;
     let Some(digits) = digits else { return owner(rows, &folded) };
@@ -216,4 +250,15 @@ pub fn resolve_name(rows: &dyn Rows, text: &str) -> Option<UserId> {
         claims(rows, &folded).into_iter().map(|(user, ..)| user).filter(|user| user.to_string().starts_with(&digits));
     let found = matching.next()?;
     matching.next().is_none().then_some(found)
+}
+
+/// The key of a record as messages name it.
+pub(crate) fn of_key(rows: &dyn Rows, owner: UserId, key: &RecordKey) -> String {
+    match key {
+        RecordKey::Own => shown_or_id(rows, owner),
+        RecordKey::Account(user) => shown_or_id(rows, *user),
+        RecordKey::Post(post) => post.request.to_string(),
+        RecordKey::Id(id) => id.to_string(),
+        RecordKey::Tag(tag) => format!("#{tag}"),
+    }
 }

@@ -4,11 +4,12 @@ use serde::Deserialize;
 
 use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::payload::{Carrier, Carriers, Cause, Effect, KnownRevision};
+use crate::replica::payload::{Carrier, Carriers, Cause, KnownRevision};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Audience, Change, Post, PostExtension, PostId, Presentation};
+use crate::social::model::remote::Federated;
 use crate::social::model::tagged;
 use crate::social::model::text::Part;
 use crate::social::tables::topic::{Topic, TopicRow};
@@ -21,6 +22,8 @@ use gaggle_base::time::Hlc;
 const ALIAS: &[u8] = b"a";
 /// The key in Meta of the number of restricted posts.
 const RESTRICTED: &[u8] = b"restricted";
+/// The keys in Meta of the numbers of unrestricted and restricted remote posts.
+const REMOTE: [&[u8]; 2] = [b"remote", b"remote restricted"];
 
 /// A row of Posts: the version 1 fields, followed by the extension if it has a field.
 pub(crate) struct PostRow<'a> {
@@ -48,7 +51,7 @@ impl<'a> PostRow<'a> {
         Some([text, warning.flatten().unwrap_or_default()])
     }
 
-    pub(super) fn into_post(self) -> Option<Post> {
+    pub(crate) fn into_post(self) -> Option<Post> {
         let Self { text, reply_to, presentation, extension, .. } = self;
         Some(Post { text: PostText::stored(text.to_owned()).ok()?, reply_to, presentation, extension })
     }
@@ -98,9 +101,10 @@ pub fn find(rows: &dyn Rows, post: &PostId) -> Option<(Timestamp, Vec<u8>)> {
     Some((at, rows.get(Table::Posts, &key(post.author, at))?))
 }
 
-/// The lists of the mentions and hashtags in a post's text.
+/// The lists of the mentions and hashtags in a post's text. A name in a remote post means an account of that server.
 pub fn named(post: &Post) -> impl Iterator<Item = Topic> {
     post.extension.syntax.unwrap_or_default().parts(post.text.as_str()).into_iter().filter_map(|part| match part {
+        Part::Mention(_) if post.extension.is_remote() => None,
         Part::Hashtag(tag) => Some(Topic::Hashtag(Hashtag::fold(tag))),
         Part::Mention(name) => Some(Topic::Mention(name[1..].to_ascii_lowercase())),
         Part::Plain(_) | Part::Link(_) => None,
@@ -120,6 +124,10 @@ pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
                 topics.push(Topic::Conversation(conversation));
             }
         }
+    }
+    if let Some(Federated { mentions, remote: Some(remote) }) = post.extension.federated.as_deref() {
+        topics.extend([Topic::Remote, Topic::Uri(remote.key)]);
+        topics.extend(mentions.iter().copied().filter(|_| post.extension.audience.is_none()).map(Topic::Inbox));
     }
     if let Some(parent) = &post.reply_to {
         topics.extend((parent.author != author).then_some(Topic::Inbox(parent.author)));
@@ -191,19 +199,31 @@ pub(crate) fn resolve_alias(rows: &dyn Rows, hlc: Hlc) -> Option<Hlc> {
     rows::decode(&rows.get(Table::Meta, &alias_key(hlc))?)
 }
 
-/// The number of followers-only and direct posts.
-pub(crate) fn restricted_count(rows: &dyn Rows) -> u64 {
-    rows.get(Table::Meta, RESTRICTED).and_then(|row| rows::decode(&row)).unwrap_or(0)
+fn tally(rows: &dyn Rows, key: &[u8]) -> u64 {
+    rows.get(Table::Meta, key).and_then(|row| rows::decode(&row)).unwrap_or(0)
 }
 
-/// Keeps the local tally of restricted posts, so that the site's total can omit them without a scan.
-pub(super) fn count_restricted(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, change: i64) {
-    if effect.kind == Kind::Post && !effect.subject.is_empty() {
-        rows.put(Table::Meta, RESTRICTED, &rows::encode(&restricted_count(rows).saturating_add_signed(change)));
+/// The number of followers-only and direct posts.
+pub(crate) fn restricted_count(rows: &dyn Rows) -> u64 {
+    tally(rows, RESTRICTED)
+}
+
+/// The number of other servers' posts.
+pub(crate) fn remote_count(rows: &dyn Rows) -> u64 {
+    REMOTE.iter().map(|key| tally(rows, key)).sum()
+}
+
+/// Keeps the local tallies of restricted and remote posts, so that the site's total can omit them without a scan.
+pub(super) fn count(rows: &mut Digested<'_>, payload: &Payload, change: i64) {
+    let Payload::Post(Post { extension, .. }) = payload else { return };
+    let is_restricted = extension.audience.is_some();
+    let remote = extension.is_remote().then_some(REMOTE[usize::from(is_restricted)]);
+    for key in is_restricted.then_some(RESTRICTED).into_iter().chain(remote) {
+        rows.put(Table::Meta, key, &rows::encode(&tally(rows, key).saturating_add_signed(change)));
     }
 }
 
-/// The number of public and unlisted posts.
+/// The number of the site's own public and unlisted posts.
 pub(crate) fn unrestricted_count(rows: &dyn Rows) -> u64 {
-    rows.count(Table::Posts).saturating_sub(restricted_count(rows))
+    rows.count(Table::Posts).saturating_sub(restricted_count(rows) + tally(rows, REMOTE[0]))
 }

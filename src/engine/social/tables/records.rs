@@ -16,7 +16,6 @@ use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::social::model::admin::Warning;
 use crate::social::model::collection::{Collection, KeyType};
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
-use crate::social::tables::names;
 use crate::social::tables::topic::Topic;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
@@ -89,12 +88,13 @@ pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) 
 }
 
 /// Updates the inverse index, which lists the owners whose toggle is on for a key. It also lists votes, each with its value, so
-/// that one scan counts a poll.
+/// that one scan counts a poll, and the activities that wait for delivery.
 pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
     let last = last_with_prefix(rows, &[&owner.0[..], subject].concat());
     let listed = last.and_then(|(_, RecordRow { record, .. })| match record.value {
         Value::On => Some(Vec::new()),
         Value::Typed(bytes) if record.collection == Collection::Vote => Some(bytes),
+        Value::Typed(_) if record.collection.is_outbox() => Some(Vec::new()),
         Value::Off | Value::Text(_) | Value::Typed(_) => None,
     });
     let inverse = [subject, &owner.0].concat();
@@ -103,17 +103,6 @@ pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
         (Some(new), Some(old)) if new != old => rows.put(Table::SettingsBySubject, &inverse, &new),
         (None, Some(_)) => rows.delete(Table::SettingsBySubject, &inverse),
         (Some(_), Some(_)) | (None, None) => {}
-    }
-}
-
-/// The key of a record as messages name it.
-pub(crate) fn key_name(rows: &dyn Rows, owner: UserId, key: &RecordKey) -> String {
-    match key {
-        RecordKey::Own => names::shown_or_id(rows, owner),
-        RecordKey::Account(user) => names::shown_or_id(rows, *user),
-        RecordKey::Post(post) => post.request.to_string(),
-        RecordKey::Id(id) => id.to_string(),
-        RecordKey::Tag(tag) => format!("#{tag}"),
     }
 }
 

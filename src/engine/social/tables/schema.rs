@@ -9,9 +9,11 @@ use crate::social::model::collection::Collection;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::remote::is_remote_key;
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{backdated, derived, files, item, jobs, names, posts, records, topic};
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 impl Payload {
@@ -27,7 +29,7 @@ impl Payload {
     /// The name of what an entry of this user concerns: an account, a post or a hashtag.
     pub(crate) fn concerns(&self, rows: &dyn Rows, user: UserId) -> String {
         match self {
-            Self::Record(record) => records::key_name(rows, user, &record.key),
+            Self::Record(record) => names::of_key(rows, user, &record.key),
             Self::Revision(revision) => revision.post.request.to_string(),
             Self::Register(_) | Self::Post(_) | Self::Trim(_) => names::shown_or_id(rows, user),
         }
@@ -104,6 +106,7 @@ impl payload::Payload for Payload {
 
     fn since(&self) -> u16 {
         match self {
+            Self::Register(register) if is_remote_key(&register.key) => limits::VERSION_11,
             Self::Register(_) => 0,
             Self::Post(post) => post.extension.since(),
             Self::Record(record) => record.since(),
@@ -175,7 +178,7 @@ impl payload::Payload for Payload {
         }
         if let Some(old) = old {
             topic::remove(rows, effect, &old.topics(effect.user));
-            posts::count_restricted(rows, effect, -1);
+            posts::count(rows, old, -1);
             files::remove(rows, effect, old);
         }
     }
@@ -183,7 +186,7 @@ impl payload::Payload for Payload {
     fn index(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, new: Option<(&Cause, &Self)>) {
         if let Some((cause, new)) = new {
             topic::add(rows, effect, &cause.entries, &new.topics(effect.user));
-            posts::count_restricted(rows, effect, 1);
+            posts::count(rows, new, 1);
             files::add(rows, effect, cause, new);
         }
         match effect.kind {

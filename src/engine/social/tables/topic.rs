@@ -47,6 +47,10 @@ pub enum Topic {
     Locks,
     /// The deletes of replies to a post.
     DeletedReplies(PostId),
+    /// All remote posts.
+    Remote,
+    /// The remote post whose URI has this hash.
+    Uri(UserId),
 }
 
 impl Topic {
@@ -67,6 +71,8 @@ impl Topic {
             Self::Conversation(id) => [&[9][..], &id.0.0].concat(),
             Self::Locks => vec![10],
             Self::DeletedReplies(post) => [&[11][..], &post.key()].concat(),
+            Self::Remote => vec![100],
+            Self::Uri(hash) => [&[101][..], &hash.0].concat(),
         }
     }
 }

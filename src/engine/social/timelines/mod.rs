@@ -60,6 +60,8 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         }
         Timeline::List(id) => return Ok((Sources::of(list(viewer, *id)), Filter::List(*id))),
         Timeline::Public => return Ok((Sources::of(vec![Source::POSTS]), Filter::Public)),
+        Timeline::Local => return Ok((Sources::of(vec![Source::POSTS]), Filter::Local)),
+        Timeline::Remote => (Topic::Remote, Filter::Public),
         Timeline::Readable => return Ok((Sources::of(vec![Source::POSTS]), Filter::Muted)),
         Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
         Timeline::Profile(name) => {

@@ -9,7 +9,8 @@ use crate::social::model::post::PostId;
 use crate::social::model::preview::LinkPreview;
 use crate::social::model::quote::QuotePolicy;
 use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::tables::records;
+use crate::social::model::remote::RemoteTally;
+use crate::social::tables::{records, remote};
 use gaggle_base::id::UserId;
 
 /// Whether the end of a post's poll has been recorded.
@@ -22,6 +23,14 @@ pub(super) fn count_votes(rows: &dyn Rows, counter: &Counter<'_>, post: &PostId,
     let (voters, counts) = counter.votes(post, &view.poll);
     (view.voters, view.votes, view.closed) = (voters, counts.iter().sum(), is_poll_closed(rows, post));
     view.counts = (view.closed || !view.poll.hide_totals).then_some(counts);
+    // Only the server of a remote poll knows all votes.
+    let tally = remote::value(rows, post.author, Collection::RemoteTally, &RecordKey::Post(post.clone()));
+    if let Some(RemoteTally { counts, voters }) =
+        tally.get().filter(|tally: &RemoteTally| tally.counts.len() == view.poll.options.len())
+    {
+        (view.voters, view.votes) = (voters, counts.iter().fold(0, |sum, count| count.saturating_add(sum)));
+        view.counts = Some(counts);
+    }
 }
 
 /// Who may quote an unrestricted post: as its author set it later, or as the post says, or else by the author's setting.

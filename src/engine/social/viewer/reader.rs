@@ -8,6 +8,7 @@ use crate::social::model::post::{Post, Visibility};
 use crate::social::model::record::operator_id;
 use crate::social::model::response::{PostDetails, PostView};
 use crate::social::tables::item::Item;
+use crate::social::tables::names;
 
 /// What a list omits, besides what the viewer may not read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,7 +25,9 @@ pub(crate) enum Filter {
     Muted,
     /// Those, posts that are not public, and silenced accounts that the viewer does not follow.
     Public,
-    /// Those and the posts of accounts that opted out of search, except posts that the viewer wrote, received or marked.
+    /// Those and the posts of other servers.
+    Local,
+    /// What [`Self::Public`] omits, and the posts of accounts that opted out of search, except posts that the viewer wrote, received or marked.
     Search,
     /// What does not belong in the home timeline.
     Home,
@@ -72,6 +75,7 @@ impl<'a> Reader<'a> {
         // The checks without a lookup come first: a muted account may have thousands of posts.
         if (self.filter.omits_muted() && self.interests.hides(item.user))
             || (self.filter == Filter::Boosts && item.kind != Kind::Post)
+            || (self.filter == Filter::Local && names::is_remote(self.viewer.view.rows, item.user))
             || self.viewer.is_blocked_by(item.user)
         {
             return None;
@@ -109,7 +113,7 @@ impl<'a> Reader<'a> {
                 Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),
                 Filter::MutedBoosts => details.user == item.user || !self.interests.hides(details.user),
                 Filter::Muted | Filter::Search => !self.interests.hides(details.user),
-                Filter::Public => {
+                Filter::Public | Filter::Local => {
                     details.visibility() == Visibility::Public
                         && !self.interests.hides(details.user)
                         && !self.interests.is_limited(details.user)

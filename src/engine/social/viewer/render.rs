@@ -24,6 +24,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::RecordRow;
+use crate::social::tables::remote;
 use crate::social::tables::view::View;
 use gaggle_base::id::{Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -252,6 +253,7 @@ impl<'a> Renderer<'a> {
                 .poll
                 .map(|poll| Box::new(PollView { ends: poll.end(created.hlc), poll: *poll, ..PollView::default() })),
             quote_policy: extension.quote_policy,
+            federated: extension.federated.map(|one| Box::new(remote::view(self.view.rows, &id, &one))),
             ..PostDetails::default()
         };
         details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();

@@ -30,7 +30,7 @@ pub use length::{graphemes, shorten_local_mentions};
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 pub use part::Part;
 #[doc(hidden)]
-pub use syntax::Syntax;
+pub use syntax::{Syntax, remote_mentions};
 
 /// Divides a text into its parts, by the current rules. Every hashtag starts with the ASCII `#`; one with the full-width sign
 /// is plain text here.

@@ -130,15 +130,34 @@ fn remote_domain(text: &str) -> Option<Range<usize>> {
         .then_some(start..start + 1 + domain.len())
 }
 
-/// A text without links, with `@name@domain` shortened to `@name` where `omits` accepts the domain and the text after it.
-pub(super) fn without_domains(text: &str, omits: impl Fn(&str, &str) -> bool) -> String {
-    let (mut short, mut from) = (String::with_capacity(text.len()), 0);
+/// The range of each `@name@domain` in a text without links, and where its `@domain` starts.
+fn handles(text: &str) -> Vec<(Range<usize>, usize)> {
+    let (mut found, mut from) = (Vec::new(), 0);
     for (at, _) in text.match_indices('@') {
         if at < from || text[..at].ends_with(|char: char| char.is_ascii_alphanumeric() || char == '_' || char == '/') {
             continue;
         }
-        let Some(domain) = remote_domain(&text[at..]) else { continue };
-        let (start, end) = (at + domain.start, at + domain.end);
+        if let Some(domain) = remote_domain(&text[at..]) {
+            from = at + domain.end;
+            found.push((at..from, at + domain.start));
+        }
+    }
+    found
+}
+
+/// The range of each `@name@domain` in a text, outside its links.
+pub fn remote_mentions(text: &str) -> Vec<Range<usize>> {
+    let mut found: Vec<Range<usize>> = handles(text).into_iter().map(|(handle, _)| handle).collect();
+    if !found.is_empty() {
+        link::find(text).into_iter().for_each(|link| found.retain(|handle| !link.contains(&handle.start)));
+    }
+    found
+}
+
+/// A text without links, with `@name@domain` shortened to `@name` where `omits` accepts the domain and the text after it.
+pub(super) fn without_domains(text: &str, omits: impl Fn(&str, &str) -> bool) -> String {
+    let (mut short, mut from) = (String::with_capacity(text.len()), 0);
+    for (Range { end, .. }, start) in handles(text) {
         if omits(&text[start + 1..end], &text[end..]) {
             short.push_str(&text[from..start]);
             from = end;

@@ -81,8 +81,10 @@ impl Keys {
 
     fn add_account(&mut self, rows: &dyn Rows, user: UserId) {
         if let Some((at, row)) = names::registration(rows, user) {
-            self.push(Index::Registered.dated(at.hlc, user));
-            self.push(weekly(&week(at), Count::Registrations));
+            if !row.is_remote() {
+                self.push(Index::Registered.dated(at.hlc, user));
+                self.push(weekly(&week(at), Count::Registrations));
+            }
             self.add_terms(user, row.registered.name.as_str());
         }
     }

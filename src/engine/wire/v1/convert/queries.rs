@@ -30,7 +30,7 @@ impl PostsQuery {
         let of = match of {
             Timeline::Home | Timeline::HomeWithHistory => PostList::Home,
             Timeline::By(name) => PostList::By(name),
-            Timeline::Public | Timeline::Readable => PostList::Everybody,
+            Timeline::Public | Timeline::Readable | Timeline::Local => PostList::Everybody,
             Timeline::Hashtag(tag) => PostList::Hashtag(tag),
             Timeline::Marked(collection) => PostList::Marked(Setting::of(collection)?),
             Timeline::Thread(post) => PostList::Thread(post),
@@ -45,7 +45,7 @@ impl PostsQuery {
                 PostList::Versions(post)
             }
             Timeline::Direct | Timeline::Conversation(_) | Timeline::List(_) => return None,
-            Timeline::Quotes(_) => return None,
+            Timeline::Quotes(_) | Timeline::Remote => return None,
         };
         Some(Question::Timeline { of, limit, since, before, after })
     }
@@ -154,7 +154,7 @@ impl Query {
                 return None;
             }
             Self::Export(cursor, _) => Question::Export(cursor),
-            Self::Records(..) | Self::Personal(_) | Self::Calendar => return None,
+            Self::Records(..) | Self::Personal(_) | Self::Calendar | Self::Federation(_) => return None,
             Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => return None,
             Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
                 return None;

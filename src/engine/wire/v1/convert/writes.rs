@@ -109,6 +109,8 @@ impl Operation {
                     quote,
                     quote_policy,
                     created: _,
+                    local_only: _,
+                    federated: _,
                     presentation: _,
                     visibility: _,
                 } = post;

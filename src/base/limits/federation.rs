@@ -1,0 +1,26 @@
+//! Limits on what is stored about other servers. Those on their documents are in `gaggle_federation::limits`.
+
+use std::time::Duration;
+
+use super::{DAY, POST_BYTES_MAX};
+
+/// Bytes of one part of a remote post or profile. A part is one record.
+pub const REMOTE_PART_BYTES: usize = POST_BYTES_MAX - 16;
+/// Parts of a remote post or profile: enough for the longest HTML that the sanitiser returns, and its attachments.
+pub const REMOTE_PARTS_MAX: usize = 32;
+/// Bytes of the plain text and content warning of a remote post, which search and the CLI use. The HTML is kept whole.
+pub const REMOTE_TEXT_BYTES_MAX: usize = 2_200;
+/// Bytes of the options of a remote poll. A larger poll is shown as text.
+pub const REMOTE_POLL_BYTES_MAX: usize = 1_200;
+/// Bytes of `name@domain`. An account with a longer handle is rejected.
+pub const HANDLE_BYTES_MAX: usize = 200;
+/// Activities in one response to a read of the outbox.
+pub const OUTBOX_PAGE_MAX: usize = 128;
+/// Servers that the record of a delayed activity names. One that more servers lack is sent to all again after a takeover.
+pub const DELAYED_SERVERS_MAX: usize = 400;
+/// How long an activity is retried.
+pub const DELIVERY_AGE_MAX: Duration = DAY.saturating_mul(7);
+/// Accounts that one federation query visits. The caller continues after the last one.
+pub const FEDERATION_ACCOUNTS_SCANNED: usize = 1_000;
+/// Remote posts that one step of their expiry visits. All other writes wait meanwhile.
+pub const REMOTE_POSTS_SCANNED: usize = 256;

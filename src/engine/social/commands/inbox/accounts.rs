@@ -1,0 +1,52 @@
+//! Creates and updates remote accounts.
+
+use super::{Sender, id_of, remove_parts};
+use crate::social::commands::plan::{Condition, Plan};
+use crate::social::context::bad_request;
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::ActorDraft;
+use crate::social::model::operation::Operation;
+use crate::social::model::record::{RecordKey, Value, key_of};
+use crate::social::model::remote::remote_id;
+use crate::social::tables::remote;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::UserName;
+use gaggle_base::limits;
+
+/// Writes what differs from the stored account.
+pub(super) fn store(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> Result<(), Refusal> {
+    let ActorDraft { actor, display_name, about, indexable } = draft;
+    let name = actor.handle.split_once('@').filter(|_| actor.handle.len() <= limits::HANDLE_BYTES_MAX);
+    let Some(name) = name.and_then(|(name, _)| registered_name(name)).filter(|_| remote_id(&actor.uri) == user) else {
+        return Err(bad_request("a remote account needs its own URI and a handle"));
+    };
+    plan.push_as(id_of("register", &actor.uri), Operation::register(name), Condition::Always);
+    // A follow of a remote account is a request until its server accepts it.
+    plan.push_as(id_of("lock", &actor.uri), Operation::set_own(Collection::Locked, Value::On), Condition::UnlessDone);
+    let (before, toggle) = (remote::actor(view.rows, user), |is_on| if is_on { Value::On } else { Value::Off });
+    let handle = |handle: &str| RecordKey::Id(key_of(handle));
+    let mut records = vec![
+        (Collection::RemoteActor, RecordKey::Own, Value::of(actor)),
+        (Collection::RemoteHandle, handle(&actor.handle), Value::On),
+        (Collection::DisplayName, RecordKey::Own, display_name.clone().map_or(Value::Off, Value::Text)),
+        (Collection::About, RecordKey::Own, about.clone().map_or(Value::Off, Value::Text)),
+        (Collection::SearchOptOut, RecordKey::Own, toggle(!indexable)),
+    ];
+    let renamed = before.as_ref().filter(|before| before.handle != actor.handle);
+    records.extend(renamed.map(|before| (Collection::RemoteHandle, handle(&before.handle), Value::Off)));
+    for (collection, key, value) in records {
+        if view.value(user, collection, &key) != value {
+            let key = key.try_map(|_| Err(bad_request("these records name no account")))?;
+            plan.push_derived(Operation::set(collection, key, value), Condition::UnlessDone);
+        }
+    }
+    let old_parts = before.into_iter().flat_map(|before| before.profile.parts);
+    remove_parts(plan, old_parts.filter(|key| !actor.profile.parts.contains(key)));
+    Ok(())
+}
+
+/// The name in the registration, which only the search for accounts uses. Other servers allow more characters than we do.
+fn registered_name(name: &str) -> Option<UserName> {
+    let plain = name.chars().map(|char| if char.is_ascii_alphanumeric() { char } else { '_' });
+    plain.take(32).collect::<String>().parse().ok()
+}

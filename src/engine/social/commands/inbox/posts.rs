@@ -1,0 +1,111 @@
+//! Creates, edits, deletes and pins remote posts, and counts remote votes.
+
+use std::collections::BTreeSet;
+
+use super::{Sender, remove_parts};
+use crate::replica::payload::KnownRevision;
+use crate::social::auth::credentials::derived_id;
+use crate::social::commands::plan::{Condition, Plan};
+use crate::social::federation::expiry;
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::RemoteDraft;
+use crate::social::model::operation::Operation;
+use crate::social::model::poll::{Poll, Vote};
+use crate::social::model::post::{Change, NewPost, PostId, Revision};
+use crate::social::model::record::{RecordKey, Value, key_of};
+use crate::social::model::remote::Federated;
+use crate::social::posts::polls;
+use crate::social::tables::{posts, remote};
+use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
+
+/// The id of the post whose URI has this key. A delete is permanent, so a post that has expired gets a new one.
+fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
+    let id = |key: &UserId| PostId { author: sender.user, request: derived_id("ap", *key) };
+    let has_expired = |post: &PostId| {
+        let is_expiry = |known: &KnownRevision<Change>| known.request.as_str() == expiry::REQUEST;
+        posts::request(sender.view.rows, post)
+            .is_some_and(|row| row.revisions.iter().all(is_expiry) && row.is_deleted())
+    };
+    let generations = std::iter::successors(Some(key), |key| Some(key_of(key.0)));
+    generations.map(|key| id(&key)).find(|post| !has_expired(post)).unwrap_or_else(|| id(&key))
+}
+
+pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
+    let (rows, id) = (sender.view.rows, post_id(sender, draft.post.key));
+    let mentions: BTreeSet<UserId> = draft.mentions.iter().copied().filter(|user| *user != sender.user).collect();
+    let mentions = Vec::from_iter(mentions.into_iter().take(limits::POST_RECIPIENTS_MAX));
+    let federated = Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(draft.post.clone()) }));
+    let presentation = Some(Box::new(draft.presentation.clone()));
+    // The acknowledgement of a repeat waits for the replicas of the first attempt.
+    plan.omitted.push(id.request.clone());
+    if posts::request(rows, &id).is_none() {
+        let post = NewPost {
+            created: draft.backdated.map(Hlc::at),
+            reply_to: draft.parent.clone(),
+            presentation,
+            visibility: Some(draft.visibility),
+            to: mentions.iter().filter(|_| draft.visibility.is_restricted()).map(|user| super::name(*user)).collect(),
+            poll: poll(draft, draft.backdated.unwrap_or(sender.now)),
+            quote: draft.quote.clone(),
+            federated,
+            ..NewPost::new(draft.text.clone())
+        };
+        plan.push_as(id.request.clone(), Operation::Post(post), Condition::Always);
+    } else if let Some(((at, _), stored)) = posts::find(rows, &id).zip(remote::federated(rows, &id)) {
+        if draft.post.updated <= stored.remote.and_then(|stored| stored.updated) {
+            let used = remote::parts_of(rows, &id);
+            remove_parts(plan, draft.post.body.parts.iter().copied().filter(|key| !used.contains(key)));
+        } else {
+            let poll = poll(draft, at.hlc.wall()).or_else(|| polls::find(rows, &id).map(|_| Box::default()));
+            let change = Change { text: Some(draft.text.clone()), presentation, poll, federated, ..Change::default() };
+            let version =
+                key_of([&draft.post.key.0[..], &draft.post.updated.unwrap_or(Wall(0)).0.to_be_bytes()].concat());
+            let op = Operation::Revision(Revision { post: id.clone(), change });
+            plan.push_as(derived_id("edit", version), op, Condition::Always);
+        }
+    } else {
+        return remove_parts(plan, draft.post.body.parts.iter().copied());
+    }
+    if let Some((.., tally)) = &draft.poll
+        && sender.view.value(sender.user, Collection::RemoteTally, &RecordKey::Post(id.clone())) != Value::of(tally)
+    {
+        plan.push_derived(Operation::set_post(Collection::RemoteTally, id, Value::of(tally)), Condition::Always);
+    }
+}
+
+/// The poll of a post with this date. One without an end stays open for as long as ours may.
+fn poll(draft: &RemoteDraft, created: Wall) -> Option<Box<Poll>> {
+    let (poll, end, _) = draft.poll.as_ref()?;
+    let seconds = end.map(|end| u32::try_from(end.0.saturating_sub(created.0) / 1_000_000).unwrap_or(u32::MAX));
+    Some(Box::new(Poll { seconds: seconds.unwrap_or(limits::POLL_SECONDS_MAX), ..poll.clone() }))
+}
+
+pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: UserId) {
+    plan.push_as(derived_id("delete", key), Operation::delete(post_id(sender, key)), Condition::Always);
+}
+
+/// Other servers send each choice as an activity of its own.
+pub(super) fn vote(sender: Sender<'_>, post: &PostId, option: &str) -> Result<Operation, Refusal> {
+    let (poll, _) = polls::find(sender.view.rows, post).ok_or(Reason::UnknownOption)?;
+    let (choice, _) = (0..).zip(&poll.options).find(|(_, text)| *text == option).ok_or(Reason::UnknownOption)?;
+    let earlier = sender.view.value(sender.user, Collection::Vote, &RecordKey::Post(post.clone())).get::<Vote>();
+    let earlier = earlier.filter(|vote| poll.multiple && vote.poll == poll.fingerprint());
+    Ok(Operation::vote(post.clone(), &poll, earlier.into_iter().flat_map(|vote| vote.choices).chain([choice])))
+}
+
+pub(super) fn pin(sender: Sender<'_>, plan: &mut Plan, pinned: &[PostId]) {
+    let set = |post: &PostId, value| Operation::set_post(Collection::Pin, post.clone(), value);
+    for (key, _) in sender.view.keys_on(sender.user, Collection::Pin) {
+        if let RecordKey::Post(post) = key
+            && !pinned.contains(&post)
+        {
+            plan.push_derived(set(&post, Value::Off), Condition::UnlessGone);
+        }
+    }
+    for post in pinned.iter().filter(|post| post.author == sender.user).take(limits::PINNED_MAX) {
+        plan.push_derived(set(post, Value::On), Condition::UnlessGone);
+    }
+}

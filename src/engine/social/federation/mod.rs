@@ -1,0 +1,14 @@
+//! The engine's side of federation. `docs/design/federation.md` explains the whole.
+//!
+//! | part | job |
+//! |---|---|
+//! | `commands::inbox` | turns a received activity into ordinary operations |
+//! | `posts::federated` | decides whether a post leaves the site |
+//! | [`outbox`] | adds an activity to the transaction of each write that other servers must learn of |
+//! | [`reads`] | what gateways need to send, verify and serve |
+//! | [`expiry`] | finds the remote posts that no local user has touched |
+//! | `jobs::delivery` | decides what is sent when |
+
+pub(crate) mod expiry;
+pub(crate) mod outbox;
+pub(crate) mod reads;

@@ -1,0 +1,182 @@
+//! The reads with which gateways send, verify and serve ActivityPub documents.
+
+use std::collections::BTreeSet;
+
+use crate::replica::meta;
+use crate::replica::rows::Walk;
+use crate::social::accounts::profile;
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::{
+    AccountState, Activity, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount,
+    SanctionState, Toggle, account_uri,
+};
+use crate::social::model::query::Scope;
+use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
+use crate::social::model::remote::{RemoteEmoji, remote_id};
+use crate::social::model::response::QueryResponse;
+use crate::social::moderation::{self, Hidden};
+use crate::social::tables::follows::Follows;
+use crate::social::tables::scan::Ids;
+use crate::social::tables::view::View;
+use crate::social::tables::{names, posts, records, remote};
+use crate::social::viewer::{Filter, Reader, Viewer};
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::id::{EntryId, UserId};
+use gaggle_base::limits;
+
+pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Result<QueryResponse, Refusal> {
+    if user != operator_id() {
+        return Err(Refusal::new(ErrorCode::NotOperator, "only processes of the cluster may read for federation"));
+    }
+    if meta::version(view.rows) < limits::VERSION_11 {
+        return Err(Reason::OldCluster.into());
+    }
+    let (base, max) = (remote::site_url(view.rows).unwrap_or_default(), limits::ANSWER_PEOPLE_MAX);
+    Ok(QueryResponse::Value(match query {
+        FederationQuery::Lookup(uris) => {
+            Value::of(&Vec::from_iter(uris.iter().take(max).map(|uri| lookup(view, &base, uri))))
+        }
+        FederationQuery::Uris(all) => Value::of(&Vec::from_iter(all.iter().take(max).map(|one| uri(view, &base, one)))),
+        FederationQuery::Account(user) => Value::of(&account(view, *user)),
+        FederationQuery::RemoteAccounts(after) => Value::of(&remote_accounts(view, *after)),
+        FederationQuery::Outbox(after) => Value::of(&outbox(view, Collection::Outbox, *after)),
+        FederationQuery::Delayed(after) => Value::of(&outbox(view, Collection::Delayed, *after)),
+        FederationQuery::Inboxes(outgoing, after) => Value::of(&inboxes(view, outgoing, *after)),
+        FederationQuery::Media(owner, key) => {
+            Value::of(&media(view, owner).into_iter().find(|url| key_of(url) == *key))
+        }
+        FederationQuery::Post(reader, post) => {
+            let viewer = Viewer::new(view, *reader, Scope::All);
+            let found = view.post(post).and_then(|item| Reader::new(&viewer, Filter::Nothing).read(&item));
+            let posts = Vec::from_iter(found.filter(|post| post.details.federated.is_some()));
+            return Ok(QueryResponse::Posts { posts, more: false, cursor: view.upto.clone() });
+        }
+    }))
+}
+
+/// A local post that stays on the site does not exist for other servers.
+fn lookup(view: View<'_>, base: &str, uri: &str) -> Option<Object> {
+    let rows = view.rows;
+    match Object::of_local_uri(base, uri) {
+        Some(Object::Account(user)) => names::registration(rows, user).map(|_| Object::Account(user)),
+        Some(Object::Post(post)) => remote::federated(rows, &post).map(|_| Object::Post(post)),
+        None => {
+            let account = || Some(remote_id(uri)).filter(|user| remote::actor(rows, *user).is_some());
+            remote::post_by_uri(rows, uri).map(Object::Post).or_else(|| account().map(Object::Account))
+        }
+    }
+}
+
+fn uri(view: View<'_>, base: &str, object: &Object) -> Option<String> {
+    Some(match object {
+        Object::Account(user) if names::is_remote(view.rows, *user) => remote::actor(view.rows, *user)?.uri,
+        Object::Account(user) => account_uri(base, *user),
+        Object::Post(post) => remote::view(view.rows, post, remote::federated(view.rows, post)?.as_ref()).uri,
+    })
+}
+
+fn account(view: View<'_>, user: UserId) -> Option<AccountState> {
+    let (rows, (at, row)) = (view.rows, view.registration(user)?);
+    let profile = profile::read_unmoderated(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)?;
+    let migration = match &profile.remote {
+        Some(remote) => remote.migration.clone(),
+        None => view.value(user, Collection::Migration, &RecordKey::Own).get().unwrap_or_default(),
+    };
+    Some(AccountState {
+        profile,
+        registration: Registration(EntryId { origin: at.origin, seq: row.cause.entries.seq }, at.hlc),
+        actor: remote::actor(rows, user),
+        is_suspended: moderation::is_suspended(rows, user),
+        is_deleted: moderation::check_not_deleted(rows, user).is_err(),
+        is_followed: records::has_owner(rows, Collection::Follow, &RecordKey::Account(user)),
+        migration,
+    })
+}
+
+/// The next accounts of a list, and where it continues.
+fn some_of(ids: Ids<'_>, after: Option<UserId>) -> (Vec<UserId>, Option<UserId>) {
+    let found: Vec<UserId> = ids.descending(after).take(limits::FEDERATION_ACCOUNTS_SCANNED).collect();
+    let next = found.get(limits::FEDERATION_ACCOUNTS_SCANNED - 1).copied();
+    (found, next)
+}
+
+fn remote_accounts(view: View<'_>, after: Option<UserId>) -> Page<RemoteAccount> {
+    let sanction =
+        |collection, user| match records::last(view.rows, operator_id(), collection, &RecordKey::Account(user)) {
+            Some((_, row)) if row.is_on() && row.cause.request.as_str().starts_with(DOMAIN_SANCTION) => {
+                SanctionState::ByDomain
+            }
+            Some((_, row)) if row.is_on() => SanctionState::ByModerator,
+            Some(_) | None => SanctionState::Off,
+        };
+    let (users, next) = some_of(Ids::accounts(view.rows), after);
+    let items = users.into_iter().filter_map(|user| {
+        let actor = remote::actor(view.rows, user)?;
+        let (suspension, silence) = (sanction(Collection::Suspend, user), sanction(Collection::Silence, user));
+        Some(RemoteAccount { user, uri: actor.uri, handle: actor.handle, suspension, silence })
+    });
+    Page { items: items.collect(), next }
+}
+
+fn outbox(view: View<'_>, collection: Collection, after: Option<UserId>) -> Page<(UserId, Outgoing)> {
+    let mut keys = Vec::new();
+    remote::each_in_outbox(view.rows, collection, after, &mut |key| {
+        keys.push(key);
+        if keys.len() < limits::OUTBOX_PAGE_MAX { Walk::On } else { Walk::Stop }
+    });
+    let item = |key: &UserId| {
+        let (at, row) = view.record(operator_id(), collection, &RecordKey::Id(*key))?;
+        // The write that has caused a new activity follows it in the log, and must be visible before it is read.
+        let is_ready = collection == Collection::Delayed || view.upto.get(at.origin) > row.cause.entries.seq;
+        Some((*key, row.record.value.get().filter(|_| is_ready)?))
+    };
+    Page { items: keys.iter().filter_map(item).collect(), next: keys.get(limits::OUTBOX_PAGE_MAX - 1).copied() }
+}
+
+/// This is read again before each attempt, so a block or an unfollow also stops what waits for a retry (P12).
+fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<String> {
+    let (rows, follows, actor) = (view.rows, Follows::new(view.unbounded()), outgoing.actor);
+    let (followers, next) = match outgoing.to_followers {
+        true => some_of(Ids::owners_of(rows, Collection::Follow, &RecordKey::Account(actor)), after),
+        false => (Vec::new(), None),
+    };
+    let followers = followers.into_iter().filter(|follower| follows.is_following(*follower, actor));
+    let (post, is_blockable) = match &outgoing.activity {
+        Activity::Create(post) | Activity::Update(post) | Activity::Toggle(_, Toggle::Boost(post)) => {
+            (Some(post), true)
+        }
+        // An account that was blocked later still has the post.
+        Activity::Delete(post) | Activity::Undo(_, Toggle::Boost(post)) => (Some(post), false),
+        Activity::Toggle(..) | Activity::Undo(..) | Activity::Accept | Activity::Reject | Activity::Vote(_) => {
+            (None, false)
+        }
+        Activity::Pin(_) | Activity::Unpin(_) | Activity::UpdateProfile | Activity::Move => (None, false),
+        Activity::DeleteAccount => (None, false),
+    };
+    let audience = post.map(|post| (post.author, posts::audience(rows, post)));
+    let may_get = |user: &UserId| {
+        let viewer = Viewer::new(view, *user, Scope::All);
+        !moderation::is_suspended(rows, *user)
+            && audience.as_ref().is_none_or(|(author, audience)| viewer.may_know(*author, audience.as_ref()))
+            && !(is_blockable && viewer.is_blocked_by(actor))
+    };
+    let addressed = outgoing.to.iter().copied().filter(|_| after.is_none());
+    let inbox = |user: UserId| Some(remote::actor(rows, user).filter(|_| may_get(&user))?.inbox);
+    Page { items: addressed.chain(followers).filter_map(inbox).collect::<BTreeSet<_>>().into_iter().collect(), next }
+}
+
+/// The URLs of the files of a remote post or profile that is not hidden.
+fn media(view: View<'_>, owner: &Object) -> Vec<String> {
+    let (rows, hidden, url) = (view.rows, Hidden::new(view.rows), |emoji: RemoteEmoji| emoji.url);
+    match owner {
+        Object::Account(user) => {
+            let profile = remote::profile(rows, *user).filter(|_| !hidden.has_account(*user)).unwrap_or_default();
+            profile.avatar.into_iter().chain(profile.header).chain(profile.emojis.into_iter().map(url)).collect()
+        }
+        Object::Post(post) => {
+            let federated = remote::federated(rows, post).filter(|_| !hidden.has_post(post));
+            let content = federated.and_then(|one| remote::view(rows, post, &one).remote).unwrap_or_default();
+            content.media.into_iter().map(|media| media.url).chain(content.emojis.into_iter().map(url)).collect()
+        }
+    }
+}

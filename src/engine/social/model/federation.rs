@@ -1,0 +1,415 @@
+//! What gateways and primaries exchange for federation: received activities, the outbox, and the site's own records.
+//!
+//! The engine knows no ActivityPub document. A gateway checks and translates each, in both directions.
+
+use minicbor::{Decode, Encode};
+
+use super::account::Profile;
+use super::admin::Report;
+use super::poll::Poll;
+use super::post::{PostId, Presentation, Visibility};
+use super::record::key_of;
+use super::remote::{Body, BodyPart, Migration, RemoteActor, RemoteContent, RemotePost, RemoteTally};
+use gaggle_base::id::{EntryId, PostText, UserId};
+use gaggle_base::limits;
+use gaggle_base::positional;
+use gaggle_base::time::{Hlc, Wall};
+
+/// The key of the only [`FederationSite`] record.
+pub const SITE_KEY: UserId = UserId::NOBODY;
+
+/// The site's identity towards other servers. It is written once. It has no `Debug`, because it holds a private key.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct FederationSite {
+    /// The base of all its URIs, such as `https://social.example`.
+    #[n(0)]
+    pub url: String,
+    /// The RSA key with which all its accounts sign, as PKCS #8.
+    #[cbor(n(1), with = "minicbor::bytes")]
+    pub key: Vec<u8>,
+}
+
+/// The URI of a local account. It has no name, which a merge could change.
+pub fn account_uri(base: &str, user: UserId) -> String {
+    format!("{base}/@~{user}")
+}
+
+/// The URI of a local post.
+pub fn post_uri(base: &str, post: &PostId) -> String {
+    format!("{}/{}", account_uri(base, post.author), post.slug())
+}
+
+/// What a URI names.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum Object {
+    #[n(0)]
+    Account(#[n(0)] UserId),
+    #[n(1)]
+    Post(#[n(0)] PostId),
+}
+
+impl Object {
+    pub fn into_account(self) -> Option<UserId> {
+        if let Self::Account(user) = self { Some(user) } else { None }
+    }
+
+    pub fn into_post(self) -> Option<PostId> {
+        if let Self::Post(post) = self { Some(post) } else { None }
+    }
+
+    /// The inverse of [`account_uri`] and [`post_uri`].
+    pub fn of_local_uri(base: &str, uri: &str) -> Option<Self> {
+        let path = uri.strip_prefix(base)?.strip_prefix("/@~")?;
+        match path.split_once('/') {
+            None => path.parse().ok().map(Self::Account),
+            Some((user, slug)) => {
+                PostId::from_slug(slug).filter(|post| Ok(post.author) == user.parse()).map(Self::Post)
+            }
+        }
+    }
+}
+
+/// What admins have decided about a domain and its subdomains. The key of its record is the [`key_of`] the domain.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
+pub struct DomainRule {
+    /// In lowercase ASCII, perhaps with a port.
+    #[n(0)]
+    pub domain: String,
+    #[n(1)]
+    pub severity: Severity,
+    #[n(2)]
+    pub rejects_media: bool,
+    #[n(3)]
+    pub rejects_reports: bool,
+    #[n(4)]
+    pub public_comment: String,
+    #[n(5)]
+    pub private_comment: String,
+}
+
+/// How far the site federates with a domain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
+pub enum Severity {
+    /// Fully, also in allow-list mode or below a blocked domain.
+    #[n(0)]
+    Allow,
+    /// As without a rule, apart from its media and reports.
+    #[n(1)]
+    Noop,
+    /// Its accounts are silenced.
+    #[n(2)]
+    Silence,
+    /// Not at all. Its accounts are suspended.
+    #[n(3)]
+    Suspend,
+}
+
+/// A like, boost, follow or block.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum Toggle {
+    #[n(0)]
+    Follow(#[n(0)] UserId),
+    #[n(1)]
+    Block(#[n(0)] UserId),
+    #[n(2)]
+    Like(#[n(0)] PostId),
+    #[n(3)]
+    Boost(#[n(0)] PostId),
+}
+
+/// An activity of a remote account, which a gateway has verified. Activities and posts are named by their URIs.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum Received {
+    /// Creates or updates the account.
+    #[n(0)]
+    Actor(#[n(0)] Box<ActorDraft>),
+    /// Creates a post, or edits it if this version is newer.
+    #[n(1)]
+    Post(#[n(0)] Box<RemoteDraft>),
+    /// Deletes a post, even one that has not arrived yet.
+    #[n(2)]
+    Delete(#[n(0)] String),
+    #[n(3)]
+    Toggle(#[n(0)] String, #[n(1)] Toggle),
+    /// Undoes a toggle. If the activity did not say what that was, it must have arrived already.
+    #[n(4)]
+    Undo(#[n(0)] String, #[n(1)] Option<Toggle>),
+    /// Accepts the follow request of a local account.
+    #[n(5)]
+    Accept(#[n(0)] UserId),
+    /// Rejects the request or ends the follow of a local account.
+    #[n(6)]
+    Reject(#[n(0)] UserId),
+    /// Chooses the option with this text.
+    #[n(7)]
+    Vote(#[n(0)] String, #[n(1)] PostId, #[n(2)] String),
+    #[n(8)]
+    Report(#[n(0)] String, #[n(1)] Report),
+    /// Makes these the account's pinned posts.
+    #[n(9)]
+    Pins(#[n(0)] Vec<PostId>),
+}
+
+/// A remote account as its server describes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct ActorDraft {
+    #[n(0)]
+    pub actor: RemoteActor,
+    #[n(1)]
+    pub display_name: Option<PostText>,
+    /// The start of the bio, as plain text.
+    #[n(2)]
+    pub about: Option<PostText>,
+    /// Whether its posts may be found by search.
+    #[n(3)]
+    pub indexable: bool,
+}
+
+/// A remote post as its server describes it. The parts of its body are stored before.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteDraft {
+    #[n(0)]
+    pub post: RemotePost,
+    /// The start of its text, with all its hashtags.
+    #[n(1)]
+    pub text: PostText,
+    #[n(2)]
+    pub presentation: Presentation,
+    #[n(3)]
+    pub visibility: Visibility,
+    /// The known accounts that it mentions or addresses.
+    #[n(4)]
+    pub mentions: Vec<UserId>,
+    #[n(5)]
+    pub parent: Option<PostId>,
+    #[n(6)]
+    pub quote: Option<PostId>,
+    /// Its poll, when that ends, and its results. The poll's own duration is ignored.
+    #[n(7)]
+    pub poll: Option<(Poll, Option<Wall>, RemoteTally)>,
+    /// Set if it was fetched long after this date. It is then listed there, and is not news.
+    #[n(8)]
+    pub backdated: Option<Wall>,
+}
+
+impl RemoteDraft {
+    /// Puts as much of the content into the draft as its entry has space for, and returns the rest.
+    pub fn set_content(&mut self, content: &RemoteContent) -> Option<Vec<BodyPart>> {
+        let texts = self.text.as_str().len() + self.presentation.warning.as_ref().map_or(0, |text| text.as_str().len());
+        // Mentions are also recipients, or notified by an edit. The constant covers the parent, the quote and the tags.
+        let ids = (2 * self.mentions.len() + limits::REMOTE_PARTS_MAX) * (size_of::<UserId>() + 2) + 256;
+        let poll = self.poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
+        let (body, parts) =
+            Body::split(&content.uri, content, limits::POST_BYTES_MAX.saturating_sub(texts + ids + poll))?;
+        (self.post.key, self.post.body) = (key_of(&content.uri), body);
+        Some(parts)
+    }
+}
+
+/// An activity of a local account that other servers must get. It holds no text: that is read when it is sent.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Outgoing {
+    #[n(0)]
+    pub actor: UserId,
+    #[n(1)]
+    pub activity: Activity,
+    /// The remote accounts that it addresses.
+    #[n(2)]
+    pub to: Vec<UserId>,
+    /// Whether it also goes to the actor's followers.
+    #[n(3)]
+    pub to_followers: bool,
+    /// When it was written.
+    #[n(4)]
+    pub written: Wall,
+    /// In a `Delayed` record, the servers that still lack it.
+    #[n(5)]
+    pub servers: Option<Vec<ServerId>>,
+}
+
+/// What an [`Outgoing`] activity does. The id of a toggle is the [`key_of`] the request that turned it on.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum Activity {
+    #[n(0)]
+    Create(#[n(0)] PostId),
+    /// An edit, or the end of its poll.
+    #[n(1)]
+    Update(#[n(0)] PostId),
+    #[n(2)]
+    Delete(#[n(0)] PostId),
+    #[n(3)]
+    Toggle(#[n(0)] UserId, #[n(1)] Toggle),
+    #[n(4)]
+    Undo(#[n(0)] UserId, #[n(1)] Toggle),
+    /// Accepts the follow of the account that it addresses.
+    #[n(5)]
+    Accept,
+    /// Rejects or ends that follow.
+    #[n(6)]
+    Reject,
+    #[n(7)]
+    Vote(#[n(0)] PostId),
+    #[n(8)]
+    Pin(#[n(0)] PostId),
+    #[n(9)]
+    Unpin(#[n(0)] PostId),
+    #[n(10)]
+    UpdateProfile,
+    #[n(11)]
+    Move,
+    #[n(12)]
+    DeleteAccount,
+}
+
+/// The hash of a server's scheme, host and port.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(transparent)]
+pub struct ServerId(#[n(0)] pub u64);
+
+impl ServerId {
+    pub fn of(origin: &str) -> Self {
+        let UserId([a, b, c, d, e, f, g, h, ..]) = key_of(origin);
+        Self(u64::from_be_bytes([a, b, c, d, e, f, g, h]))
+    }
+
+    /// The key of its [`ServerStatus`] record.
+    pub fn key(self) -> UserId {
+        key_of(self.0.to_be_bytes())
+    }
+}
+
+/// How delivery to a server goes.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct ServerStatus {
+    /// Its scheme, host and port.
+    #[n(0)]
+    pub origin: String,
+    /// The activities that wait for it.
+    #[n(1)]
+    pub queued: u32,
+    #[n(2)]
+    pub last_success: Option<Wall>,
+    #[n(3)]
+    pub last_error: Option<(Wall, String)>,
+    /// Since when every attempt has failed.
+    #[n(4)]
+    pub failing_since: Option<Wall>,
+}
+
+/// A read for federation. Only gateways and operators may send one. Each variant names the type of its response's value.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum FederationQuery {
+    /// What each of up to 100 URIs names, if it is stored: `Vec<Option<Object>>`.
+    #[n(0)]
+    Lookup(#[n(0)] Vec<String>),
+    /// `Option<AccountState>`.
+    #[n(1)]
+    Account(#[n(0)] UserId),
+    /// The remote accounts after an id: `Page<RemoteAccount>`.
+    #[n(2)]
+    RemoteAccounts(#[n(0)] Option<UserId>),
+    /// The new activities after a key, the oldest first: `Page<(UserId, Outgoing)>`.
+    #[n(3)]
+    Outbox(#[n(0)] Option<UserId>),
+    /// The same for those that some servers did not take at once.
+    #[n(4)]
+    Delayed(#[n(0)] Option<UserId>),
+    /// The inboxes that may get an activity now, for the followers after an id: `Page<String>`.
+    #[n(5)]
+    Inboxes(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),
+    /// The URI of each of up to 100 accounts and federated posts: `Vec<Option<String>>`.
+    #[n(6)]
+    Uris(#[n(0)] Vec<Object>),
+    /// A federated post as this account sees it. The response is a page of at most one post.
+    #[n(7)]
+    Post(#[n(0)] UserId, #[n(1)] PostId),
+    /// The URL of a file of a remote post or profile, by the [`key_of`] that URL: `Option<String>`.
+    #[n(8)]
+    Media(#[n(0)] Object, #[n(1)] UserId),
+}
+
+/// Part of a list.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Page<T> {
+    #[n(0)]
+    pub items: Vec<T>,
+    /// Where the next page starts, if there may be one.
+    #[n(1)]
+    pub next: Option<UserId>,
+}
+
+/// An account, local or remote, even if it is suspended or deleted.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct AccountState {
+    /// As an anonymous reader would see it.
+    #[n(0)]
+    pub profile: Profile,
+    #[n(1)]
+    pub registration: Registration,
+    /// Set for a remote account.
+    #[n(2)]
+    pub actor: Option<RemoteActor>,
+    /// Whether it is suspended or deleted.
+    #[n(3)]
+    pub is_suspended: bool,
+    #[n(4)]
+    pub is_deleted: bool,
+    /// Whether any account follows it, or has asked to.
+    #[n(5)]
+    pub is_followed: bool,
+    #[n(6)]
+    pub migration: Migration,
+}
+
+/// The entry that registered an account, and its timestamp.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Registration(pub EntryId, pub Hlc);
+
+positional!(Registration);
+
+/// A remote account, and what the rules for its domain have done to it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteAccount {
+    #[n(0)]
+    pub user: UserId,
+    #[n(1)]
+    pub uri: String,
+    #[n(2)]
+    pub handle: String,
+    #[n(3)]
+    pub suspension: SanctionState,
+    #[n(4)]
+    pub silence: SanctionState,
+}
+
+/// The start of the request id of a sanction that follows from a [`DomainRule`]. Only those end with the rule.
+pub const DOMAIN_SANCTION: &str = "domain-";
+
+/// Who has last turned a sanction on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
+pub enum SanctionState {
+    #[n(0)]
+    Off,
+    #[n(1)]
+    ByDomain,
+    #[n(2)]
+    ByModerator,
+}

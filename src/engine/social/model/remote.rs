@@ -1,0 +1,254 @@
+//! Accounts and posts of other servers, as they are stored and shown.
+//!
+//! A remote account is an ordinary account whose key derives from its URI, and whose registration claims no name. So
+//! follows, likes, blocks, audiences and notifications need no rules of their own. Only a gateway can act for it.
+
+use minicbor::bytes::ByteVec;
+use minicbor::{Decode, Encode};
+
+use super::record::key_of;
+use super::tagged;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+
+/// The first half of every [`remote_key`].
+const REMOTE_KEY_MARK: [u8; 16] = *b"gaggle remote\0\0\0";
+
+/// The key with which a gateway acts for the actor with this URI. Nobody can prove it.
+pub fn remote_key(uri: &str) -> PublicKey {
+    let mut key = blake3::derive_key("gaggle remote actors", uri.as_bytes());
+    key[..REMOTE_KEY_MARK.len()].copy_from_slice(&REMOTE_KEY_MARK);
+    PublicKey(key)
+}
+
+/// The id of the account of the actor with this URI.
+pub fn remote_id(uri: &str) -> UserId {
+    UserId::of(&remote_key(uri))
+}
+
+/// Whether this is a [`remote_key`].
+pub fn is_remote_key(key: &PublicKey) -> bool {
+    key.0.starts_with(&REMOTE_KEY_MARK)
+}
+
+/// An encoded value that may be too large for one entry. The rest is in `RemotePart` records of the same account.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct Body {
+    /// The first bytes.
+    #[cbor(n(0), with = "minicbor::bytes")]
+    pub head: Vec<u8>,
+    /// The keys of the further parts, in order.
+    #[n(1)]
+    pub parts: Vec<UserId>,
+}
+
+/// The key and the value of a `RemotePart` record.
+pub type BodyPart = (UserId, ByteVec);
+
+impl Body {
+    /// Splits a value that belongs to the object with this URI. `None` if it is too large.
+    pub fn split<T: Encode<()>>(uri: &str, value: &T, head_max: usize) -> Option<(Self, Vec<BodyPart>)> {
+        let mut head = tagged::encode(value);
+        let rest = head.split_off(head_max.min(head.len()));
+        // Equal text in two posts must not share a record, or deleting one post would cut the other.
+        let part = |bytes: &[u8]| (key_of([uri.as_bytes(), &[0], bytes].concat()), ByteVec::from(bytes.to_vec()));
+        let parts: Vec<BodyPart> = rest.chunks(limits::REMOTE_PART_BYTES).map(part).collect();
+        let body = Self { head, parts: parts.iter().map(|(key, _)| *key).collect() };
+        (parts.len() <= limits::REMOTE_PARTS_MAX).then_some((body, parts))
+    }
+}
+
+/// What a post that other servers know has besides its text. A local post without it never leaves the site.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct Federated {
+    /// The accounts that it mentions by id, sorted: all of them in a remote post, and the remote ones in a local post.
+    #[n(0)]
+    pub mentions: Vec<UserId>,
+    /// Set if another server wrote it.
+    #[n(1)]
+    pub remote: Option<RemotePost>,
+}
+
+/// What only a remote post has.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+pub struct RemotePost {
+    /// The [`key_of`] its URI.
+    #[n(0)]
+    pub key: UserId,
+    /// When it was last edited, by its server's clock. An edit that is not later is ignored.
+    #[n(1)]
+    pub updated: Option<Wall>,
+    /// Its [`RemoteContent`].
+    #[n(2)]
+    pub body: Body,
+}
+
+/// A remote post as apps show it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteContent {
+    #[n(0)]
+    pub uri: String,
+    /// Its page, if that differs from its URI.
+    #[n(1)]
+    pub url: Option<String>,
+    /// Sanitised HTML.
+    #[n(2)]
+    pub html: String,
+    #[n(3)]
+    pub published: Option<Wall>,
+    #[n(4)]
+    pub media: Vec<RemoteMedia>,
+    #[n(5)]
+    pub emojis: Vec<RemoteEmoji>,
+    /// The collection of its replies.
+    #[n(6)]
+    pub replies: Option<String>,
+}
+
+/// A file on another server.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteMedia {
+    #[n(0)]
+    pub url: String,
+    /// `image`, `video`, `audio` or `unknown`.
+    #[n(1)]
+    pub kind: String,
+    #[n(2)]
+    pub description: Option<String>,
+    #[n(3)]
+    pub blurhash: Option<String>,
+    #[n(4)]
+    pub size: Option<(u32, u32)>,
+}
+
+/// A custom emoji of another server.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteEmoji {
+    /// Without colons.
+    #[n(0)]
+    pub shortcode: String,
+    #[n(1)]
+    pub url: String,
+}
+
+/// The results of a remote poll, as its server last reported them.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteTally {
+    #[n(0)]
+    pub counts: Vec<u32>,
+    #[n(1)]
+    pub voters: u32,
+}
+
+/// What delivery and the check of signatures need to know of a remote account.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteActor {
+    #[n(0)]
+    pub uri: String,
+    /// `name@domain` in lowercase, as WebFinger has confirmed it.
+    #[n(1)]
+    pub handle: String,
+    /// Its server's shared inbox, or else its own.
+    #[n(2)]
+    pub inbox: String,
+    /// The collection that addresses its followers.
+    #[n(3)]
+    pub followers: Option<String>,
+    /// The id and the PEM of each of its public keys.
+    #[n(4)]
+    pub keys: Vec<(String, String)>,
+    /// Its [`RemoteProfile`].
+    #[n(5)]
+    pub profile: Body,
+}
+
+/// A remote account as apps show it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
+pub struct RemoteProfile {
+    #[n(0)]
+    pub uri: String,
+    /// Its page, if that differs from its URI.
+    #[n(1)]
+    pub url: Option<String>,
+    /// The bio, as sanitised HTML.
+    #[n(2)]
+    pub note: String,
+    /// Each field's name, and its value as sanitised HTML.
+    #[n(3)]
+    pub fields: Vec<(String, String)>,
+    #[n(4)]
+    pub avatar: Option<String>,
+    #[n(5)]
+    pub header: Option<String>,
+    #[n(6)]
+    pub emojis: Vec<RemoteEmoji>,
+    #[n(7)]
+    pub published: Option<Wall>,
+    /// Whether its user approves each follower. Its server must accept a follow in any case.
+    #[n(8)]
+    pub locked: bool,
+    #[n(9)]
+    pub bot: bool,
+    #[n(10)]
+    pub group: bool,
+    #[n(11)]
+    pub discoverable: bool,
+    #[n(12)]
+    pub outbox: Option<String>,
+    /// The collection of its pinned posts.
+    #[n(13)]
+    pub featured: Option<String>,
+    #[n(14)]
+    pub migration: Migration,
+}
+
+/// The other accounts of an account's user, by their URIs.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct Migration {
+    /// The accounts that may move their followers to this one.
+    #[n(0)]
+    pub aliases: Vec<String>,
+    #[n(1)]
+    pub moved_to: Option<String>,
+}
+
+/// What a viewer gets of [`Federated`].
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct FederatedView {
+    /// The post's ActivityPub id.
+    #[n(0)]
+    pub uri: String,
+    /// The id and the name of each account in [`Federated::mentions`].
+    #[n(1)]
+    pub mentions: Vec<(UserId, String)>,
+    /// Set if another server wrote it.
+    #[n(2)]
+    pub remote: Option<RemoteContent>,
+}
+
+impl FederatedView {
+    /// An upper bound of its encoded size, without encoding it.
+    pub(super) fn content_bytes(&self) -> usize {
+        let of_media = |media: &RemoteMedia| 256 + media.url.len() + media.description.as_ref().map_or(0, String::len);
+        let of_content = |content: &RemoteContent| {
+            let links = content.url.iter().chain(&content.replies).chain([&content.uri, &content.html]);
+            let emojis = content.emojis.iter().map(|emoji| 8 + emoji.shortcode.len() + emoji.url.len());
+            links.map(String::len).chain(content.media.iter().map(of_media)).chain(emojis).sum::<usize>()
+        };
+        let mentions = self.mentions.iter().map(|(_, name)| name.len() + 2 * size_of::<UserId>());
+        self.uri.len() + mentions.sum::<usize>() + self.remote.as_ref().map_or(0, of_content)
+    }
+}

@@ -1,0 +1,107 @@
+//! Lookups of the site's URL, of remote accounts, and of remote posts by their URI.
+
+use minicbor::Decode;
+use minicbor::bytes::ByteVec;
+
+use crate::replica::keys;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::{FederationSite, SITE_KEY, post_uri};
+use crate::social::model::post::PostId;
+use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
+use crate::social::model::remote::{Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile};
+use crate::social::model::tagged;
+use crate::social::tables::item::Item;
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::topic::Topic;
+use crate::social::tables::{names, records};
+use gaggle_base::id::UserId;
+
+/// The last stored value of a record.
+pub(crate) fn value(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey) -> Value {
+    records::last(rows, owner, collection, key).map_or(Value::Off, |(_, row)| row.record.value)
+}
+
+/// Whether new posts leave the site.
+pub(crate) fn is_federating(rows: &dyn Rows) -> bool {
+    records::is_on(rows, operator_id(), Collection::Federating, &RecordKey::Own)
+}
+
+/// The base of the site's URIs, once it has federated.
+pub(crate) fn site_url(rows: &dyn Rows) -> Option<String> {
+    let site = value(rows, operator_id(), Collection::FederationSite, &RecordKey::Id(SITE_KEY));
+    Some(site.get::<FederationSite>()?.url)
+}
+
+pub(crate) fn actor(rows: &dyn Rows, user: UserId) -> Option<RemoteActor> {
+    value(rows, user, Collection::RemoteActor, &RecordKey::Own).get()
+}
+
+/// The profile of a remote account. If a part of it is missing, it has only its URI.
+pub(crate) fn profile(rows: &dyn Rows, user: UserId) -> Option<RemoteProfile> {
+    let RemoteActor { uri, profile, .. } = actor(rows, user)?;
+    Some(assemble(rows, user, &profile).unwrap_or_else(|| RemoteProfile { uri, ..RemoteProfile::default() }))
+}
+
+/// Decodes a body of an account's post or profile.
+fn assemble<T: for<'a> Decode<'a, ()>>(rows: &dyn Rows, owner: UserId, body: &Body) -> Option<T> {
+    let mut bytes = body.head.clone();
+    for key in &body.parts {
+        bytes.extend_from_slice(&value(rows, owner, Collection::RemotePart, &RecordKey::Id(*key)).get::<ByteVec>()?);
+    }
+    tagged::decode(&bytes).ok()
+}
+
+/// What a viewer gets of a federated post. If a part is missing, the HTML is empty, and clients show the plain text.
+pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote }: &Federated) -> FederatedView {
+    let remote = remote.as_ref().map(|remote| assemble::<RemoteContent>(rows, post.author, &remote.body));
+    let remote = remote.map(Option::unwrap_or_default);
+    let uri = match &remote {
+        Some(content) => content.uri.clone(),
+        None => post_uri(&site_url(rows).unwrap_or_default(), post),
+    };
+    let mentions = mentions.iter().map(|user| (*user, names::shown_or_id(rows, *user))).collect();
+    FederatedView { uri, mentions, remote }
+}
+
+/// What a stored post has if other servers know it.
+pub(crate) fn federated(rows: &dyn Rows, post: &PostId) -> Option<Box<Federated>> {
+    PostRow::decode(&posts::find(rows, post)?.1)?.extension.federated
+}
+
+/// The remote post with this URI. If several accounts of its server claim that, the first one has it.
+pub(crate) fn post_by_uri(rows: &dyn Rows, uri: &str) -> Option<PostId> {
+    let (prefix, mut item) = (Topic::Uri(key_of(uri)).key(), None);
+    rows.ascend(Table::Topics, &prefix, &keys::end(&prefix), &mut |key, value| {
+        item = Item::parse(Table::Topics, key, value);
+        Walk::Stop
+    });
+    item.and_then(|item| Some(PostId { author: item.user, request: item.cause(rows)?.request }))
+}
+
+/// The parts of all versions of a remote post.
+pub(crate) fn parts_of(rows: &dyn Rows, post: &PostId) -> Vec<UserId> {
+    let Some(row) = posts::request(rows, post).map(|row| row.with_payload(rows, post.author)) else {
+        return Vec::new();
+    };
+    let first = row.payload.as_ref().and_then(|payload| payload.federated());
+    let versions = row.revisions.iter().filter_map(|known| known.change.federated.as_deref()).chain(first);
+    let mut parts: Vec<UserId> = versions.flat_map(|one| &one.remote).flat_map(|one| one.body.parts.clone()).collect();
+    parts.sort_unstable();
+    parts.dedup();
+    parts
+}
+
+/// Visits the records of an outbox collection that are not deleted, by ascending key.
+pub(crate) fn each_in_outbox(
+    rows: &dyn Rows,
+    collection: Collection,
+    after: Option<UserId>,
+    visit: &mut dyn FnMut(UserId) -> Walk,
+) {
+    let prefix = rows::encode(&collection);
+    let from = after.map_or_else(|| prefix.clone(), |key| keys::end(&RecordKey::Id(key).subject(collection)));
+    rows.ascend(Table::SettingsBySubject, &from, &keys::end(&prefix), &mut |key, _| {
+        key.get(prefix.len()..prefix.len() + keys::USER).and_then(keys::parse_user).map_or(Walk::On, &mut *visit)
+    });
+}
