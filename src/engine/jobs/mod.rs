@@ -5,12 +5,14 @@
 //! | `social::jobs` | finds the jobs in the tables and the log |
 //! | [`turns`] | the order of the gateways, and backoff |
 //! | [`scheduler`] | what one gateway starts |
+//! | [`delivery`] | which activity goes to which other server when |
 //! | [`incidents`] | which alarms become alerts |
 //! | `web::jobs` | runs it |
 //!
 //! No decision here is exclusive: both sides of a partition run a job. Its write has an id that derives from the task, so the
 //! effects merge into one. A message to the outside is sent at least once.
 
+mod delivery;
 mod incidents;
 mod scheduler;
 #[cfg(test)]
@@ -19,6 +21,7 @@ mod turns;
 
 pub use crate::social::model::alert::{ActiveAlarm, Channel, Incident, StaffTopic, Stage};
 pub use crate::social::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
+pub use delivery::{Attempt, Deliveries, Progress};
 pub use incidents::{IncidentTracker, NOTICE_EVENTS_MAX, Observation};
 pub use scheduler::{Batch, RUN_MAX, Reach, Scheduler, begin, fail};
 pub use turns::{Backoff, Turns};

@@ -1,0 +1,314 @@
+//! Decides which activity goes to which server when, and what progress must be stored (P14).
+//!
+//! Each server has a queue in the order of the outbox, and gets one activity at a time. So a slow or dead server delays
+//! only itself. An activity leaves the store only after every server has taken it or it is given up. A gateway that takes
+//! over therefore repeats some activities, and misses none.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::turns::Backoff;
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::{Outgoing, ServerId, ServerStatus};
+use crate::social::model::operation::Operation;
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::tagged;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::{Wall, micros};
+
+/// Requests at a time to servers whose last attempt succeeded, and to the others.
+const SENDING_MAX: [usize; 2] = [512, 128];
+/// The pause after a failure. It is about as long as the outage so far.
+const BACKOFF: Backoff = Backoff { first: 2, max: 3_600 };
+/// After so many errors in a row from a server that responds, an activity lets the later ones pass.
+const REJECTIONS_MAX: u32 = 8;
+/// An activity that some server still lacks after this time moves out of the outbox, which is read several times a second.
+const DELAY_AFTER: Duration = Duration::from_secs(5);
+/// The shortest time between two writes of a delayed activity's servers.
+const REWRITE_AFTER: Duration = Duration::from_secs(60);
+/// The shortest time between two writes of a server's status: while it fails, and while it works.
+const STATUS_AFTER: [Duration; 2] = [Duration::from_secs(60), Duration::from_secs(3_600)];
+/// Delayed activities in memory. Further ones wait in the store.
+const DELAYED_MAX: usize = 250_000;
+/// Characters of a stored error.
+const ERROR_CHARS_MAX: usize = 300;
+
+/// How an attempt has ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Attempt {
+    /// The server has taken the activity.
+    Delivered,
+    /// Nothing was sent, because the activity is obsolete or the server may no longer get it.
+    Skipped,
+    /// The server will never take this activity.
+    Refused(String),
+    /// The server has responded with an error that may be due to this activity.
+    Rejected(String),
+    /// The server is unreachable or overloaded. It may have asked for a pause of so many seconds.
+    Failed(String, Option<u64>),
+    /// The cluster could not be read. That says nothing about the server.
+    Postponed,
+}
+
+/// A write that records progress.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Progress {
+    /// No server waits for this activity any more.
+    Finished(UserId),
+    /// The servers in the value still do.
+    Delayed(UserId, Box<Outgoing>),
+    Status(ServerId, ServerStatus),
+}
+
+impl Progress {
+    /// The bytes of its operations in a request.
+    pub fn bytes(&self) -> usize {
+        tagged::encode(&self.operations()).len()
+    }
+
+    /// Its operations. Any prefix of them leaves the activity in the store, unless it is finished.
+    pub fn operations(&self) -> Vec<Operation> {
+        let set = |collection, key: UserId, value| Operation::set(collection, RecordKey::Id(key), value);
+        match self {
+            Self::Finished(key) => {
+                vec![set(Collection::Outbox, *key, Value::Off), set(Collection::Delayed, *key, Value::Off)]
+            }
+            Self::Delayed(key, outgoing) => {
+                vec![set(Collection::Delayed, *key, Value::of(outgoing)), set(Collection::Outbox, *key, Value::Off)]
+            }
+            Self::Status(server, status) => vec![set(Collection::ServerStatus, server.key(), Value::of(status))],
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Item {
+    outgoing: Outgoing,
+    /// The servers that lack it.
+    waiting: BTreeSet<ServerId>,
+    /// When its servers are stored next, if the store has others.
+    write_at: Option<Wall>,
+}
+
+#[derive(Debug, Default)]
+struct Server {
+    /// Each activity with the number of times that it has let the others pass.
+    queue: BTreeSet<(u32, UserId)>,
+    sending: Option<(u32, UserId)>,
+    failures: u32,
+    rejections: u32,
+    not_before: Wall,
+    status: ServerStatus,
+    /// What the store has, and since when.
+    stored: Option<(Wall, ServerStatus)>,
+}
+
+impl Server {
+    /// Its index in [`SENDING_MAX`].
+    fn class(&self) -> usize {
+        usize::from(self.failures > 0)
+    }
+
+    fn current_status(&self) -> ServerStatus {
+        let queued = if self.failures > 0 { self.queue.len() } else { 0 };
+        ServerStatus { queued: u32::try_from(queued).unwrap_or(u32::MAX), ..self.status.clone() }
+    }
+
+    fn is_status_due(&self, now: Wall) -> bool {
+        let status = self.current_status();
+        let Some((at, stored)) = &self.stored else {
+            return status.last_success.is_some() || status.last_error.is_some();
+        };
+        let pause = STATUS_AFTER[usize::from(status.failing_since.is_none())];
+        stored.failing_since != status.failing_since || (*stored != status && now >= after(*at, pause))
+    }
+}
+
+fn after(time: Wall, pause: Duration) -> Wall {
+    Wall(time.0.saturating_add(micros(pause)))
+}
+
+/// The state of the gateway that delivers.
+#[derive(Debug, Default)]
+pub struct Deliveries {
+    items: BTreeMap<UserId, Item>,
+    servers: BTreeMap<ServerId, Server>,
+    /// For each class, the servers that have work and no request under way, by the time of their next attempt.
+    ready: [BTreeSet<(Wall, ServerId)>; 2],
+    sending: [usize; 2],
+    /// The activities with a `write_at`.
+    unstored: BTreeSet<(Wall, UserId)>,
+}
+
+impl Deliveries {
+    /// Continues from the stored status of the servers.
+    pub fn new(now: Wall, statuses: impl IntoIterator<Item = ServerStatus>) -> Self {
+        let server = |status: ServerStatus| {
+            let (id, failures) = (ServerId::of(&status.origin), u32::from(status.failing_since.is_some()));
+            (id, Server { failures, stored: Some((now, status.clone())), status, ..Server::default() })
+        };
+        Self { servers: statuses.into_iter().map(server).collect(), ..Self::default() }
+    }
+
+    /// An activity that has been added, and is not finished in the store.
+    pub fn get(&self, key: UserId) -> Option<&Outgoing> {
+        self.items.get(&key).map(|item| &item.outgoing)
+    }
+
+    /// Adds an activity of the outbox, for these servers. If it is known as a delayed one, only its removal is repeated.
+    pub fn add_new(&mut self, now: Wall, key: UserId, outgoing: Outgoing, servers: BTreeSet<ServerId>) {
+        self.add(key, outgoing, servers);
+        let is_finished = self.items.get(&key).is_some_and(|item| item.waiting.is_empty());
+        self.write_by(key, if is_finished { now } else { after(now, DELAY_AFTER) });
+    }
+
+    /// Adds a delayed activity. After a takeover these come first, to keep the order.
+    pub fn add_delayed(&mut self, key: UserId, mut outgoing: Outgoing) {
+        if self.items.len() < DELAYED_MAX {
+            let servers = outgoing.servers.take().into_iter().flatten().collect();
+            self.add(key, outgoing, servers);
+        }
+    }
+
+    fn add(&mut self, key: UserId, outgoing: Outgoing, waiting: BTreeSet<ServerId>) {
+        if self.items.contains_key(&key) {
+            return;
+        }
+        for id in &waiting {
+            let server = self.servers.entry(*id).or_default();
+            server.queue.insert((0, key));
+            if server.sending.is_none() {
+                self.ready[server.class()].insert((server.not_before, *id));
+            }
+        }
+        self.items.insert(key, Item { outgoing, waiting, write_at: None });
+    }
+
+    /// Starts an attempt, if one is due. Each must be ended with [`Self::finish`].
+    pub fn poll_send(&mut self, now: Wall) -> Option<(ServerId, UserId)> {
+        // A time beyond the longest pause was set while the clock was ahead.
+        let is_due = |(at, _): &&(Wall, ServerId)| *at <= now || *at > after(now, limits::DAY.saturating_mul(2));
+        let due = |class: usize| self.ready[class].first().filter(is_due).or(self.ready[class].last().filter(is_due));
+        let has_slot = |class: &usize| self.sending[*class] < SENDING_MAX[*class];
+        let (class, next) = (0..SENDING_MAX.len()).filter(has_slot).find_map(|class| Some((class, *due(class)?)))?;
+        self.ready[class].remove(&next);
+        let server = self.servers.get_mut(&next.1)?;
+        let first = *server.queue.first()?;
+        server.sending = Some(first);
+        self.sending[class] += 1;
+        Some((next.1, first.1))
+    }
+
+    /// Ends the attempt at a server. `origin` names the server, if the attempt got that far.
+    pub fn finish(&mut self, now: Wall, id: ServerId, origin: Option<String>, attempt: Attempt) {
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let Some(sent) = server.sending.take() else { return };
+        self.sending[server.class()] -= 1;
+        server.status.origin = origin.unwrap_or_else(|| std::mem::take(&mut server.status.origin));
+        if let Attempt::Refused(error) | Attempt::Rejected(error) | Attempt::Failed(error, _) = &attempt {
+            server.status.last_error = Some((now, error.chars().take(ERROR_CHARS_MAX).collect()));
+        }
+        let mut ended = vec![sent];
+        match attempt {
+            Attempt::Skipped => {}
+            Attempt::Postponed => (ended, server.not_before) = (Vec::new(), after(now, Duration::from_secs(1))),
+            Attempt::Delivered | Attempt::Refused(_) => {
+                (server.failures, server.rejections, server.status.failing_since) = (0, 0, None);
+                server.status.last_success =
+                    server.status.last_success.max((attempt == Attempt::Delivered).then_some(now));
+            }
+            Attempt::Rejected(_) | Attempt::Failed(..) => ended = Self::fail(now, server, sent, &attempt, &self.items),
+        }
+        for queued in &ended {
+            server.queue.remove(queued);
+        }
+        if !server.queue.is_empty() {
+            self.ready[server.class()].insert((server.not_before, id));
+        }
+        for (_, key) in ended {
+            let Some(item) = self.items.get_mut(&key) else { continue };
+            item.waiting.remove(&id);
+            let at = if item.waiting.is_empty() { now } else { after(now, REWRITE_AFTER) };
+            self.write_by(key, at);
+        }
+    }
+
+    /// Backs off after a failure. Returns the activities that are given up.
+    fn fail(
+        now: Wall,
+        server: &mut Server,
+        sent: (u32, UserId),
+        attempt: &Attempt,
+        items: &BTreeMap<UserId, Item>,
+    ) -> Vec<(u32, UserId)> {
+        let asked = if let Attempt::Failed(_, Some(seconds)) = attempt { *seconds } else { 0 };
+        let pause = Duration::from_secs(BACKOFF.pause(server.failures).max(asked)).min(limits::DAY);
+        (server.not_before, server.failures) = (after(now, pause), server.failures.saturating_add(1));
+        server.rejections = if matches!(attempt, Attempt::Rejected(_)) { server.rejections + 1 } else { 0 };
+        if server.rejections == REJECTIONS_MAX {
+            server.queue.remove(&sent);
+            server.queue.insert((sent.0 + 1, sent.1));
+            server.rejections = 0;
+        }
+        // The age of an activity alone is no reason, because federation may have been off. A server that is gone gets
+        // one attempt an hour, and collects no queue.
+        let is_old = |time: Wall| now >= after(time, limits::DELIVERY_AGE_MAX);
+        let is_gone = is_old(*server.status.failing_since.get_or_insert(now));
+        let is_hopeless = |(passes, key): &&(u32, UserId)| {
+            is_gone || (*passes > 0 && items.get(key).is_none_or(|item| is_old(item.outgoing.written)))
+        };
+        server.queue.iter().filter(is_hopeless).copied().collect()
+    }
+
+    fn write_by(&mut self, key: UserId, at: Wall) {
+        if let Some(item) = self.items.get_mut(&key).filter(|item| item.write_at.is_none_or(|planned| at < planned)) {
+            if let Some(planned) = item.write_at.replace(at) {
+                self.unstored.remove(&(planned, key));
+            }
+            self.unstored.insert((at, key));
+        }
+    }
+
+    /// Up to `max` writes that are due. They are returned again until [`Self::stored`] confirms them.
+    pub fn progress(&self, now: Wall, max: usize) -> Vec<Progress> {
+        let of_item = |(_, key): &(Wall, UserId)| {
+            let Item { outgoing, waiting, .. } = self.items.get(key)?;
+            if waiting.is_empty() {
+                return Some(Progress::Finished(*key));
+            }
+            let delayed =
+                || Box::new(Outgoing { servers: Some(waiting.iter().copied().collect()), ..outgoing.clone() });
+            (waiting.len() <= limits::DELAYED_SERVERS_MAX).then(|| Progress::Delayed(*key, delayed()))
+        };
+        let items = self.unstored.iter().take_while(|(at, _)| *at <= now).filter_map(of_item);
+        let servers = self.servers.iter().filter(|(_, server)| server.is_status_due(now));
+        items.chain(servers.map(|(id, server)| Progress::Status(*id, server.current_status()))).take(max).collect()
+    }
+
+    /// Notes that a write has succeeded.
+    pub fn stored(&mut self, now: Wall, progress: Progress) {
+        let (key, servers) = match progress {
+            Progress::Finished(key) => (key, 0),
+            Progress::Delayed(key, outgoing) => (key, outgoing.servers.map_or(0, |servers| servers.len())),
+            Progress::Status(id, status) => {
+                self.servers.entry(id).or_default().stored = Some((now, status));
+                return;
+            }
+        };
+        let is_full = self.items.len() > DELAYED_MAX;
+        // More servers may have taken it during the write.
+        let Some(item) = self.items.get_mut(&key).filter(|item| item.waiting.len() == servers) else { return };
+        if let Some(planned) = item.write_at.take() {
+            self.unstored.remove(&(planned, key));
+        }
+        let is_busy = |id: &ServerId| {
+            self.servers.get(id).is_some_and(|one| one.queue.first().is_some_and(|first| first.1 == key))
+        };
+        if servers == 0 || (is_full && !item.waiting.iter().any(is_busy)) {
+            for id in self.items.remove(&key).into_iter().flat_map(|item| item.waiting) {
+                self.servers.entry(id).or_default().queue.retain(|(_, queued)| *queued != key);
+            }
+        }
+    }
+}
