@@ -12,6 +12,7 @@ mod bucket;
 mod dns;
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 mod email;
+mod federation;
 mod file;
 mod media;
 mod model;
@@ -35,6 +36,8 @@ pub use backup::{BackupConfig, BackupTarget};
 pub use bucket::BucketConfig;
 #[doc(hidden)]
 pub use email::{Email, SmtpSecurity};
+#[doc(hidden)]
+pub use federation::FederationConfig;
 #[doc(hidden)]
 pub use file::{expand_paths, read_text};
 #[doc(hidden)]

@@ -69,7 +69,7 @@ impl RawAlerts {
 }
 
 /// Reads a whole number with a unit, such as `5s` or `5 minutes`.
-fn duration(text: &str) -> Option<Duration> {
+pub(super) fn duration(text: &str) -> Option<Duration> {
     let (number, unit) = text.split_at(text.find(|char: char| !char.is_ascii_digit())?);
     let seconds: u64 = match unit.trim_start().to_ascii_lowercase().as_str() {
         "s" | "sec" | "second" | "seconds" => 1,

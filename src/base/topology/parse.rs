@@ -16,6 +16,7 @@ use super::alerts::RawAlerts;
 use super::backup::RawBackup;
 use super::dns::RawDns;
 use super::email::RawEmail;
+use super::federation::RawFederation;
 use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 use super::settings::Settings;
@@ -60,6 +61,8 @@ struct RawTopology {
     alerts: RawAlerts,
     #[serde(default)]
     backup: RawBackup,
+    #[serde(default)]
+    federation: RawFederation,
     acme: Option<Spanned<RawAcme>>,
     dns: Option<Spanned<RawDns>>,
     email: Option<RawEmail>,
@@ -307,7 +310,10 @@ impl Checker<'_> {
         let this_host = |name: &Spanned<String>| {
             name.get_ref().parse::<HostId>().map_err(|error| source.error(name.span(), error.to_string()))
         };
+        let first_gateway = raw.host.iter().flat_map(|host| &host.process).find_map(|process| process.http.as_ref());
+        let first_gateway = first_gateway.map(|addr| format!("http://{}", addr.get_ref()));
         Ok(Settings {
+            federation: raw.federation.check(source, web.url.as_deref(), first_gateway)?,
             this_host: raw.this_host.as_ref().map(this_host).transpose()?,
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,
             dns: raw.dns.as_ref().map(|table| RawDns::check(table, source, web)).transpose()?,

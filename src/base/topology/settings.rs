@@ -10,6 +10,7 @@ use super::backup::BackupConfig;
 use super::bucket::BucketConfig;
 use super::dns::Dns;
 use super::email::Email;
+use super::federation::FederationConfig;
 use super::media::MediaConfig;
 use super::model::{ProcessSpec, Topology};
 use crate::id::{HostId, ProcessId};
@@ -28,6 +29,8 @@ pub struct Settings {
     pub email: Option<Email>,
     /// When and where alarms are sent.
     pub alerts: Alerts,
+    /// Set if the site federates.
+    pub federation: Option<FederationConfig>,
     /// Automatic backups.
     pub backup: Option<BackupConfig>,
     /// Whether the cluster is a practice restore, which must not act in the original's name. It has no e-mail, alert URLs
@@ -60,6 +63,7 @@ impl Settings {
     pub fn is_alike_for(&self, other: &Self, process: &ProcessSpec) -> bool {
         let without_gateway = |settings: &Self| Self {
             email: None,
+            federation: None,
             alerts: Alerts::default(),
             allows_private_outbound: false,
             has_link_previews: false,

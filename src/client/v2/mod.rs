@@ -34,6 +34,7 @@ mod cluster;
 mod commands;
 mod dates;
 mod fallback;
+mod federation;
 mod handle;
 mod jobs;
 mod media;
@@ -106,6 +107,8 @@ pub use gaggle_engine::social::model::preferences::Preferences;
 pub use gaggle_engine::social::model::record::{Stored, key_of, operator_id};
 #[doc(hidden)]
 pub use gaggle_engine::social::model::site::{SitePictures, shortcode};
+#[doc(hidden)]
+pub use gaggle_engine::social::model::{federation as federation_model, remote, tagged};
 #[doc(hidden)]
 pub use gaggle_engine::social::search::is_operator;
 
