@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::middleware::from_fn_with_state;
 use axum_server::Handle;
 use socket2::SockRef;
 use tokio::runtime::{Builder, Runtime};
@@ -19,7 +20,7 @@ use crate::server::middleware;
 use crate::server::restart::serve_until_restart;
 use crate::server::state::Gateway;
 use crate::server::tls::{Certificate, CurrentCertificate};
-use crate::{alerts, api, dns, floating, jobs, oauth, reachability, ui};
+use crate::{alerts, api, dns, federation, floating, jobs, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::Client;
@@ -157,6 +158,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
     tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));
     tasks.spawn(gateway.samples.clone().collect(gateway.client(), gateway.files.events().samples_file(options.id)));
+    tasks.spawn(federation::upkeep::run(Arc::clone(&gateway), options.id));
     tasks.spawn(alerts::run(Arc::clone(&gateway), options.id, certificate.clone()));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
         tasks.spawn(files.reload_on_change(current));
@@ -165,7 +167,9 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
         let service = AcmeService { settings, base: options.base(), me: options.id, ip: addr.ip(), current };
         service.start(&gateway, readiness.routes());
     }
-    let routes = api::routes().merge(oauth::routes()).merge(ui::routes(&gateway.topology.web));
+    let pages =
+        ui::routes(&gateway.topology.web).layer(from_fn_with_state(Arc::clone(&gateway), federation::serve::negotiate));
+    let routes = api::routes().merge(oauth::routes()).merge(federation::routes()).merge(pages);
     let routes = middleware::wrap(routes, Arc::clone(&gateway)).merge(readiness.routes());
     let service = routes.into_make_service_with_connect_info::<SocketAddr>();
     let connections = || handle.connection_count() + gateway.rate_limits.open_sockets();

@@ -18,6 +18,7 @@
 //! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
 //! | `reachability` | checks other hosts' ports, and who holds the floating address |
 //! | `api` | the client API: one module per resource, each with its own routes |
+//! | `federation` | ActivityPub: inbox, delivery, and the documents of local accounts and posts |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
 //! | `outbound`, `push` | the guarded HTTP client; the keys and the encryption of Web Push |
@@ -30,6 +31,7 @@ mod api;
 mod dns;
 mod entities;
 mod error;
+mod federation;
 mod floating;
 mod gateway;
 mod ids;

@@ -15,9 +15,9 @@ use tokio::time::Instant;
 use crate::reachability::is_unreachable;
 use crate::server::tls::{CurrentCertificate, unix_now};
 use gaggle_base::build;
-use gaggle_base::id::HostId;
+use gaggle_base::id::{HostId, ProcessId};
 use gaggle_client::v2::Client;
-use gaggle_client::{Alarm, GatewayReport, LocalStatus};
+use gaggle_client::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, LocalStatus};
 
 /// The pause between checks while the gateway is ready, and while it is not.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -102,4 +102,10 @@ async fn readyz(
     }
     let status = if code.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, [(header::CACHE_CONTROL, "no-store")], format!("{}\n", code.as_deref().unwrap_or("ok")))
+}
+
+/// The first gateway that can write. One without a valid certificate counts, because it must report that.
+pub(crate) fn leader(health: &ClusterHealth) -> Option<ProcessId> {
+    let can_write = |gateway: &&GatewayStatus| gateway.is_listening && gateway.problem != Some(no_primary());
+    health.gateways.iter().find(can_write).map(|gateway| gateway.process)
 }

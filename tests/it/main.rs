@@ -27,6 +27,7 @@ mod damage;
 mod database;
 mod dns;
 mod drill;
+mod federation;
 mod first_requests;
 mod gateway_status;
 mod greeter;

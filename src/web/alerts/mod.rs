@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::readiness::no_primary;
+use crate::readiness::leader;
 use crate::server::state::Gateway;
 use crate::server::tls::{CurrentCertificate, shown_time, unix_now};
 use gaggle_base::id::ProcessId;
@@ -59,12 +59,6 @@ pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Optio
             tracing::debug!(%error, "cannot update the incidents");
         }
     }
-}
-
-/// The first gateway that can write. One without a valid certificate counts, because it must report that.
-fn leader(health: &ClusterHealth) -> Option<ProcessId> {
-    let can_write = |gateway: &&GatewayStatus| gateway.is_listening && gateway.problem != Some(no_primary());
-    health.gateways.iter().find(can_write).map(|gateway| gateway.process)
 }
 
 impl Monitor {

@@ -8,10 +8,12 @@ use serde_json::json;
 
 use crate::api::common::paging::{PageParams, PageSize};
 use crate::api::common::posts::{is_reply, passes_media_filter, timeline_response};
-use crate::api::common::users::{self, accounts_response, local_name, related_response, user_ref, user_refs};
+use crate::api::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
 use crate::entities::account::account;
 use crate::entities::tag;
 use crate::error::{ApiError, ApiResult};
+use crate::federation::backfill;
+use crate::federation::site::Site;
 use crate::ids;
 use crate::params::Params;
 use crate::response::json;
@@ -72,7 +74,7 @@ struct Lookup {
 }
 
 async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiResult {
-    let name = local_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
+    let name = account_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
     json(&account(&caller.client.profile(Some(name)).await?, &caller.base, &*caller.gateway.site().await))
 }
 
@@ -100,6 +102,9 @@ async fn statuses(
     Params((page, filter)): Params<(PageParams, StatusFilter)>,
 ) -> ApiResult {
     let name = user_ref(&id)?;
+    if let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok() && page.max_id.0.is_none()) {
+        Box::pin(backfill::profile(site, &users::find(&caller, &id).await?)).await;
+    }
     let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
     let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));
     let tag = filter.tagged.as_deref().map(Hashtag::fold);

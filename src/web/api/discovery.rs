@@ -10,6 +10,7 @@ use serde_json::json;
 use crate::api::common::users::local_name;
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
+use crate::federation::{self, site::Site};
 use crate::params::Params;
 use crate::response::json;
 use crate::scopes;
@@ -62,18 +63,29 @@ struct WebfingerParams {
     resource: String,
 }
 
-/// The URL of a user's profile. There are no other links, because there is no federation.
-async fn webfinger(caller: Caller, Params(WebfingerParams { resource }): Params<WebfingerParams>) -> ApiResult {
-    let name = resource.strip_prefix("acct:").and_then(|acct| local_name(&caller, acct));
+/// On a site that federates, anybody may look up an account. Otherwise the response has only the URL of its profile.
+async fn webfinger(
+    visitor: Visitor,
+    caller: ApiResult<Caller>,
+    Params(WebfingerParams { resource }): Params<WebfingerParams>,
+) -> ApiResult {
+    let body = match visitor.gateway.federation {
+        Some(_) => federation::serve::webfinger(&Site::required(&visitor.gateway).await?, &resource).await?,
+        None => profile_link(&caller?, &resource).await?,
+    };
+    Ok(([(header::CONTENT_TYPE, "application/jrd+json; charset=utf-8")], body.to_string()).into_response())
+}
+
+async fn profile_link(caller: &Caller, resource: &str) -> ApiResult<serde_json::Value> {
+    let name = resource.strip_prefix("acct:").and_then(|acct| local_name(caller, acct));
     let name = handle(&caller.client.profile(Some(name.ok_or_else(ApiError::not_found)?)).await?.name);
     let profile = format!("{}/@{name}", caller.base);
     let host = caller.base.split_once("://").map_or(&*caller.base, |(_, host)| host);
-    let body = json!({
+    Ok(json!({
         "subject": format!("acct:{name}@{host}"),
         "aliases": [profile],
         "links": [{"rel": "http://webfinger.net/rel/profile-page", "type": "text/html", "href": profile}],
-    });
-    Ok(([(header::CONTENT_TYPE, "application/jrd+json; charset=utf-8")], body.to_string()).into_response())
+    }))
 }
 
 async fn node_info_links(visitor: Visitor) -> ApiResult {

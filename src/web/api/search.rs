@@ -6,19 +6,21 @@ use serde_json::{Value, json};
 
 use crate::api::common::paging::{PageParams, PageSize};
 use crate::api::common::posts;
-use crate::api::common::users::{accounts_response, local_name};
+use crate::api::common::users::{account_name, accounts_response, local_name};
 use crate::entities::account::{Preferences, account};
 use crate::entities::status::{names, statuses};
 use crate::entities::tag::{self, tag};
 use crate::error::{ApiError, ApiResult};
-use crate::ids;
+use crate::federation::site::{Site, unless_permanent};
 use crate::params::{Number, Params};
 use crate::response::json;
 use crate::server::caller::Caller;
 use crate::server::state::Routes;
+use crate::{federation, ids};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::Hashtag;
 use gaggle_base::limits;
+use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Query, QueryResponse, Timeline, if_upgraded};
 use gaggle_client::{Part, parts};
 
@@ -70,7 +72,8 @@ async fn search(
     // An app that resolves a URL would open any post returned, even one that merely contains the URL.
     let is_resolving_url = query.resolve == Some(true) && matches!(parts(text)[..], [Part::Link(_)]);
     let (mut users, mut found, mut hashtags) = (Vec::new(), Vec::new(), Vec::new());
-    if let Some((name, id)) = local_url(&caller, text) {
+    let resolved = if query.resolve == Some(true) { resolve(&caller, text).await? } else { None };
+    if let Some((name, id)) = local_url(&caller, text).or(resolved) {
         let lookup = match id {
             Some(id) => posts::find(&caller.client, &id).await.map(|post| found.push(post)),
             None => caller.client.profile(Some(name)).await.map(|user| users.push(user)).map_err(ApiError::from),
@@ -104,6 +107,12 @@ async fn search_accounts(
     Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
 ) -> ApiResult {
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
+    if query.resolve == Some(true)
+        && let Some((name, None)) = resolve(&caller, query.q.trim()).await?
+    {
+        return accounts_response(&caller, &find_users(&caller, &SearchParams { q: name, ..query }, window).await?)
+            .await;
+    }
     accounts_response(&caller, &find_users(&caller, &query, window).await?).await
 }
 
@@ -146,6 +155,18 @@ fn local_url(caller: &Caller, text: &str) -> Option<(String, Option<String>)> {
     Some((name.to_owned(), id))
 }
 
+/// [`local_url`] for a handle or a URL of another server, which is fetched if necessary. Only users may cause that.
+async fn resolve(caller: &Caller, text: &str) -> ApiResult<Option<(String, Option<String>)>> {
+    let is_remote = local_url(caller, text).is_none() && (text.contains("://") || local_name(caller, text).is_none());
+    let Some(site) = Site::when_ready(&caller.gateway).await.filter(|_| is_remote && caller.me().is_ok()) else {
+        return Ok(None);
+    };
+    Ok(unless_permanent(Box::pin(federation::resolve::any(&site, text)).await)?.map(|found| match found {
+        Object::Account(user) => (format!("~{user}"), None),
+        Object::Post(post) => (format!("~{}", post.author), Some(post.slug())),
+    }))
+}
+
 /// The wanted users whose name contains `text`, ordered by name.
 async fn scan_users(
     caller: &Caller,
@@ -174,7 +195,7 @@ async fn scan_users(
 
 /// The users who match a query. An exact match comes first.
 async fn find_users(caller: &Caller, query: &SearchParams, window: Window) -> ApiResult<Vec<Profile>> {
-    let Some(name) = local_name(caller, query.q.trim()) else { return Ok(Vec::new()) };
+    let Some(name) = account_name(caller, query.q.trim()) else { return Ok(Vec::new()) };
     let exact = Vec::from_iter(caller.client.profile(Some(name.clone())).await);
     let exact = keep_followed(caller, query.following, exact).await?.pop();
     let is_other = |profile: &Profile| exact.as_ref().is_none_or(|exact| exact.user != profile.user);

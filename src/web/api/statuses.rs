@@ -12,15 +12,15 @@ use crate::api::common::posts::{find, lookup, status_response, statuses_response
 use crate::api::polls::PollParams;
 use crate::api::quotes::QuoteParams;
 use crate::api::scheduled::{self, ScheduleParams};
-use crate::entities::account::Preferences;
+use crate::entities::account::{Preferences, default_visibility};
 use crate::entities::status;
 use crate::error::{ApiError, ApiResult};
-use crate::ids;
 use crate::media::uploads;
 use crate::params::Params;
 use crate::response::json;
 use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
+use crate::{federation, ids};
 use gaggle_base::build;
 use gaggle_base::id::{PostText, RequestId};
 use gaggle_base::{convert, limits};
@@ -91,6 +91,8 @@ struct StatusParams {
     language: Option<String>,
     visibility: Option<Visibility>,
     in_reply_to_id: Option<String>,
+    /// Whether the post stays on a site that federates. An edit can only turn it off.
+    local_only: Option<bool>,
 }
 
 impl StatusParams {
@@ -142,6 +144,24 @@ fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
     id.unwrap_or_else(|| client.new_request_id())
 }
 
+/// Fetches the remote accounts that a text mentions. A restricted post would silently miss one that is not found.
+async fn find_mentioned(
+    caller: &Caller,
+    text: &PostText,
+    visibility: Visibility,
+    local_only: Option<bool>,
+) -> ApiResult<()> {
+    if caller.gateway.federation.is_none() || local_only == Some(true) {
+        return Ok(());
+    }
+    match Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str())).await.first() {
+        Some(handle) if visibility.is_restricted() => Err(ApiError::unprocessable(format!(
+            "The account {handle} was not found, so it would not get this post. Check the name, or try again later"
+        ))),
+        Some(_) | None => Ok(()),
+    }
+}
+
 async fn create(
     User(caller): User,
     headers: HeaderMap,
@@ -151,7 +171,9 @@ async fn create(
     let (request, preferences, media) = (request_id(&caller.client, &headers), Preferences::of(me), media.choices()?);
     let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
     let (text, warning) = params.text(&caller, media.len())?;
+    find_mentioned(&caller, &text, params.visibility.unwrap_or(default_visibility(me)), params.local_only).await?;
     let post = build!(NewPost {
+        local_only: params.local_only.filter(|stays| *stays && caller.gateway.federation.is_some()),
         presentation: params.presentation(warning, params.visibility, preferences.presentation())?,
         visibility: params.visibility,
         poll: poll.for_new()?,
@@ -192,8 +214,16 @@ async fn edit(
     let before = Presentation { sensitive: false, ..before };
     let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
     let poll = poll.for_edit(&shown)?;
-    let revision =
-        Revision::from_parts(post, build!(Change { text: Some(text), presentation, poll, ..Change::default() }));
+    let is_shared =
+        params.local_only == Some(false) && shown.details.federated.is_none() && caller.gateway.federation.is_some();
+    if is_shared || shown.details.federated.is_some() {
+        find_mentioned(&caller, &text, Visibility::Public, None).await?;
+    }
+    let federated = is_shared.then(Box::default);
+    let revision = Revision::from_parts(
+        post,
+        build!(Change { text: Some(text), presentation, poll, federated, ..Change::default() }),
+    );
     let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
 }

@@ -11,6 +11,8 @@ use axum::routing::get;
 use crate::api::common::posts::find;
 use crate::entities::status::{names, statuses};
 use crate::error::ApiResult;
+use crate::federation::backfill;
+use crate::federation::site::Site;
 use crate::response::json;
 use crate::server::caller::Caller;
 use crate::server::state::Routes;
@@ -24,6 +26,9 @@ pub(super) fn routes() -> Routes {
 
 async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
+    if let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok()) {
+        Box::pin(backfill::thread(site, &post)).await;
+    }
     let thread = Timeline::Thread(post.post_id());
     let posts = caller.client.page(thread, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
     let (mut ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));

@@ -11,12 +11,13 @@ use crate::api::common::paging::PageParams;
 use crate::api::common::posts::{is_reply, is_unlisted, passes_media_filter, timeline_response};
 use crate::entities::tag;
 use crate::error::{ApiError, ApiResult};
+use crate::federation::site::Site;
 use crate::params::Params;
 use crate::response::empty_list;
 use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 use gaggle_base::id::Hashtag;
-use gaggle_client::v2::{Collection, Timeline};
+use gaggle_client::v2::{Collection, PostView, Timeline};
 
 /// The most hashtags in each of `any`, `all` and `none`. Each is compared with every hashtag of every post.
 const MORE_TAGS_MAX: usize = 4;
@@ -44,19 +45,31 @@ struct PublicFilter {
 }
 
 impl PublicFilter {
-    /// Whether it selects only remote posts, of which there are none.
-    fn is_remote(&self) -> bool {
-        self.remote == Some(true) && self.local != Some(true)
+    /// The public posts that it selects.
+    fn timeline(&self) -> Timeline {
+        match (self.local, self.remote) {
+            (Some(true), _) => Timeline::Local,
+            (_, Some(true)) => Timeline::Remote,
+            (_, _) => Timeline::Public,
+        }
+    }
+
+    fn admits(&self, post: &PostView) -> bool {
+        let other = if post.details.remote().is_some() { Timeline::Local } else { Timeline::Remote };
+        self.timeline() != other && passes_media_filter(self.only_media, post)
     }
 }
 
 async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PageParams, PublicFilter)>) -> ApiResult {
-    if filter.is_remote() {
-        return Ok(empty_list());
-    }
+    // A cluster that does not federate may be too old for the other two, and has few remote posts or none.
+    let timeline = match (filter.timeline(), Site::of(&caller.gateway)) {
+        (timeline, Some(_)) => timeline,
+        (Timeline::Remote, None) => return Ok(empty_list()),
+        (_, None) => Timeline::Public,
+    };
     // Replies are omitted, because few readers would have their context.
-    timeline_response(&caller, &uri, &page, &[Timeline::Public], |post| {
-        !is_reply(post) && !is_unlisted(post) && passes_media_filter(filter.only_media, post)
+    timeline_response(&caller, &uri, &page, &[timeline], |post| {
+        !is_reply(post) && !is_unlisted(post) && filter.admits(post)
     })
     .await
 }
@@ -75,7 +88,7 @@ async fn hashtag(
     uri: Uri,
     Params((page, filter, public)): Params<(PageParams, TagFilter, PublicFilter)>,
 ) -> ApiResult {
-    if public.is_remote() {
+    if public.timeline() == Timeline::Remote && caller.gateway.federation.is_none() {
         return Ok(empty_list());
     }
     if filter.any.len().max(filter.all.len()).max(filter.none.len()) > MORE_TAGS_MAX {
@@ -89,7 +102,7 @@ async fn hashtag(
     let lists: Vec<Timeline> = any.into_iter().map(Timeline::Hashtag).collect();
     timeline_response(&caller, &uri, &page, &lists, |post| {
         !is_unlisted(post)
-            && passes_media_filter(public.only_media, post)
+            && public.admits(post)
             && all.iter().all(|name| tag::has(post, name))
             && !none.iter().any(|name| tag::has(post, name))
     })

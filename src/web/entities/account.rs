@@ -7,10 +7,10 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::entities::approval::Approval;
-use crate::entities::attachment::{original_url, preview_url};
+use crate::entities::attachment::{ORIGINAL, PREVIEW, original_url, preview_url};
 use crate::entities::content::Renderer;
 use crate::entities::dates::day;
-use crate::entities::{emoji, role};
+use crate::entities::{emoji, remote, role};
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::convert;
@@ -18,6 +18,7 @@ use gaggle_base::id::UserId;
 pub(crate) use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
 use gaggle_client::text::Syntax;
 pub(crate) use gaggle_client::v2::Preferences;
+use gaggle_client::v2::remote::RemoteProfile;
 use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 
 /// How many of them are stored in the preferences, where older gateways read them.
@@ -67,8 +68,55 @@ pub(crate) fn default_visibility(profile: &Profile) -> Visibility {
     profile.default_visibility.unwrap_or_else(|| Preferences::of(profile).visibility())
 }
 
+/// The name without a remote account's domain.
+pub(super) fn username(name: &str) -> String {
+    handle(name.split('@').next().unwrap_or(name))
+}
+
+/// The URL of a profile's page, which for a remote account is on its server.
+pub(super) fn page_url(profile: &Profile, base: &str) -> String {
+    match &profile.remote {
+        Some(remote) => remote.url.as_ref().unwrap_or(&remote.uri).clone(),
+        None => format!("{base}/@{}", handle(&profile.name)),
+    }
+}
+
 /// The `Account` entity.
 pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
+    let mut account = as_local(profile, base, site);
+    if let (Value::Object(account), Some(remote)) = (&mut account, &profile.remote) {
+        account.extend(remote_fields(profile, remote, base).into_iter().map(|(name, value)| (name.to_owned(), value)));
+    }
+    account
+}
+
+/// The fields of the entity that another server defines.
+fn remote_fields(profile: &Profile, of: &RemoteProfile, base: &str) -> Vec<(&'static str, Value)> {
+    let owner = profile.user.to_string();
+    let field = |(name, value): &(String, String)| json!({"name": name, "value": value, "verified_at": null});
+    let mut fields = vec![
+        ("username", json!(username(&profile.name))),
+        ("url", json!(page_url(profile, base))),
+        ("uri", json!(of.uri)),
+        ("note", json!(of.note)),
+        ("bot", json!(of.bot)),
+        ("group", json!(of.group)),
+        ("discoverable", json!(of.discoverable)),
+        ("noindex", json!(true)),
+        ("emojis", json!(remote::emojis(&of.emojis, &owner, base))),
+        ("fields", of.fields.iter().map(field).collect()),
+    ];
+    fields.extend(of.published.map(|date| ("created_at", json!(format!("{}T00:00:00.000Z", day(date))))));
+    for (names, url) in [(["avatar", "avatar_static"], &of.avatar), (["header", "header_static"], &of.header)] {
+        let urls = url
+            .iter()
+            .flat_map(|url| [ORIGINAL, PREVIEW].map(|variant| json!(remote::url(base, &owner, url, variant))));
+        fields.extend(names.into_iter().zip(urls));
+    }
+    fields
+}
+
+fn as_local(profile: &Profile, base: &str, site: &SitePictures) -> Value {
     let Profile { user, name, display_name, about, last_post, posts, following, followers, locked, .. } = profile;
     let (id, name) = (ids::of_user(*user), handle(name));
     let url = format!("{base}/@{name}");

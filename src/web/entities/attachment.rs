@@ -68,7 +68,7 @@ pub(crate) fn attachment(attachment: &Attachment, owner: UserId, base: &str) -> 
     })
 }
 
-fn dimensions((width, height): (u32, u32)) -> Value {
+pub(super) fn dimensions((width, height): (u32, u32)) -> Value {
     let aspect = f64::from(width) / f64::from(height.max(1));
     json!({"width": width, "height": height, "size": format!("{width}x{height}"), "aspect": aspect})
 }

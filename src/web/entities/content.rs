@@ -6,14 +6,19 @@ use maud::{Render, html};
 
 use gaggle_base::id::{Hashtag, spelling};
 use gaggle_base::limits;
-use gaggle_client::text::{Part, Syntax};
+use gaggle_client::text::{Part, Syntax, remote_mentions};
+
+/// Looks up the account that a mention names.
+type Resolve<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Renders one text.
 pub(super) struct Renderer<'a> {
     base: &'a str,
     syntax: Syntax,
     /// The handle of the account with this name, if there is one.
-    resolve: &'a dyn Fn(&str) -> Option<String>,
+    resolve: Resolve<'a>,
+    /// The URL of the remote account with this handle, if the text mentions it.
+    resolve_remote: Option<Resolve<'a>>,
     /// The mentions and hashtags that may still become links. A post is not indexed under further ones, and each link
     /// would add about a hundred bytes.
     topics: Range<usize>,
@@ -21,8 +26,13 @@ pub(super) struct Renderer<'a> {
 
 impl<'a> Renderer<'a> {
     /// A renderer that links the mentions that `resolve` knows.
-    pub(super) fn new(base: &'a str, syntax: Syntax, resolve: &'a dyn Fn(&str) -> Option<String>) -> Self {
-        Self { base, syntax, resolve, topics: 0..limits::POST_TOPICS_MAX }
+    pub(super) fn new(base: &'a str, syntax: Syntax, resolve: Resolve<'a>) -> Self {
+        Self { base, syntax, resolve, resolve_remote: None, topics: 0..limits::POST_TOPICS_MAX }
+    }
+
+    /// Also links the mentions of remote accounts that `resolve` knows.
+    pub(super) fn with_remote(self, resolve: Option<Resolve<'a>>) -> Self {
+        Self { resolve_remote: resolve, ..self }
     }
 
     /// Renders a text as paragraphs.
@@ -57,7 +67,7 @@ impl<'a> Renderer<'a> {
         html! {
             @for part in parts {
                 @match part {
-                    Part::Plain(text) => (Text(text)),
+                    Part::Plain(text) => (self.plain(text)),
                     Part::Mention(mention) => (self.mention(mention)),
                     Part::Hashtag(tag) => (self.hashtag(tag)),
                     Part::Link(url) => {
@@ -68,13 +78,27 @@ impl<'a> Renderer<'a> {
         }
     }
 
+    /// Text without links. The rules for parsing leave `@name@domain` in it.
+    fn plain(&self, text: &str) -> maud::Markup {
+        let Some(resolve) = self.resolve_remote else { return Text(text).render() };
+        let (mut html, mut from) = (String::new(), 0);
+        for range in remote_mentions(text) {
+            let handle = &text[range.start + 1..range.end];
+            if let Some((url, (name, _))) = resolve(handle).zip(handle.split_once('@')) {
+                Text(&text[from..range.start]).render_to(&mut html);
+                mention_link(&url, name).render_to(&mut html);
+                from = range.end;
+            }
+        }
+        Text(&text[from..]).render_to(&mut html);
+        maud::PreEscaped(html)
+    }
+
     fn mention(&mut self, mention: &str) -> maud::Markup {
         let Some(name) = self.topics.next().and_then(|_| (self.resolve)(&mention[1..])) else {
             return mention.render();
         };
-        html! {
-            span class="h-card" { a href={ (self.base) "/@" (name) } class="u-url mention" { "@" span { (name) } } }
-        }
+        mention_link(&format!("{}/@{name}", self.base), &name)
     }
 
     fn hashtag(&mut self, tag: &str) -> maud::Markup {
@@ -87,6 +111,10 @@ impl<'a> Renderer<'a> {
             }
         }
     }
+}
+
+fn mention_link(url: &str, name: &str) -> maud::Markup {
+    html! { span class="h-card" { a href=(url) class="u-url mention" { "@" span { (name) } } } }
 }
 
 /// Escaped text, with line breaks and apostrophes written as Mastodon writes them.

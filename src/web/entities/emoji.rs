@@ -13,7 +13,7 @@ pub(crate) fn all(site: &SitePictures, base: &str) -> Vec<Value> {
 }
 
 /// The emoji that these texts name, each once.
-pub(super) fn used_in<'a>(texts: impl IntoIterator<Item = &'a str>, site: &SitePictures, base: &str) -> Vec<Value> {
+pub(crate) fn used_in<'a>(texts: impl IntoIterator<Item = &'a str>, site: &SitePictures, base: &str) -> Vec<Value> {
     if site.emoji.is_empty() {
         return Vec::new();
     }

@@ -17,6 +17,7 @@ pub(crate) mod notification;
 pub(crate) mod poll;
 pub(crate) mod preview;
 pub(crate) mod relationship;
+mod remote;
 pub(crate) mod role;
 pub(crate) mod site;
 pub(crate) mod status;

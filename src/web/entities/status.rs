@@ -7,15 +7,16 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::entities::account::{Accounts, handle, named, permanent_url};
+use crate::entities::account::{Accounts, handle, named, page_url, permanent_url, username};
 use crate::entities::approval::Approval;
 use crate::entities::attachment;
 use crate::entities::content::Renderer;
 use crate::entities::dates::wall_time;
-use crate::entities::{emoji, poll, preview, tag};
+use crate::entities::{emoji, poll, preview, remote, tag};
 use crate::ids;
 use gaggle_base::id::{Language, PostText};
 use gaggle_base::limits;
+use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
 
 /// A post, or a boost of one.
@@ -56,6 +57,9 @@ pub(crate) struct Status<'a> {
     quote: Option<Value>,
     quote_approval: Approval,
     tagged_collections: [(); 0],
+    /// Set if other servers may know the post.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    local_only: Option<bool>,
 }
 
 #[derive(Clone, Serialize)]
@@ -85,7 +89,7 @@ pub(crate) fn names<'a>(posts: impl IntoIterator<Item = &'a PostView>) -> BTreeS
 
 /// The lowercase names in a status's `mentions`: the recipients of a restricted post, or else the names in the text, up to
 /// the number that are notified.
-fn mentioned(post: &PostView) -> BTreeSet<String> {
+pub(crate) fn mentioned(post: &PostView) -> BTreeSet<String> {
     if post.visibility().is_restricted() {
         return post.details.recipient_names.iter().map(|name| name.to_lowercase()).collect();
     }
@@ -112,13 +116,17 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
     let original = original(post, accounts, base)?;
     let Some(booster) = &post.details.boosted_by else { return Some(original) };
     let id = ids::of_timestamp(post.timestamp.hlc);
-    let url = format!("{base}/@{}/{id}", handle(booster));
+    let (url, account) = (format!("{base}/@{}/{id}", handle(booster)), named(accounts, booster)?);
     Some(Status {
-        id,
         created_at: wall_time(post.listed_at()),
-        uri: url.clone(),
+        // A name can change, and other servers must be able to rely on the URI.
+        uri: match post.details.federated {
+            Some(_) => format!("{}/boosts/{id}", permanent_url(account.profile.user, base)),
+            None => url.clone(),
+        },
+        id,
         url,
-        account: &named(accounts, booster)?.json,
+        account: &account.json,
         mentions: Vec::new(),
         tags: Vec::new(),
         media_attachments: Vec::new(),
@@ -137,19 +145,18 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
 /// The status of the post itself, even if it was delivered as a boost.
 pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let (details, how) = (&post.details, post.details.presentation.as_deref());
-    let (id, slug) = (ids::of_timestamp(details.created), post.post_id().slug());
+    let id = ids::of_timestamp(details.created);
     let tags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
     let tags = tags.map(|name| Tag { url: format!("{base}/tags/{name}"), name }).collect();
     let mention = |name: &String| {
         let user = named(accounts, name)?;
-        let acct = handle(&user.profile.name);
-        Some(Mention { id: user.id(), username: acct.clone(), url: format!("{base}/@{acct}"), acct })
+        let (name, url) = (&user.profile.name, page_url(&user.profile, base));
+        Some(Mention { id: user.id(), username: username(name), url, acct: handle(name) })
     };
-    let resolve = |name: &str| Some(handle(&named(accounts, addressee(post, name))?.profile.name));
     let author = named(accounts, &post.author)?;
     let spoiler_text = how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
-    let mut content = Renderer::new(base, details.syntax.unwrap_or_default(), &resolve).paragraphs(&post.text);
-    if let Some(quoted) = post.quoted() {
+    let (mut content, remote) = (text_as_html(post, accounts, base), details.remote());
+    if let Some(quoted) = post.quoted().filter(|_| remote.is_none()) {
         // For apps without quotes. Others hide a paragraph of this class.
         let link = url(quoted, base);
         content.insert_str(0, &html! { p.quote-inline { "RE: " a href=(link) { (link) } } }.into_string());
@@ -157,12 +164,12 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
     Some(Status {
         in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),
         in_reply_to_account_id: details.reply_to.as_ref().map(|post| ids::of_user(post.author)),
-        created_at: wall_time(post.created_at()),
+        created_at: wall_time(remote.and_then(|remote| remote.published).unwrap_or(post.created_at())),
         sensitive: how.is_some_and(|how| how.sensitive),
         spoiler_text,
         visibility: post.visibility(),
         language: how.and_then(|how| how.language.as_ref()).map(Language::as_str),
-        uri: [&permanent_url(details.user, base), "/", &slug].concat(),
+        uri: details.federated.as_ref().map_or_else(|| post_uri(base, &post.post_id()), |known| known.uri.clone()),
         url: url(post, base),
         replies_count: details.replies,
         reblogs_count: details.boosts,
@@ -179,21 +186,48 @@ pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &st
         reblog: None,
         application: None,
         account: &author.json,
-        media_attachments: attachment::of_post(post, base),
+        media_attachments: attachments(post, base),
         mentions: mentioned(post).iter().filter_map(mention).collect(),
         tags,
-        emojis: emoji::used_in([spoiler_text, &post.text], &author.site, base),
+        emojis: match remote {
+            Some(content) => remote::emojis(&content.emojis, &post.post_id().slug(), base),
+            None => emoji::used_in([spoiler_text, &post.text], &author.site, base),
+        },
         card: details.preview.as_deref().map(|found| preview::card(found, base)),
         poll: poll::of_post(post, &author.site, base),
         quote: details.quote.as_ref().map(|one| quote(one, accounts, base)),
         quote_approval: Approval::of_quotes(details),
         tagged_collections: [],
+        local_only: details.federated.as_ref().map(|_| false),
         id,
     })
 }
 
+/// The text of a post as HTML, without a link to what it quotes.
+pub(crate) fn text_as_html(post: &PostView, accounts: &Accounts, base: &str) -> String {
+    let (details, syntax) = (&post.details, post.details.syntax.unwrap_or_default());
+    match details.remote() {
+        // Its text stands in for HTML of which a part is missing.
+        Some(remote) if remote.uri.is_empty() => return Renderer::new(base, syntax, &|_| None).paragraphs(&post.text),
+        Some(remote) => return remote.html.clone(),
+        None => {}
+    }
+    let local = |name: &str| Some(handle(&named(accounts, addressee(post, name))?.profile.name));
+    let remote = |name: &str| Some(page_url(&named(accounts, name)?.profile, base));
+    let has_remote = details.federated.as_ref().is_some_and(|federated| !federated.mentions.is_empty());
+    Renderer::new(base, syntax, &local).with_remote(has_remote.then_some(&remote)).paragraphs(&post.text)
+}
+
+fn attachments(post: &PostView, base: &str) -> Vec<Value> {
+    let Some(content) = post.details.remote() else { return attachment::of_post(post, base) };
+    content.media.iter().map(|media| remote::attachment(media, &post.post_id().slug(), base)).collect()
+}
+
 /// The URL of a post's page. Clients such as toot take the id from its end, so that stays numeric.
-fn url(post: &PostView, base: &str) -> String {
+pub(crate) fn url(post: &PostView, base: &str) -> String {
+    if let Some(remote) = post.details.remote() {
+        return remote.url.as_ref().unwrap_or(&remote.uri).clone();
+    }
     [base, "/@", &handle(&post.author), "/", &ids::of_timestamp(post.details.created)].concat()
 }
 
@@ -219,7 +253,7 @@ pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Optio
         "sensitive": sensitive,
         "created_at": created_at,
         "account": account,
-        "media_attachments": attachment::of_post(post, base),
+        "media_attachments": attachments(post, base),
         "emojis": emojis,
     }))
 }

@@ -79,7 +79,8 @@ impl Fetched {
         value.parse().ok().or_else(|| Some(date()?.saturating_sub(now)))
     }
 
-    fn redirect(&self) -> Option<Url> {
+    /// Where it redirects to, if it does.
+    pub(crate) fn redirect(&self) -> Option<Url> {
         let location = self.headers.get(header::LOCATION).filter(|_| self.status.is_redirection())?;
         self.url.join(std::str::from_utf8(location.as_bytes()).ok()?).ok()
     }

@@ -126,24 +126,26 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, request: Request, next: Ne
     if is_upload || parts.uri.path() == IMPORT_PATH {
         return Box::pin(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving)).await;
     }
+    let max =
+        if parts.uri.path().ends_with("/inbox") { gaggle_federation::limits::DOCUMENT_BYTES_MAX } else { BODY_MAX };
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
     let deadline = Instant::now() + BODY_WAIT;
     let late = |_| ApiError::new(StatusCode::REQUEST_TIMEOUT, "Timed out waiting for the request body");
     while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(late)? {
         let chunk = chunk.map_err(ApiError::bad_request)?;
         length += chunk.len();
-        if length <= BODY_MAX {
+        if length <= max {
             kept.extend_from_slice(&chunk);
         } else if length > DROPPED_MAX {
             break;
         }
     }
     drop(arriving);
-    if length <= BODY_MAX {
+    if length <= max {
         bearer::note_form_token(&mut parts, &kept);
         return run_to_completion(&gateway.tasks, Request::from_parts(parts, Body::from(kept)), next).await;
     }
-    Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {BODY_MAX} bytes")))
+    Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {max} bytes")))
 }
 
 /// Whether a request's body is a multipart form.

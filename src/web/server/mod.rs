@@ -6,6 +6,7 @@ pub(crate) mod app_tokens;
 pub(crate) mod bearer;
 pub(crate) mod browser;
 pub(crate) mod caller;
+pub(crate) mod federation;
 pub(crate) mod file_cache;
 pub(crate) mod listener;
 mod local_gateways;

@@ -1,7 +1,7 @@
 //! The state that all requests of a gateway share: its connection to the cluster, and short-lived caches.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,11 +12,13 @@ use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
+use crate::entities::account::Accounts;
 use crate::entities::dates;
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;
 use crate::push::KeyCache;
 use crate::server::account_cache::AccountCache;
+use crate::server::federation::Federation;
 use crate::server::file_cache::{FileCache, SharedLookups};
 use crate::server::local_gateways::LocalGateways;
 use crate::server::passwords::PasswordHasher;
@@ -55,6 +57,8 @@ pub(crate) struct Gateway {
     pub(crate) topology_file: PathBuf,
     pub(crate) files: Files,
     pub(crate) outbound: Outbound,
+    /// Set if the site federates.
+    pub(crate) federation: Option<Arc<Federation>>,
     /// Whether it fetches the previews of links.
     pub(crate) has_link_previews: bool,
     push_key: KeyCache,
@@ -105,6 +109,7 @@ impl Gateway {
             files,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
+            federation: settings.federation.clone().map(Federation::new).map(Arc::new),
             push_key: KeyCache::default(),
             started: Instant::now(),
             names,
@@ -139,6 +144,11 @@ impl Gateway {
     pub(crate) async fn forget_site(&self) {
         self.site.expire().await;
         self.info.expire().await;
+    }
+
+    /// Looks up accounts by name, for no particular caller.
+    pub(crate) async fn accounts_named(&self, base: &Arc<str>, names: BTreeSet<String>) -> ApiResult<Accounts> {
+        self.accounts.find(&self.client, base, &self.site().await, names).await
     }
 
     /// The cluster's public VAPID key; empty before cluster version 7.

@@ -15,6 +15,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::personal::{AccountOptions, PersonalQuery};
 use gaggle_client::v2::{Collection, Profile, Query, QueryResponse, Related, Relationship, if_upgraded};
+use gaggle_federation::discovery::Handle;
 
 /// The reference to the user with this account id. A malformed id is a 404.
 pub(crate) fn user_ref(id: &str) -> ApiResult<String> {
@@ -42,6 +43,11 @@ pub(crate) fn local_name(caller: &Caller, acct: &str) -> Option<String> {
     let is_here = host.is_empty()
         || [here, here.split(':').next().unwrap_or(here)].iter().any(|own| own.eq_ignore_ascii_case(host));
     (is_here && !name.is_empty()).then(|| name.to_owned())
+}
+
+/// The name under which the cluster knows an account: [`local_name`], or else the handle of a remote account.
+pub(crate) fn account_name(caller: &Caller, acct: &str) -> Option<String> {
+    local_name(caller, acct).or_else(|| Handle::parse(acct).map(|handle| handle.to_string()))
 }
 
 /// The caller's relationship with a user.

@@ -1,0 +1,151 @@
+//! Finds, fetches and stores remote accounts.
+
+use url::Url;
+
+use super::fetch::Fetcher;
+use super::sanctions;
+use super::site::Site;
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::convert::{self, is_unseen};
+use gaggle_base::id::{PostText, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_client::v2::federation_model::{AccountState, ActorDraft, Received};
+use gaggle_client::v2::remote::{Body, BodyPart, Migration, RemoteActor, RemoteEmoji, RemoteProfile, remote_id};
+use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, tagged};
+use gaggle_federation::discovery::Handle;
+use gaggle_federation::{Actor, Document, Emoji, authority};
+
+/// A stored remote account.
+pub(super) struct Remote {
+    pub(super) user: UserId,
+    pub(super) actor: RemoteActor,
+    pub(super) state: AccountState,
+    /// Acts as the account.
+    pub(super) client: Client,
+}
+
+/// The account with this URI, if it is stored.
+pub(super) async fn stored(site: &Site, uri: &str) -> ApiResult<Option<Remote>> {
+    let user = remote_id(uri);
+    let Some(mut state) = site.client.account_state(user).await? else { return Ok(None) };
+    Ok(state.actor.take().map(|actor| Remote { user, actor, state, client: site.client.as_remote(uri) }))
+}
+
+/// The account with this URI, which is fetched unless it is stored.
+pub(super) async fn find(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Remote> {
+    fetcher.site.check(uri)?;
+    match stored(fetcher.site, uri.as_str()).await? {
+        Some(account) => Ok(account),
+        None => refresh(fetcher, uri).await,
+    }
+}
+
+/// Fetches and stores the account with exactly this URI.
+#[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
+pub(super) async fn refresh(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Remote> {
+    match fetcher.document(uri).await? {
+        Document::Actor(actor) if actor.id == *uri => store(fetcher, &actor).await,
+        _ => Err(ApiError::unprocessable(format!("{uri} is not the URI of an account"))),
+    }
+}
+
+/// Stores an authentic actor document.
+pub(super) async fn store(fetcher: &mut Fetcher<'_>, actor: &Actor) -> ApiResult<Remote> {
+    let (site, uri) = (fetcher.site, actor.id.as_str());
+    site.check(&actor.id)?;
+    let before = stored(site, uri).await?;
+    let handle = handle(fetcher, actor, before.as_ref().map(|before| before.actor.handle.as_str())).await?;
+    let mut remote = RemoteActor {
+        uri: uri.to_owned(),
+        handle,
+        inbox: actor.shared_inbox.as_ref().unwrap_or(&actor.inbox).to_string(),
+        followers: actor.followers.as_ref().map(Url::to_string),
+        keys: actor.keys.iter().map(|key| (key.id.to_string(), key.pem.clone())).collect(),
+        profile: Body::default(),
+    };
+    let list_bytes = limits::REMOTE_PARTS_MAX * (size_of::<UserId>() + 2) + 16;
+    let space = limits::LARGE_RECORD_BYTES_MAX.checked_sub(tagged::encode(&remote).len() + list_bytes);
+    let split = space.and_then(|space| Body::split(uri, &profile(actor), space));
+    let (body, parts) = split.ok_or_else(|| ApiError::unprocessable(format!("The account {uri} is too large")))?;
+    let client = site.client.as_remote(uri);
+    if before.as_ref().is_none_or(|before| before.actor.profile != body) {
+        store_parts(&client, parts).await?;
+    }
+    remote.profile = body;
+    let draft = ActorDraft {
+        actor: remote,
+        display_name: cut(&actor.name.replace(is_unseen, ""), limits::DISPLAY_NAME_CHARS_MAX, usize::MAX),
+        about: cut(&actor.summary_text, limits::ABOUT_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX),
+        indexable: actor.indexable,
+    };
+    client.receive(Received::Actor(Box::new(draft))).await?;
+    let account = stored(site, uri).await?.ok_or_else(|| super::site::unavailable("The account is not stored yet"))?;
+    if before.is_none() {
+        sanctions::apply_to_new(site, &account.actor, account.user).await?;
+    }
+    Ok(account)
+}
+
+/// The handle of an actor. A server may name its accounts under its own domain, and under another only if that agrees.
+async fn handle(fetcher: &mut Fetcher<'_>, actor: &Actor, before: Option<&str>) -> ApiResult<String> {
+    let own = Handle::parse(&format!("{}@{}", actor.username, authority(&actor.id)));
+    let own = own.ok_or_else(|| ApiError::unprocessable(format!("The account {} has no valid name", actor.id)))?;
+    let kept = before.and_then(Handle::parse).filter(|before| before.username == own.username);
+    let Ok(response) = fetcher.webfinger(&own).await else { return Ok(kept.unwrap_or(own).to_string()) };
+    let other = response.subject.filter(|subject| *subject != own && response.actor.as_ref() == Some(&actor.id));
+    let Some(other) = other else { return Ok(own.to_string()) };
+    Ok(match fetcher.webfinger(&other).await {
+        Ok(response) if response.actor.as_ref() == Some(&actor.id) => other,
+        Ok(_) => own,
+        Err(_) => kept.unwrap_or(own),
+    }
+    .to_string())
+}
+
+fn profile(actor: &Actor) -> RemoteProfile {
+    let text = |url: &Option<Url>| url.as_ref().map(Url::to_string);
+    RemoteProfile {
+        uri: actor.id.to_string(),
+        url: text(&actor.url),
+        note: actor.summary.clone(),
+        fields: actor.fields.iter().map(|field| (field.name.clone(), field.value.clone())).collect(),
+        avatar: text(&actor.icon),
+        header: text(&actor.image),
+        emojis: emojis(&actor.emojis),
+        published: actor.published.map(Wall),
+        locked: actor.locked,
+        bot: actor.bot,
+        group: actor.group,
+        discoverable: actor.discoverable,
+        outbox: text(&actor.outbox),
+        featured: text(&actor.featured),
+        migration: Migration {
+            aliases: actor.also_known_as.iter().map(Url::to_string).collect(),
+            moved_to: text(&actor.moved_to),
+        },
+    }
+}
+
+pub(super) fn emojis(all: &[Emoji]) -> Vec<RemoteEmoji> {
+    all.iter().map(|emoji| RemoteEmoji { shortcode: emoji.shortcode.clone(), url: emoji.url.to_string() }).collect()
+}
+
+/// Stores the parts of a body before the entry that names them. A request has space for only a few.
+pub(super) async fn store_parts(client: &Client, parts: Vec<BodyPart>) -> ApiResult<()> {
+    for (key, bytes) in parts {
+        client.write(Operation::set(Collection::RemotePart, RecordKey::Id(key), Value::of(&bytes))).await?;
+    }
+    Ok(())
+}
+
+/// A text within both limits, ending in an ellipsis if it was longer. `None` if it is blank.
+pub(super) fn cut(text: &str, chars_max: usize, bytes_max: usize) -> Option<PostText> {
+    let text = convert::plain(text);
+    let text = text.trim();
+    if text.len() <= bytes_max && text.chars().count() <= chars_max {
+        return text.parse().ok();
+    }
+    let start = &text[..text.floor_char_boundary(bytes_max.saturating_sub('…'.len_utf8()))];
+    start.chars().take(chars_max.saturating_sub(1)).chain(['…']).collect::<String>().parse().ok()
+}

@@ -1,0 +1,255 @@
+//! Applies the verified activities of remote accounts.
+
+use url::Url;
+
+use super::accounts::{self, Remote, cut};
+use super::fetch::Fetcher;
+use super::moves;
+use super::posts::{self, Arrival};
+use super::site::{Site, unless_permanent};
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_client::v2::admin_model::{Classification, Report};
+use gaggle_client::v2::federation_model::{FederationQuery, Object, Received, Toggle};
+use gaggle_client::v2::{PageOf, PostView, Timeline};
+use gaggle_client::{ClientError, ErrorCode};
+use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};
+
+/// The result of an activity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Applied {
+    /// It is stored, or ignored for good.
+    Done,
+    /// It refers to a local account, post or follow that this host does not know.
+    Unknown,
+}
+
+/// Applies an activity that its actor has signed. If `if_unknown` is `Done`, it goes ahead without what is unknown.
+pub(super) async fn apply(
+    fetcher: &mut Fetcher<'_>,
+    sender: &Remote,
+    activity: &Activity,
+    if_unknown: Applied,
+) -> ApiResult<Applied> {
+    match dispatch(fetcher, sender, activity, if_unknown).await {
+        Err(error) if error.is_not_found() => Ok(if_unknown),
+        result => unless_permanent(result).map(|_| Applied::Done),
+    }
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
+async fn dispatch(
+    fetcher: &mut Fetcher<'_>,
+    sender: &Remote,
+    activity: &Activity,
+    if_unknown: Applied,
+) -> ApiResult<()> {
+    let site = fetcher.site;
+    let received = match &activity.kind {
+        Kind::Create(object) | Kind::Update(object) => {
+            let document = match (activity.trusted(object), object.id()) {
+                (Some(document), _) => document.clone(),
+                (None, Some(id)) if same_origin(id, &activity.actor) => fetcher.document(id).await?,
+                (None, _) => return Ok(()),
+            };
+            return match document {
+                Document::Actor(actor) if actor.id == activity.actor => {
+                    accounts::store(fetcher, &actor).await.map(drop)
+                }
+                Document::Object(note) if note.author == activity.actor => {
+                    post(fetcher, sender, &note, if_unknown).await
+                }
+                _ => Ok(()),
+            };
+        }
+        Kind::Delete(object) if *object == activity.actor => {
+            return Ok(sender.client.finish_deletion().await.map(drop)?);
+        }
+        Kind::Delete(object) => same_origin(object, &activity.actor).then(|| Received::Delete(object.to_string())),
+        Kind::Follow(_) | Kind::Block(_) | Kind::Like(_) | Kind::Announce(_) => {
+            if let Some(object) = boosted(activity).filter(|_| sender.state.is_followed) {
+                unless_permanent(posts::find(fetcher, object).await)?;
+            }
+            toggle(site, activity).await?.map(|toggle| Received::Toggle(id_of(site, activity), toggle))
+        }
+        Kind::Undo(object) => match (activity.trusted(object), object.id()) {
+            (Some(Document::Activity(undone)), _) if matches!(undone.kind, Kind::Accept(_)) => {
+                let Kind::Accept(follow) = &undone.kind else { return Ok(()) };
+                follower(site, follow).map(Received::Reject)
+            }
+            (Some(Document::Activity(undone)), _) => {
+                toggle(site, undone).await?.map(|toggle| Received::Undo(id_of(site, undone), Some(toggle)))
+            }
+            (_, id) => id.map(|id| Received::Undo(id.to_string(), None)),
+        },
+        Kind::Accept(follow) => return accept(sender, follower(site, follow)).await,
+        Kind::Reject(follow) => follower(site, follow).map(Received::Reject),
+        Kind::Flag { objects, comment } => {
+            report(site, sender, objects, comment).await?.map(|report| Received::Report(id_of(site, activity), report))
+        }
+        Kind::Add { object, target } | Kind::Remove { object, target } => {
+            return pin(fetcher, sender, &activity.kind, (object, target)).await;
+        }
+        Kind::Move { object, target } if *object == activity.actor => {
+            return move_followers(fetcher, object, target).await;
+        }
+        Kind::Move { .. } | Kind::QuoteRequest { .. } | Kind::Unsupported(_) => None,
+    };
+    match received {
+        Some(received) => Ok(sender.client.receive(received).await?),
+        None => Ok(()),
+    }
+}
+
+/// Applies what another account than its actor has signed, such as a reply that is passed on to a thread's readers.
+/// Only the origin is believed.
+pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activity) -> ApiResult<()> {
+    let site = fetcher.site;
+    if let Kind::Create(object) | Kind::Update(object) = &activity.kind
+        && let Some(id) = object.id()
+    {
+        let note = posts::fetch(fetcher, id).await?;
+        let author = accounts::find(fetcher, &note.author).await?;
+        return post(fetcher, &author, &note, Applied::Done).await;
+    }
+    // A private post is not found either, so only a public one can be known to be gone.
+    if let Kind::Delete(object) = &activity.kind
+        && let Some(author) = accounts::stored(site, activity.actor.as_str()).await?
+        && let Some(id) = posts::stored(site, object).await?.filter(|post| post.author == author.user)
+        && site.client.federated_post(UserId::NOBODY, id).await?.is_some()
+    {
+        return match posts::fetch(fetcher, object).await {
+            Err(error) if error.is_not_found() => {
+                Ok(author.client.receive(Received::Delete(object.to_string())).await?)
+            }
+            result => result.map(drop),
+        };
+    }
+    Ok(())
+}
+
+/// The URI of an activity. One without it cannot be recognised when it comes again.
+fn id_of(site: &Site, activity: &Activity) -> String {
+    activity.id.as_ref().map_or_else(|| site.client.new_request_id().into(), Url::to_string)
+}
+
+/// Stores a post or a vote, if it concerns anybody here.
+async fn post(fetcher: &mut Fetcher<'_>, author: &Remote, note: &Note, if_unknown: Applied) -> ApiResult<()> {
+    let (site, known) = (fetcher.site, posts::references(fetcher.site, note).await?);
+    if let Some(option) = note.vote() {
+        let poll = known.parent.filter(|_| note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri)));
+        let vote = Received::Vote(note.id.to_string(), poll.ok_or_else(ApiError::not_found)?, option.to_owned());
+        return Ok(author.client.receive(vote).await?);
+    }
+    let mut named = note.recipients.iter().chain(note.mentions.iter().map(|mention| &mention.href));
+    let is_wanted = author.state.is_followed
+        || known.parent.is_some()
+        || known.quote.is_some()
+        || (!known.accounts.is_empty() && named.any(|uri| site.is_local(uri)))
+        || posts::stored(site, &note.id).await?.is_some();
+    let lacks_parent = known.parent.is_none() && note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri));
+    if !is_wanted || (lacks_parent && if_unknown == Applied::Unknown) {
+        return Err(ApiError::not_found());
+    }
+    posts::store(fetcher, author, (note, known), Arrival::Delivered).await
+}
+
+/// The post that an activity boosts in public. A group announces the activities of its members.
+fn boosted(activity: &Activity) -> Option<&Url> {
+    let Kind::Announce(object) = &activity.kind else { return None };
+    let post = match object.embedded() {
+        Some(Document::Activity(inner)) => {
+            if let Kind::Create(post) = &inner.kind {
+                post.id()
+            } else {
+                None
+            }
+        }
+        _ => object.id(),
+    };
+    post.filter(|_| activity.is_public)
+}
+
+/// What an activity turns on. Follows, blocks and likes of remote accounts and posts are for their servers to count.
+async fn toggle(site: &Site, activity: &Activity) -> ApiResult<Option<Toggle>> {
+    let uri = if let Kind::Follow(object) | Kind::Block(object) | Kind::Like(object) = &activity.kind {
+        Some(object).filter(|uri| site.is_local(uri))
+    } else {
+        boosted(activity)
+    };
+    let Some(uri) = uri else { return Ok(None) };
+    Ok(match (&activity.kind, site.client.lookup_uri(uri.as_str()).await?) {
+        (_, None) if site.is_local(uri) => return Err(ApiError::not_found()),
+        (Kind::Follow(_), Some(Object::Account(user))) => Some(Toggle::Follow(user)),
+        (Kind::Block(_), Some(Object::Account(user))) => Some(Toggle::Block(user)),
+        (Kind::Like(_), Some(Object::Post(post))) => Some(Toggle::Like(post)),
+        (Kind::Announce(_), Some(Object::Post(post))) => Some(Toggle::Boost(post)),
+        (_, _) => None,
+    })
+}
+
+/// The local account whose follow an `Accept` or a `Reject` names. The id of a follow starts with that account's URI.
+fn follower(site: &Site, follow: &Reference) -> Option<UserId> {
+    let uri = match follow.embedded() {
+        Some(Document::Activity(inner)) => matches!(inner.kind, Kind::Follow(_)).then_some(inner.actor.as_str())?,
+        _ => follow.id()?.as_str().split_once("/follows/")?.0,
+    };
+    Object::of_local_uri(site.base(), uri)?.into_account()
+}
+
+async fn accept(sender: &Remote, follower: Option<UserId>) -> ApiResult<()> {
+    let Some(follower) = follower else { return Ok(()) };
+    match sender.client.receive(Received::Accept(follower)).await {
+        Err(ClientError::Refused(error)) if error.code == ErrorCode::NotJoined => Err(ApiError::not_found()),
+        result => Ok(result?),
+    }
+}
+
+/// A report about a local account, with those of its posts that the reporter may read.
+async fn report(site: &Site, sender: &Remote, objects: &[Url], comment: &str) -> ApiResult<Option<Report>> {
+    let origin = sender.actor.uri.parse().ok();
+    if origin.and_then(|uri| site.rules.of(authority(&uri))).is_some_and(|rule| rule.rejects_reports) {
+        return Ok(None);
+    }
+    let local = objects.iter().filter(|uri| site.is_local(uri)).take(limits::REPORT_POSTS_MAX).map(Url::to_string);
+    let found: Vec<Option<Object>> = site.client.federation(FederationQuery::Lookup(local.collect())).await?;
+    let account = match found.iter().flatten().next().ok_or_else(ApiError::not_found)? {
+        Object::Account(user) => *user,
+        Object::Post(post) => post.author,
+    };
+    let mut posts = Vec::new();
+    for post in found.into_iter().flatten().filter_map(Object::into_post).filter(|post| post.author == account) {
+        posts.extend(site.client.federated_post(sender.user, post).await?.as_ref().map(PostView::post_id));
+    }
+    let comment = cut(comment, limits::POST_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX).map(String::from);
+    Ok(Some(Report { account, posts, comment: comment.unwrap_or_default(), classification: Classification::default() }))
+}
+
+async fn pin(fetcher: &mut Fetcher<'_>, sender: &Remote, kind: &Kind, (object, target): (&Url, &Url)) -> ApiResult<()> {
+    if sender.state.profile.remote.as_ref().and_then(|remote| remote.featured.as_deref()) != Some(target.as_str()) {
+        return Ok(());
+    }
+    let list = Timeline::PinnedBy(format!("~{}", sender.user));
+    let pinned = sender.client.page(list, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
+    let mut pinned: Vec<_> = pinned.iter().map(PostView::post_id).collect();
+    let known = posts::stored(fetcher.site, object).await?;
+    pinned.retain(|post| Some(post) != known.as_ref());
+    if matches!(kind, Kind::Add { .. }) {
+        pinned.insert(0, posts::find(fetcher, object).await?);
+    }
+    Ok(sender.client.receive(Received::Pins(pinned)).await?)
+}
+
+/// Makes the local followers of an account follow its successor, if that names it as an alias. A retry continues.
+async fn move_followers(fetcher: &mut Fetcher<'_>, from: &Url, to: &Url) -> ApiResult<()> {
+    let (site, old) = (fetcher.site, accounts::refresh(fetcher, from).await?);
+    let new = match site.client.lookup_uri(to.as_str()).await?.and_then(Object::into_account) {
+        Some(user) if site.is_local(to) => site.client.account_state(user).await?.ok_or_else(ApiError::not_found)?,
+        Some(_) | None => accounts::refresh(fetcher, to).await?.state,
+    };
+    if from == to || !new.migration.aliases.contains(&old.actor.uri) {
+        return Ok(());
+    }
+    moves::local_followers(site, &old.client, old.user, new.profile.user).await
+}

@@ -1,0 +1,181 @@
+//! Local accounts and posts as ActivityPub documents.
+
+use serde_json::Value as Json;
+
+use super::site::{Site, key_id};
+use crate::entities::account::{Preferences, account, handle, named};
+use crate::entities::attachment::original_url;
+use crate::entities::{emoji, status, tag};
+use crate::error::ApiResult;
+use gaggle_base::id::{Language, UserId};
+use gaggle_base::limits;
+use gaggle_client::v2::federation_model::{AccountState, FederationQuery, Object, post_uri};
+use gaggle_client::v2::{Attachment, MediaFiles, PollView, PostView, QuotePolicy, Visibility};
+use gaggle_federation::outgoing::{
+    self, ActorType, LocalActor, LocalAttachment, LocalEmoji, LocalNote, LocalPoll, LocalTag,
+};
+use gaggle_federation::{PUBLIC, authority};
+
+/// The name of the actor that signs fetches. No account can have it.
+pub(super) const SERVER_NAME: &str = "gaggle.site";
+
+/// A name as other servers get it. They reject `~`, and no local name has a dot.
+pub(super) fn username(name: &str) -> String {
+    handle(name).replace('~', ".")
+}
+
+fn base_actor(site: &Site, id: String, inbox: String, outbox: String) -> LocalActor {
+    let (shared_inbox, public_pem) = (format!("{}/inbox", site.base()), site.identity.public_pem.clone());
+    LocalActor { key_id: key_id(&id), id, inbox, outbox, shared_inbox, public_pem, ..LocalActor::default() }
+}
+
+pub(super) fn server_actor(site: &Site) -> Json {
+    let (id, inbox) = (site.server_actor(), format!("{}/inbox", site.base()));
+    outgoing::actor(&LocalActor {
+        kind: ActorType::Application,
+        username: SERVER_NAME.to_owned(),
+        locked: true,
+        ..base_actor(site, id.clone(), inbox, format!("{id}/outbox"))
+    })
+}
+
+pub(super) async fn actor(site: &Site, AccountState { profile, migration, .. }: &AccountState) -> Json {
+    let (user, preferences, pictures) = (profile.user, Preferences::of(profile), site.gateway.site().await);
+    // The entity has the bio and the fields as HTML.
+    let entity = account(profile, site.base(), &pictures);
+    let text = |value: &Json| value.as_str().unwrap_or_default().to_owned();
+    let each = |name: &str| entity[name].as_array().cloned().unwrap_or_default();
+    let picture = |files: Option<&MediaFiles>| original_url(files?, user, site.base());
+    outgoing::actor(&LocalActor {
+        kind: if preferences.bot { ActorType::Service } else { ActorType::Person },
+        username: username(&profile.name),
+        name: profile.display_name.clone(),
+        summary: text(&entity["note"]),
+        url: Some(text(&entity["url"])),
+        followers: Some(site.collection(user, "followers")),
+        following: Some(site.collection(user, "following")),
+        featured: Some(site.collection(user, "featured")),
+        locked: profile.locked,
+        discoverable: preferences.discoverable,
+        indexable: profile.search_opt_out.is_none(),
+        published: Some(profile.created_at().0),
+        icon: picture(profile.avatar.as_deref()),
+        image: picture(profile.header.as_deref()),
+        fields: each("fields").iter().map(|field| (text(&field["name"]), text(&field["value"]))).collect(),
+        emojis: emojis(&each("emojis")),
+        also_known_as: migration.aliases.clone(),
+        moved_to: migration.moved_to.clone(),
+        ..base_actor(site, site.account_uri(user), site.collection(user, "inbox"), site.collection(user, "outbox"))
+    })
+}
+
+fn emojis(entities: &[Json]) -> Vec<LocalEmoji> {
+    let emoji = |one: &Json| {
+        Some(LocalEmoji { shortcode: one["shortcode"].as_str()?.into(), url: one["url"].as_str()?.into() })
+    };
+    entities.iter().filter_map(emoji).collect()
+}
+
+/// The `to` and `cc` of something with this visibility.
+pub(super) fn addressing(site: &Site, author: UserId, visibility: Visibility, others: Vec<String>) -> [Vec<String>; 2] {
+    let (public, followers) = (vec![PUBLIC.to_owned()], vec![site.collection(author, "followers")]);
+    match visibility {
+        Visibility::Public => [public, [followers, others].concat()],
+        Visibility::Unlisted => [followers, [public, others].concat()],
+        Visibility::Private => [followers, others],
+        Visibility::Direct | _ => [others, Vec::new()],
+    }
+}
+
+/// A federated post.
+pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
+    let (base, details, how) = (site.base(), &post.details, post.details.presentation.as_deref());
+    let mut names = status::names([post]);
+    // Other servers notify only those whom a post mentions.
+    let parent_author = details.reply_to.as_ref().map(|parent| parent.author).filter(|author| *author != details.user);
+    let parent_author = match parent_author.filter(|_| !post.visibility().is_restricted()) {
+        Some(user) => site.client.account_state(user).await?.map(|state| state.profile.name.to_lowercase()),
+        None => None,
+    };
+    names.extend(parent_author.clone());
+    let accounts = site.gateway.accounts_named(&site.identity.base, names).await?;
+    let mention = |name: String| {
+        let profile = &named(&accounts, &name)?.profile;
+        Some(match &profile.remote {
+            Some(remote) => LocalTag { href: remote.uri.clone(), name: profile.name.clone() },
+            None => {
+                let name = format!("{}@{}", username(&profile.name), authority(&site.identity.url));
+                LocalTag { href: site.account_uri(profile.user), name }
+            }
+        })
+    };
+    let mut mentioned = status::mentioned(post);
+    mentioned.extend(parent_author);
+    let mentions: Vec<LocalTag> = mentioned.into_iter().filter_map(mention).collect();
+    let [to, cc] =
+        addressing(site, details.user, post.visibility(), mentions.iter().map(|one| one.href.clone()).collect());
+    let parent = details.reply_to.iter().cloned().map(Object::Post).collect();
+    let parent: Vec<Option<String>> = site.client.federation(FederationQuery::Uris(parent)).await?;
+    let hashtags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
+    let (pictures, id) = (site.gateway.site().await, post.post_id());
+    Ok(LocalNote {
+        id: post_uri(base, &id),
+        url: Some(status::url(post, base)),
+        author: site.account_uri(details.user),
+        to,
+        cc,
+        in_reply_to: parent.into_iter().flatten().next(),
+        html: status::text_as_html(post, &accounts, base),
+        language: how.and_then(|how| how.language.as_ref()).map(Language::to_string),
+        warning: post.warning().map(str::to_owned),
+        sensitive: how.is_some_and(|how| how.sensitive),
+        published: post.created_at().0,
+        updated: post.edited_at().map(|at| at.0),
+        mentions,
+        hashtags: hashtags.map(|name| LocalTag { href: format!("{base}/tags/{name}"), name }).collect(),
+        emojis: emojis(&emoji::used_in([post.warning().unwrap_or_default(), &post.text], &pictures, base)),
+        attachments: post.attachments().iter().filter_map(|one| attachment(one, details.user, base)).collect(),
+        poll: details.poll.as_deref().map(|view| poll(site, view)),
+        quote: post.quoted().and_then(|quoted| Some(quoted.details.federated.as_ref()?.uri.clone())),
+        quote_authorization: None,
+        can_quote: match details.quote_policy {
+            Some(QuotePolicy::Public) => vec![PUBLIC.to_owned()],
+            Some(QuotePolicy::Followers) => vec![site.collection(details.user, "followers")],
+            Some(QuotePolicy::Nobody | _) | None => Vec::new(),
+        },
+        replies: Some(site.collection(details.user, &format!("replies/{}", id.slug()))),
+    })
+}
+
+fn attachment(attachment: &Attachment, owner: UserId, base: &str) -> Option<LocalAttachment> {
+    Some(LocalAttachment {
+        url: original_url(&attachment.files, owner, base)?,
+        media_type: attachment.files.original.as_ref()?.content_type.clone(),
+        description: attachment.description.clone(),
+        blurhash: attachment.blurhash.clone(),
+        size: attachment.size,
+        focal_point: attachment.focus.map(|(x, y)| (f64::from(x) / 100.0, f64::from(y) / 100.0)),
+    })
+}
+
+fn poll(site: &Site, view: &PollView) -> LocalPoll {
+    let counts = view.counts.iter().flatten().copied().chain(std::iter::repeat(0));
+    LocalPoll {
+        options: view.poll.options.iter().cloned().zip(counts).collect(),
+        multiple: view.poll.multiple,
+        ends: Some(view.ends.0),
+        closed: view.has_ended(site.now()).then_some(view.ends.0),
+        voters: view.voters,
+    }
+}
+
+/// The `Create` or `Update` of a post.
+pub(super) fn activity_of(kind: &str, id: &str, note: &LocalNote) -> Json {
+    let mut activity = outgoing::activity(kind, id, &note.author, outgoing::note(note), &note.to, &note.cc);
+    activity["published"] = outgoing::timestamp(note.updated.unwrap_or(note.published)).into();
+    activity
+}
+
+pub(super) fn create(note: &LocalNote) -> Json {
+    activity_of("Create", &format!("{}/activity", note.id), note)
+}

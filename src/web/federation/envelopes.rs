@@ -1,0 +1,155 @@
+//! Turns an activity of the outbox into the documents that are sent.
+//!
+//! Each id derives from what is stored, so it is the same at every attempt and every gateway. Texts are read now: a
+//! post that has been deleted meanwhile is never sent.
+
+use serde_json::Value as Json;
+
+use super::documents;
+use super::site::Site;
+use crate::error::ApiResult;
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, post_uri};
+use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility};
+use gaggle_federation::outgoing;
+
+/// One activity that is being turned into documents.
+struct Envelope<'a> {
+    site: &'a Site,
+    key: UserId,
+    outgoing: &'a Outgoing,
+    /// The URI of its actor.
+    actor: String,
+}
+
+/// The documents of the activity with this key; none if it is obsolete.
+pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Vec<Json>> {
+    let envelope = Envelope { site, key, outgoing, actor: site.account_uri(outgoing.actor) };
+    Ok(envelope.documents().await?.into_iter().map(outgoing::with_context).collect())
+}
+
+impl Envelope<'_> {
+    fn id(&self, kind: &str, key: UserId) -> String {
+        format!("{}/{}s/{key}", self.actor, kind.to_ascii_lowercase())
+    }
+
+    /// An activity for the actor's followers, and at this visibility for everybody.
+    fn broadcast(&self, kind: &str, object: Json, visibility: Visibility) -> Json {
+        let [to, cc] = documents::addressing(self.site, self.outgoing.actor, visibility, Vec::new());
+        outgoing::activity(kind, &self.id(kind, self.key), &self.actor, object, &to, &cc)
+    }
+
+    async fn documents(&self) -> ApiResult<Vec<Json>> {
+        let (site, user) = (self.site, self.outgoing.actor);
+        let uri = |post| Json::from(post_uri(site.base(), post));
+        let with_target = |mut activity: Json, target: String| {
+            activity["target"] = target.into();
+            activity
+        };
+        let pin = |kind, post| {
+            with_target(self.broadcast(kind, uri(post), Visibility::Public), site.collection(user, "featured"))
+        };
+        let note = async |post: &PostId| match site.client.federated_post(user, post.clone()).await? {
+            Some(post) => documents::note(site, &post).await.map(Some),
+            None => Ok(None),
+        };
+        let account =
+            async || ApiResult::Ok(site.client.account_state(user).await?.filter(|state| !state.is_suspended));
+        Ok(Vec::from_iter(match &self.outgoing.activity {
+            Activity::Create(post) => note(post).await?.as_ref().map(documents::create),
+            Activity::Update(post) => {
+                note(post).await?.map(|note| documents::activity_of("Update", &self.id("Update", self.key), &note))
+            }
+            Activity::Delete(post) => {
+                Some(self.broadcast("Delete", outgoing::tombstone(&post_uri(site.base(), post)), Visibility::Private))
+            }
+            Activity::Toggle(id, toggle) => self.toggle(*id, toggle).await?,
+            Activity::Undo(id, toggle) => self.toggle(*id, toggle).await?.map(|undone| {
+                let mut undo =
+                    outgoing::activity("Undo", &self.id("Undo", self.key), &self.actor, undone.clone(), &[], &[]);
+                undo["to"] = undone["to"].clone();
+                undo
+            }),
+            Activity::Accept => self.decision("Accept").await?,
+            Activity::Reject => self.decision("Reject").await?,
+            Activity::Pin(post) => Some(pin("Add", post)),
+            Activity::Unpin(post) => Some(pin("Remove", post)),
+            Activity::UpdateProfile => match account().await? {
+                Some(state) => Some(self.broadcast("Update", documents::actor(site, &state).await, Visibility::Public)),
+                None => None,
+            },
+            Activity::Move => {
+                let moved = self.broadcast("Move", self.actor.clone().into(), Visibility::Private);
+                account().await?.and_then(|state| state.migration.moved_to).map(|target| with_target(moved, target))
+            }
+            Activity::DeleteAccount => Some(self.broadcast("Delete", self.actor.clone().into(), Visibility::Public)),
+            Activity::Vote(post) => return self.votes(post).await,
+        }))
+    }
+
+    async fn toggle(&self, id: UserId, toggle: &Toggle) -> ApiResult<Option<Json>> {
+        let (kind, object, owner) = match toggle {
+            Toggle::Follow(user) => ("Follow", Object::Account(*user), *user),
+            Toggle::Block(user) => ("Block", Object::Account(*user), *user),
+            Toggle::Like(post) => ("Like", Object::Post(post.clone()), post.author),
+            Toggle::Boost(post) => ("Announce", Object::Post(post.clone()), post.author),
+        };
+        let (client, user) = (&self.site.client, self.outgoing.actor);
+        let (Some(object), Some(owner)) = (client.uri_of(object).await?, client.uri_of(Object::Account(owner)).await?)
+        else {
+            return Ok(None);
+        };
+        let Toggle::Boost(post) = toggle else {
+            return Ok(Some(outgoing::activity(kind, &self.id(kind, id), &self.actor, object.into(), &[owner], &[])));
+        };
+        let Some(view) = client.federated_post(post.author, post.clone()).await? else { return Ok(None) };
+        let chosen = client.account_record(user, Collection::BoostVisibility, RecordKey::Post(post.clone())).await?;
+        let chosen = chosen
+            .into_text()
+            .and_then(|name| name.as_str().parse().ok())
+            .filter(|_| !view.visibility().is_restricted());
+        let [to, cc] = documents::addressing(self.site, user, chosen.unwrap_or(view.visibility()), vec![owner]);
+        let mut boost = outgoing::activity(kind, &self.id(kind, id), &self.actor, object.into(), &to, &cc);
+        boost["published"] = outgoing::timestamp(self.outgoing.written.0).into();
+        Ok(Some(boost))
+    }
+
+    /// The `Accept` or `Reject` of a follow, which names the follower's request.
+    async fn decision(&self, kind: &str) -> ApiResult<Option<Json>> {
+        let (client, Some(follower)) = (&self.site.client, self.outgoing.to.first().copied()) else { return Ok(None) };
+        let request =
+            client.account_record(follower, Collection::FollowActivity, RecordKey::Account(self.outgoing.actor));
+        let (Some(request), Some(follower)) =
+            (request.await?.get::<String>(), client.uri_of(Object::Account(follower)).await?)
+        else {
+            return Ok(None);
+        };
+        let follow = outgoing::activity("Follow", &request, &follower, self.actor.clone().into(), &[], &[]);
+        Ok(Some(outgoing::activity(kind, &self.id(kind, self.key), &self.actor, follow, &[follower], &[])))
+    }
+
+    /// One `Create` for each chosen option.
+    async fn votes(&self, post: &PostId) -> ApiResult<Vec<Json>> {
+        let client = &self.site.client;
+        let view = client.federated_post(self.outgoing.actor, post.clone()).await?.map(|view| view.details);
+        let (Some(details), Some(author)) = (view, client.uri_of(Object::Account(post.author)).await?) else {
+            return Ok(Vec::new());
+        };
+        let (Some(poll), Some(federated)) = (details.poll, details.federated) else { return Ok(Vec::new()) };
+        let vote = |choice: &u32| {
+            let (id, option) =
+                (format!("{}-{choice}", self.id("Vote", self.key)), poll.poll.options.get(to_usize(*choice))?);
+            let note = outgoing::vote(&id, &self.actor, &federated.uri, &author, option);
+            Some(outgoing::activity(
+                "Create",
+                &format!("{id}/activity"),
+                &self.actor,
+                note,
+                std::slice::from_ref(&author),
+                &[],
+            ))
+        };
+        Ok(poll.own_choices.iter().filter_map(vote).collect())
+    }
+}

@@ -1,0 +1,83 @@
+//! The inbox: verifies an activity, and responds with 202 once it is as durable as a post (P14).
+//!
+//! Other servers take most errors as final. So whatever may be this host's fault is a 503.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Bytes, to_bytes};
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::response::IntoResponse;
+use axum::routing::post;
+
+use super::activities::{self, Applied};
+use super::fetch::Fetcher;
+use super::site::{Site, is_transient, unavailable, unless_permanent};
+use super::{accounts, signer};
+use crate::error::{ApiError, ApiResult};
+use crate::server::federation::Work;
+use crate::server::state::{Gateway, Routes};
+use gaggle_federation::limits::DOCUMENT_BYTES_MAX;
+use gaggle_federation::{Activity, Document, Kind, authority};
+
+/// How long a write of another host may take to arrive, if an activity responds to it at once.
+const REPLICATION_WAIT: Duration = Duration::from_millis(500);
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/inbox", post(receive)).route("/ap/{user}/inbox", post(receive))
+}
+
+async fn receive(State(gateway): State<Arc<Gateway>>, request: Request) -> ApiResult {
+    let (site, (parts, body)) = (Site::required(&gateway).await?, request.into_parts());
+    let body = to_bytes(body, DOCUMENT_BYTES_MAX).await.map_err(ApiError::bad_request)?;
+    match Box::pin(accept(&site, &parts, body)).await {
+        Ok(()) => Ok(StatusCode::ACCEPTED.into_response()),
+        Err(error) if is_transient(&error) && !error.is_rate_limited() => Err(unavailable(error.message())),
+        Err(error) => Err(error),
+    }
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
+async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
+    let signature = signer::parse(site, parts, &body)?;
+    let activity = match gaggle_federation::parse(&body).map_err(ApiError::bad_request)? {
+        Document::Activity(activity) => activity,
+        Document::Unsupported(_) => return Ok(()),
+        _ => return Err(ApiError::bad_request("An inbox takes only activities")),
+    };
+    let fetcher = &mut Fetcher::new(site);
+    let sender = match signer::among_stored(site, &signature, Some(&activity.actor)).await? {
+        Some(sender) => sender,
+        // A server announces the end of an account to all that it knows, and its key is gone by then.
+        None if is_farewell(&activity) && accounts::stored(site, activity.actor.as_str()).await?.is_none() => {
+            return Ok(());
+        }
+        None => signer::fetch(fetcher, parts, &signature).await?,
+    };
+    let limited = site.federation.take(Work::Activity, authority(signature.key_id()));
+    limited.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))?;
+    if sender.state.is_suspended {
+        return Ok(());
+    }
+    if sender.actor.uri != activity.actor.as_str() {
+        return unless_permanent(activities::apply_forwarded(fetcher, &activity).await).map(drop);
+    }
+    if activities::apply(fetcher, &sender, &activity, Applied::Unknown).await? == Applied::Done {
+        return Ok(());
+    }
+    tokio::time::sleep(REPLICATION_WAIT).await;
+    // A host that is cut off cannot tell whether the others know more.
+    let error = site.not_found().await;
+    let sender = accounts::stored(site, &sender.actor.uri).await?.unwrap_or(sender);
+    let if_unknown = if error.is_not_found() { Applied::Done } else { Applied::Unknown };
+    match activities::apply(fetcher, &sender, &activity, if_unknown).await? {
+        Applied::Done => Ok(()),
+        Applied::Unknown => Err(error),
+    }
+}
+
+fn is_farewell(activity: &Activity) -> bool {
+    matches!(&activity.kind, Kind::Delete(object) if *object == activity.actor)
+}

@@ -1,0 +1,40 @@
+//! ActivityPub: the effects between the protocol (`gaggle_federation`) and the engine (`social::federation`).
+//!
+//! | module | job |
+//! |---|---|
+//! | [`site`] | the site's URIs, and what all other modules share |
+//! | [`fetch`], [`signer`] | signed requests for documents; who has signed a request |
+//! | [`accounts`], [`posts`] | store remote accounts and posts |
+//! | [`inbox`], [`activities`] | verify an activity, and apply it |
+//! | [`moves`] | moves followers to an account's successor |
+//! | [`resolve`], [`backfill`] | fetch what a user searches for or opens |
+//! | [`documents`], [`envelopes`] | local accounts, posts and activities as documents |
+//! | [`serve`] | the routes that other servers read |
+//! | [`delivery`] | sends the outbox |
+//! | [`sanctions`], [`upkeep`] | the site's identity, the rules for domains, and the expiry of remote posts |
+//!
+//! `docs/design/federation.md` explains the design, and `tests/it/federation` tests it between clusters.
+
+mod accounts;
+mod activities;
+pub(crate) mod backfill;
+mod delivery;
+mod documents;
+mod envelopes;
+mod fetch;
+mod inbox;
+pub(crate) mod moves;
+mod posts;
+pub(crate) mod resolve;
+mod sanctions;
+pub(crate) mod serve;
+mod signer;
+pub(crate) mod site;
+pub(crate) mod upkeep;
+
+use crate::server::state::Routes;
+
+/// The routes of inboxes and collections. Accounts and posts share their URLs with the web UI ([`serve::negotiate`]).
+pub(crate) fn routes() -> Routes {
+    inbox::routes().merge(serve::routes())
+}

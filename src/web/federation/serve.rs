@@ -1,0 +1,228 @@
+//! The documents that other servers read: actors, posts, collections and WebFinger.
+//!
+//! A signed request reads as its signer, so a private post reaches only its audience (P12). A site that anonymous clients
+//! may not read requires a signature, except for what is needed to check one.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, Request, State};
+use axum::http::request::Parts;
+use axum::http::{Method, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use serde_json::{Value as Json, json};
+
+use super::fetch::{Fetcher, is_activity_type};
+use super::site::Site;
+use super::{documents, signer};
+use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use crate::server::rate_limits::{Principal, address};
+use crate::server::state::{Gateway, Routes};
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_base::topology::Readers;
+use gaggle_client::token_key;
+use gaggle_client::v2::federation_model::{AccountState, Object};
+use gaggle_client::v2::{Client, PageOf, PostId, PostView, Query, Timeline};
+use gaggle_federation::discovery::Handle;
+use gaggle_federation::{MEDIA_TYPE, authority, outgoing};
+
+/// The posts on a page of an outbox, and the replies that are listed.
+const PAGE_POSTS: u32 = 20;
+const REPLIES_MAX: u32 = 100;
+
+pub(super) fn routes() -> Routes {
+    let of_server = async |State(gateway): State<Arc<Gateway>>, render: fn(&Site) -> Json| {
+        Site::when_ready(&gateway).await.map(|site| respond(render(&site))).ok_or_else(ApiError::not_found)
+    };
+    let outbox = |site: &Site| outgoing::inline_collection(&format!("{}/outbox", site.server_actor()), Vec::new());
+    Routes::new()
+        .route("/actor", get(move |gateway| of_server(gateway, documents::server_actor)))
+        .route("/actor/outbox", get(move |gateway| of_server(gateway, outbox)))
+        .route("/ap/{user}/{name}", get(collection))
+        .route("/ap/{user}/replies/{post}", get(replies))
+}
+
+fn respond(document: Json) -> Response {
+    let headers = [(header::CONTENT_TYPE, MEDIA_TYPE), (header::CACHE_CONTROL, "no-store"), (header::VARY, "Accept")];
+    (headers, outgoing::with_context(document).to_string()).into_response()
+}
+
+/// A middleware for the web UI: responds to a request for the document of an account or a post.
+pub(crate) async fn negotiate(State(gateway): State<Arc<Gateway>>, request: Request, next: Next) -> Response {
+    let accept = request.headers().get(header::ACCEPT).and_then(|accept| accept.to_str().ok()).unwrap_or_default();
+    let is_wanted =
+        request.method() == Method::GET && request.uri().path().starts_with("/@") && is_activity_type(accept);
+    if !is_wanted || gateway.federation.is_none() {
+        return next.run(request).await;
+    }
+    Box::pin(object(&gateway, &request.into_parts().0)).await.into_response()
+}
+
+/// The sender of a request.
+struct Reader {
+    site: Site,
+    user: UserId,
+    client: Client,
+}
+
+impl Reader {
+    async fn of(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult<Self> {
+        let (site, addr) =
+            (Site::required(gateway).await?, address(&parts.extensions, &parts.headers, &gateway.topology.web));
+        gateway.rate_limits.request(Principal::Address(addr))?;
+        let is_public = gateway.topology.readers == Readers::Everybody && !site.federation.config.is_allow_list;
+        let signer = async {
+            let signature = signer::parse(&site, parts, &[])?;
+            match signer::among_stored(&site, &signature, None).await? {
+                Some(account) => Ok(account),
+                // A server that is unknown here is in no audience, and may be waiting for this response to check our own request.
+                None if is_public => Err(ApiError::not_found()),
+                None => signer::fetch(&mut Fetcher::new(&site), parts, &signature).await,
+            }
+        };
+        match signer.await {
+            Ok(account) if !account.state.is_suspended => Ok(Self { user: account.user, client: account.client, site }),
+            Ok(_) => Err(ApiError::new(StatusCode::FORBIDDEN, "This site has suspended your account")),
+            Err(error) if is_public && (error.is_not_found() || error.is_unauthorized()) => Ok(Self {
+                user: UserId::NOBODY,
+                client: site.client.on_behalf_of(token_key(&format!("nobody at {addr}"))),
+                site,
+            }),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// A local account that other servers may know.
+    async fn account(&self, user: UserId) -> ApiResult<AccountState> {
+        let Some(state) = self.site.client.account_state(user).await?.filter(|state| state.profile.remote.is_none())
+        else {
+            return Err(self.site.not_found().await);
+        };
+        match (state.is_deleted, state.is_suspended) {
+            (true, _) => Err(ApiError::new(StatusCode::GONE, "This account was deleted")),
+            (false, true) => Err(ApiError::new(StatusCode::FORBIDDEN, "This account is suspended")),
+            (false, false) => self.site.check_settled(&state).await.map(|()| state),
+        }
+    }
+
+    /// The newest posts of a timeline before a timestamp, the newest first.
+    async fn page(&self, of: Timeline, before: Option<Hlc>, limit: u32) -> ApiResult<Vec<PostView>> {
+        let mut posts = self.client.page(of, PageOf::Newest { before }, limit).await?;
+        posts.sort_by_key(|post| std::cmp::Reverse(post.timestamp));
+        Ok(posts)
+    }
+
+    /// What a URL of the web UI names.
+    async fn named(&self, path: &str) -> ApiResult<Object> {
+        let base = self.site.base();
+        if let Some(object) = Object::of_local_uri(base, &format!("{base}{}", path.trim_end_matches("/activity"))) {
+            return Ok(object);
+        }
+        let path = path.trim_start_matches("/@");
+        let Some((_, id)) = path.split_once('/') else {
+            return Ok(Object::Account(self.client.profile(Some(path.to_owned())).await?.user));
+        };
+        let post = self.page(ids::post(id).ok_or_else(ApiError::not_found)?.timeline(), None, 1).await?.pop();
+        post.map(|post| Object::Post(post.post_id())).ok_or_else(ApiError::not_found)
+    }
+}
+
+async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
+    let (reader, path) = (Reader::of(gateway, parts).await?, parts.uri.path().replace("%7E", "~").replace("%7e", "~"));
+    let site = &reader.site;
+    let post = match reader.named(&path).await {
+        Ok(Object::Account(user)) => return Ok(respond(documents::actor(site, &reader.account(user).await?).await)),
+        Ok(Object::Post(post)) => site.client.federated_post(reader.user, post).await?,
+        Err(error) if error.is_not_found() => None,
+        Err(error) => return Err(error),
+    };
+    let Some(post) = post.filter(|post| post.details.remote().is_none()) else { return Err(site.not_found().await) };
+    let note = documents::note(site, &post).await?;
+    Ok(respond(if path.ends_with("/activity") { documents::create(&note) } else { outgoing::note(&note) }))
+}
+
+/// Whether a post may be listed for everybody.
+fn is_listed(post: &PostView) -> bool {
+    post.details.federated.is_some() && !post.visibility().is_restricted()
+}
+
+async fn collection(
+    State(gateway): State<Arc<Gateway>>,
+    Path((user, name)): Path<(String, String)>,
+    parts: Parts,
+) -> ApiResult {
+    let (reader, user) = (Reader::of(&gateway, &parts).await?, user.parse().map_err(|_| ApiError::not_found())?);
+    let (site, profile) = (&reader.site, reader.account(user).await?.profile);
+    let (id, by) = (site.collection(user, &name), format!("~{user}"));
+    let before = parts.uri.query().and_then(|query| query.strip_prefix("before=")).map(|id| id.parse().ok().map(Hlc));
+    let (timeline, before) = match (name.as_str(), before) {
+        ("followers", _) => return Ok(respond(outgoing::ordered_collection(&id, profile.followers.into(), None))),
+        ("following", _) => return Ok(respond(outgoing::ordered_collection(&id, profile.following.into(), None))),
+        ("outbox", None) => {
+            return Ok(respond(outgoing::ordered_collection(
+                &id,
+                profile.posts.into(),
+                Some(&format!("{id}?before=now")),
+            )));
+        }
+        ("outbox", Some(before)) => (Timeline::By(by), before),
+        ("featured", _) => (Timeline::PinnedBy(by), None),
+        (_, _) => return Err(ApiError::not_found()),
+    };
+    let (posts, mut notes) = (reader.page(timeline, before, PAGE_POSTS).await?, Vec::new());
+    for post in posts.iter().filter(|post| is_listed(post)) {
+        notes.push(documents::note(site, post).await?);
+    }
+    if name == "featured" {
+        return Ok(respond(outgoing::inline_collection(&id, notes.iter().map(outgoing::note).collect())));
+    }
+    let this = format!("{id}?{}", parts.uri.query().unwrap_or_default());
+    let next = posts.last().map(|last| format!("{id}?before={}", last.timestamp.hlc.0));
+    Ok(respond(outgoing::page(&this, &id, notes.iter().map(documents::create).collect(), next.as_deref())))
+}
+
+async fn replies(
+    State(gateway): State<Arc<Gateway>>,
+    Path((_, slug)): Path<(String, String)>,
+    parts: Parts,
+) -> ApiResult {
+    let (reader, post) =
+        (Reader::of(&gateway, &parts).await?, PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?);
+    if reader.site.client.federated_post(reader.user, post.clone()).await?.is_none() {
+        return Err(reader.site.not_found().await);
+    }
+    let thread = reader.page(Timeline::Thread(post.clone()), None, REPLIES_MAX).await?.into_iter();
+    let replies = thread.filter(|reply| reply.details.reply_to.as_ref() == Some(&post) && is_listed(reply));
+    let uris = replies.rev().filter_map(|reply| Some(reply.details.federated?.uri.into())).collect();
+    Ok(respond(outgoing::inline_collection(&reader.site.collection(post.author, &format!("replies/{slug}")), uris)))
+}
+
+/// The WebFinger response for a handle or an actor's URI. It needs no signature on any site.
+pub(crate) async fn webfinger(site: &Site, resource: &str) -> ApiResult<Json> {
+    let domain = authority(&site.identity.url);
+    let is_ours = |handle: &Handle| handle.domain == domain || site.gateway.base_of_host(&handle.domain).is_some();
+    let name = match Object::of_local_uri(site.base(), resource).and_then(Object::into_account) {
+        Some(user) => format!("~{user}"),
+        None => Handle::parse(resource).filter(is_ours).ok_or_else(ApiError::not_found)?.username,
+    };
+    let (name, uri, page) = if name == documents::SERVER_NAME {
+        (name, site.server_actor(), site.base().to_owned())
+    } else {
+        let found = site.client.profiles(Query::Profiles(vec![name.replace('.', "~")])).await?.pop();
+        let Some(profile) = found else { return Err(site.not_found().await) };
+        Reader { site: site.clone(), user: UserId::NOBODY, client: site.client.clone() }.account(profile.user).await?;
+        let page = format!("{}/@{}", site.base(), profile.name.to_ascii_lowercase());
+        (documents::username(&profile.name), site.account_uri(profile.user), page)
+    };
+    Ok(json!({
+        "subject": format!("acct:{name}@{domain}"),
+        "aliases": [page, uri],
+        "links": [
+            {"rel": "http://webfinger.net/rel/profile-page", "type": "text/html", "href": page},
+            {"rel": "self", "type": MEDIA_TYPE, "href": uri},
+        ],
+    }))
+}

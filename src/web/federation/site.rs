@@ -1,0 +1,145 @@
+//! A gateway that is ready to federate, and the URIs of its site. None of them follows a request's `Host`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use url::Url;
+
+use crate::error::{ApiError, ApiResult};
+use crate::server::federation::{Federation, Identity, Loaded, Rules};
+use crate::server::state::Gateway;
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Wall, micros};
+use gaggle_client::v2::Client;
+use gaggle_client::v2::federation_model::{AccountState, Registration, account_uri};
+use gaggle_engine::jobs::Reach;
+
+/// How long a request waits for a site that has just turned federation on.
+const READY_WAIT: Duration = Duration::from_secs(10);
+/// A new account is published once every host knows it, or after this time, because a host may stay down for days.
+const NAME_SETTLES: Duration = Duration::from_secs(3_600);
+
+/// The state that one request or one round of a background task uses.
+#[derive(Clone)]
+pub(crate) struct Site {
+    pub(crate) gateway: Arc<Gateway>,
+    pub(crate) federation: Arc<Federation>,
+    pub(crate) identity: Arc<Identity>,
+    pub(crate) rules: Arc<Rules>,
+    /// Acts as the operators.
+    pub(crate) client: Client,
+}
+
+/// The error after which other servers try again. They take most others as final.
+pub(crate) fn unavailable(message: impl Into<String>) -> ApiError {
+    ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
+}
+
+/// Whether the same request may succeed later.
+pub(crate) fn is_transient(error: &ApiError) -> bool {
+    !error.is_client_error() || error.is_rate_limited()
+}
+
+/// Turns an error that a retry would get too into `None`.
+pub(crate) fn unless_permanent<T>(result: ApiResult<T>) -> ApiResult<Option<T>> {
+    match result {
+        Err(error) if !is_transient(&error) => {
+            tracing::debug!(error = error.message(), "something of another server is ignored");
+            Ok(None)
+        }
+        result => result.map(Some),
+    }
+}
+
+impl Site {
+    /// `None` if federation is off or not ready yet.
+    pub(crate) fn of(gateway: &Arc<Gateway>) -> Option<Self> {
+        let federation = Arc::clone(gateway.federation.as_ref()?);
+        let Loaded { identity, rules } = federation.loaded()?;
+        Some(Self { gateway: Arc::clone(gateway), federation, identity, rules, client: gateway.client() })
+    }
+
+    /// [`Self::of`], after a short wait if federation has only just been turned on.
+    pub(crate) async fn when_ready(gateway: &Arc<Gateway>) -> Option<Self> {
+        let _ = tokio::time::timeout(READY_WAIT, gateway.federation.as_ref()?.wait_until_loaded()).await;
+        Self::of(gateway)
+    }
+
+    /// For requests of other servers. A gateway without the setting may only have missed it so far.
+    pub(crate) async fn required(gateway: &Arc<Gateway>) -> ApiResult<Self> {
+        Self::when_ready(gateway).await.ok_or_else(|| unavailable("This site does not federate at the moment"))
+    }
+
+    pub(crate) fn base(&self) -> &str {
+        &self.identity.base
+    }
+
+    pub(crate) fn now(&self) -> Wall {
+        self.client.cluster_time()
+    }
+
+    pub(crate) fn is_local(&self, url: &Url) -> bool {
+        gaggle_federation::same_origin(url, &self.identity.url)
+    }
+
+    /// Rejects a URL of a server that the site does not talk to.
+    pub(crate) fn check(&self, url: &Url) -> ApiResult<()> {
+        let message = || format!("This site does not federate with {}", url.origin().ascii_serialization());
+        let is_allowed = !self.is_local(url) && self.federation.allows(&self.rules, url);
+        if is_allowed { Ok(()) } else { Err(ApiError::new(StatusCode::FORBIDDEN, message())) }
+    }
+
+    pub(super) fn account_uri(&self, user: UserId) -> String {
+        account_uri(self.base(), user)
+    }
+
+    /// The URL of an account's inbox, or of one of its collections.
+    pub(super) fn collection(&self, user: UserId, name: &str) -> String {
+        format!("{}/ap/{user}/{name}", self.base())
+    }
+
+    /// The actor that signs the site's fetches.
+    pub(super) fn server_actor(&self) -> String {
+        format!("{}/actor", self.base())
+    }
+
+    /// The headers that sign a request as an actor.
+    pub(super) fn sign(
+        &self,
+        actor: &str,
+        method: &str,
+        url: &Url,
+        body: Option<&[u8]>,
+    ) -> ApiResult<axum::http::HeaderMap> {
+        let (key, now) = (&self.identity.key, self.now().0 / 1_000_000);
+        let headers = gaggle_federation::signature::sign(key, &key_id(actor), method, url, body, now);
+        let header = |(name, value): (&str, String)| {
+            Ok((name.parse().map_err(ApiError::internal)?, value.parse().map_err(ApiError::internal)?))
+        };
+        headers.into_iter().map(header).collect()
+    }
+
+    /// The error for something that this host does not know: 404, unless it is cut off from most hosts, which may.
+    pub(super) async fn not_found(&self) -> ApiError {
+        let hosts = self.client.status().await.map(|status| status.hosts).unwrap_or_default();
+        match Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len()) {
+            Reach::Majority => ApiError::not_found(),
+            Reach::Isolated => unavailable("This host cannot reach most other hosts. Try again later"),
+        }
+    }
+
+    /// Rejects a new account whose name a merge may still change. Other servers keep a handle for days.
+    pub(super) async fn check_settled(&self, account: &AccountState) -> ApiResult<()> {
+        let Registration(entry, at) = account.registration;
+        let is_old = self.now().0.abs_diff(at.wall().0) > micros(NAME_SETTLES);
+        if is_old || self.client.status().await?.hosts.iter().all(|host| host.vector.holds(entry)) {
+            return Ok(());
+        }
+        Err(unavailable("This account is new, and not all hosts know it yet. Try again later"))
+    }
+}
+
+pub(super) fn key_id(actor: &str) -> String {
+    format!("{actor}#main-key")
+}

@@ -1,0 +1,137 @@
+//! The background work of federation. Every gateway reads the site's identity and rules, and the first one does the rest.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::site::{Site, unavailable};
+use super::{delivery, sanctions};
+use crate::error::{ApiError, ApiResult};
+use crate::readiness::leader;
+use crate::server::federation::Federation;
+use crate::server::state::Gateway;
+use gaggle_base::id::ProcessId;
+use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_client::LocalStatus;
+use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
+use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, operator_id};
+use gaggle_engine::jobs::Reach;
+use gaggle_federation::signature::SigningKey;
+
+/// The pause between two checks of who leads, and after an error.
+const PAUSE: Duration = Duration::from_millis(500);
+/// The pause between two reads of the rules, for each 500 of them.
+const RELOAD_PAUSE: Duration = Duration::from_secs(2);
+/// The longest pause between two passes over the remote accounts and posts.
+const PASS_PAUSE_MAX: Duration = Duration::from_secs(3_600);
+/// How long a gateway without the setting waits before it turns federation off. A host that was down gets it meanwhile.
+const TURN_OFF_WAIT: Duration = Duration::from_secs(20);
+
+/// Runs until the process ends, or on a site that does not federate until the cluster has noted that.
+pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
+    let Some(federation) = gateway.federation.clone() else { return turn_off(&gateway.client(), me).await };
+    let lead = async {
+        loop {
+            until_leader_is(me, Leader::This).await;
+            tokio::select! {
+                () = until_leader_is(me, Leader::Another) => {}
+                () = repeat("cannot deliver to other servers", async || delivery::run(&gateway).await) => {}
+                () = repeat("cannot maintain remote accounts and posts", async || maintain(&gateway).await) => {}
+            }
+        }
+    };
+    tokio::join!(lead, repeat("federation is not ready", async || reload(&gateway.client(), &federation, me).await));
+}
+
+/// Which gateway leads.
+#[derive(PartialEq)]
+enum Leader {
+    This,
+    Another,
+}
+
+async fn is_leader(me: ProcessId) -> bool {
+    LocalStatus::get().cluster().await.and_then(|health| leader(&health)) == Some(me)
+}
+
+async fn until_leader_is(me: ProcessId, wanted: Leader) {
+    while is_leader(me).await != (wanted == Leader::This) {
+        sleep(PAUSE).await;
+    }
+}
+
+/// Runs a step again and again. An error is logged when it first occurs.
+async fn repeat<F: Future<Output = ApiResult<()>>>(problem: &'static str, step: impl Fn() -> F) {
+    let mut logged = None;
+    loop {
+        let error = step().await.err().map(|error| error.message().to_owned());
+        if let Some(error) = &error {
+            if logged.as_ref() != Some(error) {
+                tracing::info!(error, "{problem}");
+            }
+            sleep(PAUSE).await;
+        }
+        logged = error;
+    }
+}
+
+async fn reload(client: &Client, federation: &Federation, me: ProcessId) -> ApiResult<()> {
+    if federation.reload(client).await? {
+        let rules = federation.loaded().map_or(0, |loaded| loaded.rules.len());
+        sleep(RELOAD_PAUSE * u32::try_from(1 + rules / 500).unwrap_or(1)).await;
+    } else if is_leader(me).await {
+        turn_on(client, federation).await?;
+    } else {
+        sleep(PAUSE).await;
+    }
+    Ok(())
+}
+
+/// Pins the site's URL and key, once, and makes new posts federate.
+async fn turn_on(client: &Client, federation: &Federation) -> ApiResult<()> {
+    if client.record::<FederationSite>(SITE_KEY).await?.is_none() {
+        // Two sides of a partition must not both publish a key.
+        let hosts = client.status().await?.hosts;
+        if Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len()) != Reach::Majority {
+            return Err(unavailable("most hosts must be up to create the site's key"));
+        }
+        let key = tokio::task::spawn_blocking(SigningKey::generate).await.map_err(ApiError::internal)?;
+        let site = FederationSite { url: federation.config.url.clone(), key: key.map_err(ApiError::internal)? };
+        client.put_record(SITE_KEY, &site).await?;
+    }
+    Ok(client.write_all(vec![Operation::set_own(Collection::Federating, Value::On)]).await?)
+}
+
+async fn turn_off(client: &Client, me: ProcessId) {
+    loop {
+        sleep(TURN_OFF_WAIT).await;
+        let is_done = match client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await {
+            Ok(Value::On) if is_leader(me).await => {
+                client.write_all(vec![Operation::set_own(Collection::Federating, Value::Off)]).await.is_ok()
+            }
+            Ok(value) => value != Value::On,
+            // An older cluster has never federated.
+            Err(error) => matches!(error, gaggle_client::ClientError::Refused(error) if error.code.may_need_upgrade()),
+        };
+        if is_done {
+            return;
+        }
+    }
+}
+
+/// One pass over the remote accounts and posts, and the pause after it. A change of the rules ends the pause.
+async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
+    let site = Site::required(gateway).await?;
+    let max_age = site.federation.config.post_max_age;
+    sanctions::apply_to_all(&site).await?;
+    let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(Wall(site.now().0.saturating_sub(micros(max_age)))));
+    while let Some(start) = from {
+        from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
+    }
+    let next = Instant::now() + (max_age / 10).min(PASS_PAUSE_MAX);
+    while Instant::now() < next && Site::of(gateway).is_some_and(|now| now.rules == site.rules) {
+        sleep(PAUSE).await;
+    }
+    Ok(())
+}

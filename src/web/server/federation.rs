@@ -1,0 +1,162 @@
+//! What a gateway knows of federation: the site's identity, the admins' rules for domains, and its rate limits.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, watch};
+use tokio::time::Instant;
+use url::Url;
+
+use gaggle_base::budget::Budget;
+use gaggle_base::id::UserId;
+use gaggle_base::topology::FederationConfig;
+use gaggle_client::ClientError;
+use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, Severity};
+use gaggle_client::v2::{Client, Collection, RecordKey, Value, key_of, operator_id};
+use gaggle_federation::authority;
+use gaggle_federation::signature::SigningKey;
+
+/// Documents that a gateway fetches at a time.
+const FETCHES_MAX: usize = 128;
+
+/// The site as other servers know it.
+pub(crate) struct Identity {
+    /// The base of its URIs, without a slash at the end.
+    pub(crate) base: Arc<str>,
+    pub(crate) url: Url,
+    pub(crate) key: SigningKey,
+    pub(crate) public_pem: String,
+}
+
+/// The rules by domain.
+#[derive(Default, PartialEq, Eq)]
+pub(crate) struct Rules(BTreeMap<String, DomainRule>);
+
+impl Rules {
+    /// The rule for `host` or `host:port`: its own, or that of its nearest parent domain.
+    pub(crate) fn of(&self, domain: &str) -> Option<&DomainRule> {
+        let host = domain.rsplit_once(':').filter(|_| !domain.ends_with(']')).map_or(domain, |(host, _)| host);
+        let parents = std::iter::successors(Some(host.trim_end_matches('.')), |name| Some(name.split_once('.')?.1));
+        std::iter::once(domain).chain(parents).find_map(|name| self.0.get(name))
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+}
+
+/// What a gateway has last read from the cluster.
+#[derive(Clone)]
+pub(crate) struct Loaded {
+    pub(crate) identity: Arc<Identity>,
+    pub(crate) rules: Arc<Rules>,
+}
+
+/// Work that only a limited number of requests may cause.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Work {
+    /// An activity of a domain.
+    Activity,
+    /// The fetch of a key that is unknown, or has failed.
+    KeyFetch,
+    /// The fetch of a profile's posts or a post's replies.
+    Backfill,
+}
+
+/// The state of a gateway on a site that federates.
+pub(crate) struct Federation {
+    pub(crate) config: FederationConfig,
+    pub(crate) fetches: Semaphore,
+    loaded: watch::Sender<Option<Loaded>>,
+    started: Instant,
+    budgets: Mutex<[Budget<UserId>; 3]>,
+}
+
+impl Federation {
+    pub(super) fn new(config: FederationConfig) -> Self {
+        let minute = Duration::from_secs(60);
+        let activities = Budget::new(config.activities_per_minute.into(), minute);
+        Self {
+            config,
+            fetches: Semaphore::new(FETCHES_MAX),
+            loaded: watch::Sender::new(None),
+            started: Instant::now(),
+            budgets: Mutex::new([activities, Budget::new(10, minute), Budget::new(1, 15 * minute)]),
+        }
+    }
+
+    /// `None` until the cluster has an identity, and marks new posts as federated.
+    pub(crate) fn loaded(&self) -> Option<Loaded> {
+        self.loaded.borrow().clone()
+    }
+
+    /// Completes once [`Self::loaded`] has a value.
+    pub(crate) async fn wait_until_loaded(&self) {
+        let _ = self.loaded.subscribe().wait_for(Option::is_some).await;
+    }
+
+    /// Reads the identity and the rules again. Returns whether the cluster is ready to federate.
+    pub(crate) async fn reload(&self, client: &Client) -> Result<bool, ClientError> {
+        let is_on = client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? == Value::On;
+        let Some(site) = client.record::<FederationSite>(SITE_KEY).await?.filter(|_| is_on) else { return Ok(false) };
+        let invalid = || ClientError::Protocol("the site's identity for federation is invalid".into());
+        let key = SigningKey::from_pkcs8(&site.key).map_err(|_| invalid())?;
+        let url = Url::parse(&site.url).map_err(|_| invalid())?;
+        let identity = Arc::new(Identity { base: site.url.into(), url, public_pem: key.public_pem(), key });
+        let rules =
+            client.records::<DomainRule>().await?.into_iter().map(|rule| (rule.value.domain.clone(), rule.value));
+        self.loaded.send_replace(Some(Loaded { identity, rules: Arc::new(Rules(rules.collect())) }));
+        Ok(true)
+    }
+
+    /// How far the site federates with a domain.
+    pub(crate) fn severity(&self, rules: &Rules, domain: &str) -> Severity {
+        match rules.of(domain).map(|rule| rule.severity) {
+            Some(Severity::Allow) => Severity::Allow,
+            _ if self.config.is_allow_list => Severity::Suspend,
+            severity => severity.unwrap_or(Severity::Allow),
+        }
+    }
+
+    /// Whether the site may talk to the server of a URL.
+    pub(crate) fn allows(&self, rules: &Rules, url: &Url) -> bool {
+        (self.config.allows_http || url.scheme() == "https")
+            && self.severity(rules, authority(url)) != Severity::Suspend
+    }
+
+    /// Counts some work for a domain or a URI, or returns the time to wait.
+    pub(crate) fn take(&self, work: Work, name: &str) -> Result<(), Duration> {
+        let now = gaggle_base::time::Instant::default() + self.started.elapsed();
+        self.budgets.lock().unwrap_or_else(PoisonError::into_inner)[work as usize].take(now, key_of(name), 1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nearest_rule_applies() {
+        let rule = |domain: &str| {
+            let (public_comment, private_comment) = Default::default();
+            let (domain, severity) = (domain.to_owned(), Severity::Suspend);
+            let rule = DomainRule {
+                domain,
+                severity,
+                rejects_media: false,
+                rejects_reports: false,
+                public_comment,
+                private_comment,
+            };
+            (rule.domain.clone(), rule)
+        };
+        let rules = Rules(["spam.example", "good.spam.example", "shared.example:8443"].map(rule).into());
+        let nearest = |domain| rules.of(domain).map(|rule| rule.domain.as_str());
+        assert_eq!(nearest("a.b.spam.example:444"), Some("spam.example"));
+        assert_eq!(nearest("spam.example."), Some("spam.example"));
+        assert_eq!(nearest("www.good.spam.example"), Some("good.spam.example"));
+        assert_eq!(nearest("shared.example:8443"), Some("shared.example:8443"));
+        assert_eq!([nearest("shared.example"), nearest("notspam.example")], [None, None]);
+    }
+}
