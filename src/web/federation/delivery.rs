@@ -162,7 +162,7 @@ impl Sender {
                 };
                 let inboxes = prepared.inboxes.get(&server).map_or(&[][..], Vec::as_slice);
                 let origin = inboxes.first().map(|inbox| inbox.origin().ascii_serialization());
-                (server, origin, attempt(&site, outgoing.actor, inboxes, &prepared.bodies).await)
+                (server, origin, attempt(&site, &envelopes::actor(&site, &outgoing), inboxes, &prepared.bodies).await)
             });
         }
     }
@@ -197,11 +197,11 @@ async fn prepare(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Pre
 }
 
 /// Sends each document to each inbox of one server. An inbox that refuses it does not keep it from the others.
-async fn attempt(site: &Site, actor: UserId, inboxes: &[Url], bodies: &[Vec<u8>]) -> Attempt {
-    let (actor, mut result) = (site.account_uri(actor), Attempt::Skipped);
+async fn attempt(site: &Site, actor: &str, inboxes: &[Url], bodies: &[Vec<u8>]) -> Attempt {
+    let mut result = Attempt::Skipped;
     for inbox in inboxes {
         for body in bodies {
-            let sent = send(site, &actor, inbox, body).await;
+            let sent = send(site, actor, inbox, body).await;
             if matches!(sent, Attempt::Failed(..) | Attempt::Postponed) {
                 return sent;
             }

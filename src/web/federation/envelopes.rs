@@ -10,7 +10,8 @@ use super::site::Site;
 use crate::error::ApiResult;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
-use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, post_uri};
+use gaggle_client::v2::admin_model::Report;
+use gaggle_client::v2::federation_model::{Activity, FederationQuery, Object, Outgoing, Toggle, post_uri};
 use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility};
 use gaggle_federation::outgoing;
 
@@ -25,8 +26,17 @@ struct Envelope<'a> {
 
 /// The documents of the activity with this key; none if it is obsolete.
 pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Vec<Json>> {
-    let envelope = Envelope { site, key, outgoing, actor: site.account_uri(outgoing.actor) };
+    let envelope = Envelope { site, key, outgoing, actor: actor(site, outgoing) };
     Ok(envelope.documents().await?.into_iter().map(outgoing::with_context).collect())
+}
+
+/// The URI of the actor that signs an activity.
+pub(super) fn actor(site: &Site, outgoing: &Outgoing) -> String {
+    if matches!(outgoing.activity, Activity::Report(_)) {
+        site.server_actor()
+    } else {
+        site.account_uri(outgoing.actor)
+    }
 }
 
 impl Envelope<'_> {
@@ -84,6 +94,7 @@ impl Envelope<'_> {
                 account().await?.and_then(|state| state.migration.moved_to).map(|target| with_target(moved, target))
             }
             Activity::DeleteAccount => Some(self.broadcast("Delete", self.actor.clone().into(), Visibility::Public)),
+            Activity::Report(key) => self.report(*key).await?,
             Activity::Vote(post) => return self.votes(post).await,
         }))
     }
@@ -127,6 +138,18 @@ impl Envelope<'_> {
         };
         let follow = outgoing::activity("Follow", &request, &follower, self.actor.clone().into(), &[], &[]);
         Ok(Some(outgoing::activity(kind, &self.id(kind, self.key), &self.actor, follow, &[follower], &[])))
+    }
+
+    async fn report(&self, key: UserId) -> ApiResult<Option<Json>> {
+        let client = &self.site.client;
+        let report = client.account_record(self.outgoing.actor, Collection::Report, RecordKey::Id(key)).await?;
+        let Some(Report { account, posts, comment, .. }) = report.get() else { return Ok(None) };
+        let objects = [Object::Account(account)].into_iter().chain(posts.into_iter().map(Object::Post)).collect();
+        let uris: Vec<Option<String>> = client.federation(FederationQuery::Uris(objects)).await?;
+        let uris = uris.into_iter().flatten().collect();
+        let mut flag = outgoing::activity("Flag", &self.id("Flag", self.key), &self.actor, uris, &[], &[]);
+        flag["content"] = comment.into();
+        Ok(Some(flag))
     }
 
     /// One `Create` for each chosen option.

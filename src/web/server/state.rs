@@ -57,7 +57,7 @@ pub(crate) struct Gateway {
     pub(crate) topology_file: PathBuf,
     pub(crate) files: Files,
     pub(crate) outbound: Outbound,
-    /// Set if the site federates.
+    /// Set if the site federates. A drill does not, because it would act in the name of the original.
     pub(crate) federation: Option<Arc<Federation>>,
     /// Whether it fetches the previews of links.
     pub(crate) has_link_previews: bool,
@@ -109,7 +109,7 @@ impl Gateway {
             files,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
-            federation: settings.federation.clone().map(Federation::new).map(Arc::new),
+            federation: settings.federation.clone().filter(|_| !settings.is_drill).map(Federation::new).map(Arc::new),
             push_key: KeyCache::default(),
             started: Instant::now(),
             names,

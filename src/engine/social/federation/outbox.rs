@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::replica::rows::Rows;
 use crate::social::context::Context;
+use crate::social::model::admin::Report;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Activity, Outgoing, Toggle};
 use crate::social::model::payload::Payload;
@@ -61,7 +62,7 @@ fn is_sent(collection: Collection) -> bool {
         Block, Boost, Follow, FollowActivity, FollowApproval, Like, Migration, Pin, PollEnd, Remove, Suspend, Vote,
     };
     matches!(collection, Follow | Block | Like | Boost | Pin | Vote | PollEnd | Remove | Suspend)
-        || matches!(collection, FollowActivity | FollowApproval | Migration)
+        || matches!(collection, FollowActivity | FollowApproval | Migration | Collection::ForwardedReport)
         || PROFILE.contains(&collection)
 }
 
@@ -122,6 +123,10 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
             broadcast(cx, new(cx, owner, toggle(cx, record, Toggle::Boost(post.clone())), [post.author]))
         }),
         (Collection::FollowApproval, RecordKey::Account(follower), _) => to(Activity::Accept, *follower),
+        (Collection::ForwardedReport, RecordKey::Id(id), Value::On) => {
+            let report = remote::value(rows, owner, Collection::Report, key).get::<Report>();
+            report.and_then(|report| to(Activity::Report(*id), report.account))
+        }
         (Collection::Vote, RecordKey::Post(post), _) => to(Activity::Vote(post.clone()), post.author),
         // Other servers read pins from a public collection.
         (Collection::Pin, RecordKey::Post(post), _) if posts::audience(rows, post).is_none() => {

@@ -151,7 +151,7 @@ fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<S
             (None, false)
         }
         Activity::Pin(_) | Activity::Unpin(_) | Activity::UpdateProfile | Activity::Move => (None, false),
-        Activity::DeleteAccount => (None, false),
+        Activity::DeleteAccount | Activity::Report(_) => (None, false),
     };
     let audience = post.map(|post| (post.author, posts::audience(rows, post)));
     let may_get = |user: &UserId| {

@@ -386,6 +386,8 @@ collections! {
     ServerStatus: Id, typed::<ServerStatus>(), Operators, Cluster, ("store", "stored"), limits::VERSION_11;
     /// The aliases of a local account, and where it has moved.
     Migration: Own, typed::<remote::Migration>(), Owner(ANY), Local, ("move", "moved"), limits::VERSION_11;
+    /// Sends one of the owner's reports to the server of the reported account, without the owner's name.
+    ForwardedReport: Id, Toggle, Owner(ANY), Local, ("forward", "forwarded"), limits::VERSION_11;
     /// The description of a remote account. Only remote accounts write this collection and the next four.
     RemoteActor: Own, large::<remote::RemoteActor>(), Owner(ANY), Local, ("describe", "described"), limits::VERSION_11;
     /// A remote account's handle, by its hash.

@@ -270,6 +270,9 @@ pub enum Activity {
     Move,
     #[n(12)]
     DeleteAccount,
+    /// Forwards the report with this key. The site signs it, so that the reporter stays unknown.
+    #[n(13)]
+    Report(#[n(0)] UserId),
 }
 
 /// The hash of a server's scheme, host and port.
