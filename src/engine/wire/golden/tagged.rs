@@ -175,6 +175,7 @@ fn responses() -> Vec<QueryResponse> {
         extras: None,
         mentions: None,
         date: None,
+        remote: None,
     };
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
     let item = ExportItem {

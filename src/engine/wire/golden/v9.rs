@@ -76,6 +76,7 @@ fn responses() -> Vec<Sample> {
     let accepted = Accepted { entry: entry(3), hlc: Hlc(400), user: user(), name: "a".into() };
     let written = Written { accepted, copies: 2, ack: AckLevel::Peer, host: host() };
     let outcome = Outcome {
+        next: None,
         unchanged: Some(Refusal::new(ErrorCode::AlreadyJoined, "done")),
         query: Some(Query::Profile(None)),
         rendered: Some(QueryResponse::Value(Value::On)),
