@@ -4,6 +4,9 @@
 //! only itself. An activity leaves the store only after every server has taken it or it is given up. A gateway that takes
 //! over therefore repeats some activities, and misses none.
 
+#[cfg(test)]
+mod simulation;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -29,8 +32,14 @@ const DELAY_AFTER: Duration = Duration::from_secs(5);
 const REWRITE_AFTER: Duration = Duration::from_secs(60);
 /// The shortest time between two writes of a server's status: while it fails, and while it works.
 const STATUS_AFTER: [Duration; 2] = [Duration::from_secs(60), Duration::from_secs(3_600)];
-/// Delayed activities in memory. Further ones wait in the store.
-const DELAYED_MAX: usize = 250_000;
+/// The entries of all queues in memory. Further delayed activities wait in the store.
+const LOAD_MAX: usize = 1_000_000;
+/// The number of queue entries that take as much memory as an activity.
+const ITEM_LOAD: usize = 3;
+/// The first activities of each queue stay in memory in any case, so that the backlog of a dead server displaces no other.
+const QUEUE_KEPT: usize = 100;
+/// No pause between two attempts is as long as this.
+const PAUSE_LIMIT: Duration = limits::DAY.saturating_mul(2);
 /// Characters of a stored error.
 const ERROR_CHARS_MAX: usize = 300;
 
@@ -99,6 +108,10 @@ struct Server {
     failures: u32,
     rejections: u32,
     not_before: Wall,
+    /// Whether the pause is due to an activity that lets the others pass, and so does not apply to them.
+    may_be_passed: bool,
+    /// Its time in [`Deliveries::ready`].
+    ready_at: Option<Wall>,
     status: ServerStatus,
     /// What the store has, and since when.
     stored: Option<(Wall, ServerStatus)>,
@@ -108,6 +121,17 @@ impl Server {
     /// Its index in [`SENDING_MAX`].
     fn class(&self) -> usize {
         usize::from(self.failures > 0)
+    }
+
+    /// The time of its next attempt, if it has work and no request under way.
+    fn next_attempt(&self) -> Option<Wall> {
+        let (passes, _) = self.queue.first().filter(|_| self.sending.is_none())?;
+        Some(if self.may_be_passed && *passes == 0 { Wall(0) } else { self.not_before })
+    }
+
+    /// Whether an activity is among the first of its queue.
+    fn needs_soon(&self, key: UserId) -> bool {
+        self.sending.iter().chain(self.queue.iter().take(QUEUE_KEPT)).any(|(_, queued)| *queued == key)
     }
 
     fn current_status(&self) -> ServerStatus {
@@ -130,7 +154,7 @@ fn after(time: Wall, pause: Duration) -> Wall {
 }
 
 /// The state of the gateway that delivers.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Deliveries {
     items: BTreeMap<UserId, Item>,
     servers: BTreeMap<ServerId, Server>,
@@ -139,6 +163,9 @@ pub struct Deliveries {
     sending: [usize; 2],
     /// The activities with a `write_at`.
     unstored: BTreeSet<(Wall, UserId)>,
+    /// The entries of all queues.
+    queued: usize,
+    load_max: usize,
 }
 
 impl Deliveries {
@@ -148,7 +175,23 @@ impl Deliveries {
             let (id, failures) = (ServerId::of(&status.origin), u32::from(status.failing_since.is_some()));
             (id, Server { failures, stored: Some((now, status.clone())), status, ..Server::default() })
         };
-        Self { servers: statuses.into_iter().map(server).collect(), ..Self::default() }
+        let (items, ready, sending, unstored) = Default::default();
+        let servers = statuses.into_iter().map(server).collect();
+        Self { items, servers, ready, sending, unstored, queued: 0, load_max: LOAD_MAX }
+    }
+
+    fn is_full(&self) -> bool {
+        self.queued + ITEM_LOAD * self.items.len() >= self.load_max
+    }
+
+    /// Updates a server's place in `ready`.
+    fn schedule(&mut self, id: ServerId) {
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let (ready, next) = (&mut self.ready[server.class()], server.next_attempt());
+        if let Some(at) = std::mem::replace(&mut server.ready_at, next) {
+            ready.remove(&(at, id));
+        }
+        ready.extend(next.map(|at| (at, id)));
     }
 
     /// An activity that has been added, and is not finished in the store.
@@ -165,9 +208,10 @@ impl Deliveries {
 
     /// Adds a delayed activity. After a takeover these come first, to keep the order.
     pub fn add_delayed(&mut self, key: UserId, mut outgoing: Outgoing) {
-        if self.items.len() < DELAYED_MAX {
-            let servers = outgoing.servers.take().into_iter().flatten().collect();
-            self.add(key, outgoing, servers);
+        let servers = outgoing.servers.take().unwrap_or_default();
+        let has_few = |id: &ServerId| self.servers.get(id).is_none_or(|server| server.queue.len() < QUEUE_KEPT);
+        if !self.is_full() || servers.iter().any(has_few) {
+            self.add(key, outgoing, servers.into_iter().collect());
         }
     }
 
@@ -176,26 +220,24 @@ impl Deliveries {
             return;
         }
         for id in &waiting {
-            let server = self.servers.entry(*id).or_default();
-            server.queue.insert((0, key));
-            if server.sending.is_none() {
-                self.ready[server.class()].insert((server.not_before, *id));
-            }
+            self.servers.entry(*id).or_default().queue.insert((0, key));
+            self.schedule(*id);
         }
+        self.queued += waiting.len();
         self.items.insert(key, Item { outgoing, waiting, write_at: None });
     }
 
     /// Starts an attempt, if one is due. Each must be ended with [`Self::finish`].
     pub fn poll_send(&mut self, now: Wall) -> Option<(ServerId, UserId)> {
         // A time beyond the longest pause was set while the clock was ahead.
-        let is_due = |(at, _): &&(Wall, ServerId)| *at <= now || *at > after(now, limits::DAY.saturating_mul(2));
+        let is_due = |(at, _): &&(Wall, ServerId)| *at <= now || *at > after(now, PAUSE_LIMIT);
         let due = |class: usize| self.ready[class].first().filter(is_due).or(self.ready[class].last().filter(is_due));
         let has_slot = |class: &usize| self.sending[*class] < SENDING_MAX[*class];
         let (class, next) = (0..SENDING_MAX.len()).filter(has_slot).find_map(|class| Some((class, *due(class)?)))?;
         self.ready[class].remove(&next);
         let server = self.servers.get_mut(&next.1)?;
         let first = *server.queue.first()?;
-        server.sending = Some(first);
+        (server.sending, server.ready_at) = (Some(first), None);
         self.sending[class] += 1;
         Some((next.1, first.1))
     }
@@ -207,13 +249,19 @@ impl Deliveries {
         self.sending[server.class()] -= 1;
         server.status.origin = origin.unwrap_or_else(|| std::mem::take(&mut server.status.origin));
         if let Attempt::Refused(error) | Attempt::Rejected(error) | Attempt::Failed(error, _) = &attempt {
+            // Nothing is known of a time without attempts, so an earlier failure does not count towards giving up.
+            if server.status.last_error.as_ref().is_some_and(|(at, _)| now > after(*at, PAUSE_LIMIT)) {
+                (server.failures, server.status.failing_since) = (0, None);
+            }
             server.status.last_error = Some((now, error.chars().take(ERROR_CHARS_MAX).collect()));
         }
+        server.may_be_passed &= attempt == Attempt::Skipped;
         let mut ended = vec![sent];
         match attempt {
             Attempt::Skipped => {}
             Attempt::Postponed => (ended, server.not_before) = (Vec::new(), after(now, Duration::from_secs(1))),
             Attempt::Delivered | Attempt::Refused(_) => {
+                server.not_before = server.not_before.min(now);
                 (server.failures, server.rejections, server.status.failing_since) = (0, 0, None);
                 server.status.last_success =
                     server.status.last_success.max((attempt == Attempt::Delivered).then_some(now));
@@ -223,9 +271,8 @@ impl Deliveries {
         for queued in &ended {
             server.queue.remove(queued);
         }
-        if !server.queue.is_empty() {
-            self.ready[server.class()].insert((server.not_before, id));
-        }
+        self.queued -= ended.len();
+        self.schedule(id);
         for (_, key) in ended {
             let Some(item) = self.items.get_mut(&key) else { continue };
             item.waiting.remove(&id);
@@ -246,6 +293,7 @@ impl Deliveries {
         let pause = Duration::from_secs(BACKOFF.pause(server.failures).max(asked)).min(limits::DAY);
         (server.not_before, server.failures) = (after(now, pause), server.failures.saturating_add(1));
         server.rejections = if matches!(attempt, Attempt::Rejected(_)) { server.rejections + 1 } else { 0 };
+        server.may_be_passed = server.rejections == REJECTIONS_MAX || (server.rejections > 0 && sent.0 > 0);
         if server.rejections == REJECTIONS_MAX {
             server.queue.remove(&sent);
             server.queue.insert((sent.0 + 1, sent.1));
@@ -296,18 +344,20 @@ impl Deliveries {
                 return;
             }
         };
-        let is_full = self.items.len() > DELAYED_MAX;
+        let is_full = self.is_full();
         // More servers may have taken it during the write.
         let Some(item) = self.items.get_mut(&key).filter(|item| item.waiting.len() == servers) else { return };
         if let Some(planned) = item.write_at.take() {
             self.unstored.remove(&(planned, key));
         }
-        let is_busy = |id: &ServerId| {
-            self.servers.get(id).is_some_and(|one| one.queue.first().is_some_and(|first| first.1 == key))
-        };
+        let is_busy = |id: &ServerId| self.servers.get(id).is_some_and(|server| server.needs_soon(key));
         if servers == 0 || (is_full && !item.waiting.iter().any(is_busy)) {
             for id in self.items.remove(&key).into_iter().flat_map(|item| item.waiting) {
-                self.servers.entry(id).or_default().queue.retain(|(_, queued)| *queued != key);
+                let queue = &mut self.servers.entry(id).or_default().queue;
+                if !queue.remove(&(0, key)) {
+                    queue.retain(|(_, queued)| *queued != key);
+                }
+                self.queued -= 1;
             }
         }
     }
