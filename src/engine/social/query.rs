@@ -48,13 +48,14 @@ pub struct QueryRequest {
 impl QueryRequest {
     /// Evaluates the query on one consistent view of the rows.
     pub fn evaluate(&self, rows: &dyn Rows) -> Result<QueryResponse, Refusal> {
-        self.evaluate_with(rows, None).map(|response| dates::annotate(rows, response))
+        self.evaluate_with(rows, None).map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 
     /// [`Self::evaluate`] with fewer lookups, if the query is for a timeline.
     #[doc(hidden)]
     pub fn evaluate_cached(&self, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
-        self.evaluate_with(rows, cache.refresh(rows)).map(|response| dates::annotate(rows, response))
+        self.evaluate_with(rows, cache.refresh(rows))
+            .map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 
     fn evaluate_with(&self, rows: &dyn Rows, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {

@@ -9,6 +9,7 @@ use crate::social::model::admin::Role;
 use crate::social::model::collection::Collection;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::moderation;
+use crate::social::tables::names;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -30,7 +31,10 @@ pub(crate) fn check_offer(cx: Context<'_>) -> Result<(), Refusal> {
     if is_new { Ok(()) } else { Err(bad_request("only the first account of a new site is offered the admin role")) }
 }
 
-/// Rejects a role for a deleted account.
+/// Rejects a role for a deleted or remote account.
 pub(crate) fn check_grant(cx: Context<'_>, user: UserId) -> Result<(), Refusal> {
+    if names::is_remote(cx.rows, user) {
+        return Err(bad_request("an account of another server cannot have a role"));
+    }
     if cx.is_import() { Ok(()) } else { moderation::check_not_deleted(cx.rows, user) }
 }

@@ -21,9 +21,10 @@ impl Writer<'_> {
         let user = request.authorize(&self.commit.rows, &self.commit.meta().vector)?;
         let mut plan = if let Action::Receive(received) = &*request.command.0 {
             let StoredFacts { view, now, .. } = self.facts(user);
-            inbox::plan(Sender { view, user, now }, &request.id, received)?
+            inbox::plan(Sender { view, user, now, is_cut_off: request.rules.is_cut_off }, &request.id, received)?
         } else if let Action::ExpireRemote(from, before) = *request.command.0 {
-            return self.expire_remote(&request.id, from, before);
+            // A user of an unreachable host may have touched any post.
+            return self.expire_remote(&request.id, from, if request.rules.is_cut_off { from } else { before });
         } else {
             commands::plan(&mut self.facts(user), &request.id, &request.command.0)?
         };

@@ -36,7 +36,10 @@ impl Writer<'_> {
     pub(super) fn expire(&mut self, keep: &RetentionLimits) -> WriteOutcome {
         let commit = &mut self.commit;
         // The limit is on the site's own posts. Otherwise other servers could displace them.
-        let keep = &RetentionLimits { posts: keep.posts.map(|max| max + posts::remote_count(&commit.rows)), ..*keep };
+        let keep = &RetentionLimits {
+            posts: keep.posts.map(|max| max.saturating_add(posts::remote_count(&commit.rows))),
+            ..*keep
+        };
         let result = commit.trim(keep).and_then(|()| {
             let Ok(id) = retention::REQUEST.parse::<RequestId>() else { return Ok(()) };
             retention::expired(&commit.rows, keep, commit.wall).into_iter().try_for_each(

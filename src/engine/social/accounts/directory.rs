@@ -68,7 +68,10 @@ fn with_rarest_term(rows: &dyn Rows, words: &[&str]) -> Option<Vec<UserId>> {
     let all = words.iter().flat_map(|word| terms(word)).take(limits::SEARCH_WORDS_MAX);
     let mut lists: Vec<_> = all.map(|term| (derived.ids(Index::Term(term)), Vec::new())).collect();
     // With n matches, the index reads n accounts, and a scan reads page * accounts / n.
-    for _ in 0..=(limits::ANSWER_PEOPLE_MAX * to_usize(rows.count(Table::Names))).isqrt() {
+    let names = rows.count(Table::Names);
+    // Only the index has remote accounts.
+    let least = if rows.count(Table::Users) > names { limits::FEDERATION_ACCOUNTS_SCANNED } else { 0 };
+    for _ in 0..=(limits::ANSWER_PEOPLE_MAX * to_usize(names)).isqrt().max(least) {
         for (rest, found) in &mut lists {
             let Some(user) = rest.next() else { return Some(std::mem::take(found)) };
             found.push(user);

@@ -6,6 +6,7 @@ mod reports;
 mod site;
 
 use crate::social::dates::annotate;
+use crate::social::federation::size::fit;
 use crate::social::model::admin::Event;
 use crate::social::model::admin_views::{EventView, Listing};
 use crate::social::model::collection::Collection;
@@ -31,14 +32,14 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         }
         AdminQuery::Accounts(filter, range) => Value::of(&annotate(view.rows, accounts::list(view, filter, *range))),
         AdminQuery::Reports(filter, range) => {
-            Value::of(&annotate(view.rows, reports::list(view, filter, *range, None)))
+            Value::of(&annotate(view.rows, fit(reports::list(view, filter, *range, None))))
         }
         AdminQuery::ReportsAt(filter, range, now) => {
-            Value::of(&annotate(view.rows, reports::list(view, filter, *range, Some(*now))))
+            Value::of(&annotate(view.rows, fit(reports::list(view, filter, *range, Some(*now)))))
         }
         AdminQuery::Log(range) => Value::of(&log(view, *range)),
         AdminQuery::Removed(moderator, range) => {
-            Value::of(&annotate(view.rows, posts::removed(view, *moderator, *range)))
+            Value::of(&annotate(view.rows, fit(posts::removed(view, *moderator, *range))))
         }
         AdminQuery::Post(moderator, at) => Value::of(&annotate(view.rows, posts::at(view, *moderator, *at)?)),
     }))

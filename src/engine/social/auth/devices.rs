@@ -152,7 +152,8 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             if names::registration(cx.rows, UserId::of(&cx.key)).is_some() {
                 return reject(ErrorCode::OtherName, "this key has an account of its own: log in with a new key");
             }
-            if code.starts_with(GRANT) && cx.rules.source != Source::Door {
+            // Only its server acts for a remote account, whatever recovery code an admin creates.
+            if names::is_remote(cx.rows, user) || (code.starts_with(GRANT) && cx.rules.source != Source::Door) {
                 return Err(wrong_code());
             }
             if request.collection == Collection::Password {

@@ -138,6 +138,10 @@ pub(crate) fn open(view: View<'_>, now: Wall) -> Vec<OpenInvite> {
 /// Rejects the recovery of a deleted account, and the cancellation of an invite that is used up.
 pub(crate) fn check_write(cx: Context<'_>, hash: UserId, value: &Value) -> Result<(), Refusal> {
     if *value != Value::Off {
+        // A lockout would revoke the key with which gateways store what the account sends.
+        if names::is_remote(cx.rows, hash) {
+            return Err(bad_request("an account of another server has no credentials here"));
+        }
         return moderation::check_not_deleted(cx.rows, hash);
     }
     let name = |user| names::shown_or_id(cx.rows, user);

@@ -24,7 +24,8 @@ pub(crate) fn step(view: View<'_>, from: Hlc, before: Hlc) -> (Vec<PostId>, Opti
         let row = item.row(view.rows)?;
         let row = PostRow::decode(&row)?;
         let id = PostId { author: item.user, request: row.cause.request.clone() };
-        (!concerns_local_account(view.rows, &row) && !is_touched(view, &id)).then_some(id)
+        let is_new = row.extension.federated.as_ref().and_then(|one| one.fetched) >= Some(before.wall());
+        (!is_new && !concerns_local_account(view.rows, &row) && !is_touched(view, &id)).then_some(id)
     });
     (expired.collect(), items.next().map(|item| item.timestamp.hlc))
 }
@@ -37,8 +38,9 @@ fn concerns_local_account(rows: &dyn Rows, post: &PostRow<'_>) -> bool {
 }
 
 /// Whether its author has pinned a post, or a local account has marked it, voted in it, replied to it or quoted it.
+/// A post that moderators have removed stays too: it would be fetched again under a new id, and be visible.
 fn is_touched(view: View<'_>, post: &PostId) -> bool {
-    use Collection::{Bookmark, Boost, Like, Pin, Vote};
+    use Collection::{Bookmark, Boost, Like, Pin, Remove, Vote};
     let (rows, key) = (view.rows, RecordKey::Post(post.clone()));
     let is_local = |user: UserId| !names::is_remote(rows, user);
     let is_marked = |collection| {
@@ -50,6 +52,6 @@ fn is_touched(view: View<'_>, post: &PostId) -> bool {
         found
     };
     let referring = [Topic::RepliesTo(post.clone()), Topic::QuotesOf(post.clone())].map(Source::all);
-    [Like, Bookmark, Boost, Vote, Pin].into_iter().any(is_marked)
+    [Like, Bookmark, Boost, Vote, Pin, Remove].into_iter().any(is_marked)
         || Merged::new(view, &referring, None).any(|item| is_local(item.user))
 }

@@ -7,8 +7,10 @@
 //! | [`outbox`] | adds an activity to the transaction of each write that other servers must learn of |
 //! | [`reads`] | what gateways need to send, verify and serve |
 //! | [`expiry`] | finds the remote posts that no local user has touched |
+//! | [`size`] | keeps responses with long remote posts and profiles within a frame |
 //! | `jobs::delivery` | decides what is sent when |
 
 pub(crate) mod expiry;
 pub(crate) mod outbox;
 pub(crate) mod reads;
+pub(crate) mod size;

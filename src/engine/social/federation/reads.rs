@@ -10,6 +10,7 @@ use crate::social::model::federation::{
     AccountState, Activity, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount,
     SanctionState, Toggle, account_uri,
 };
+use crate::social::model::post::PostId;
 use crate::social::model::query::Scope;
 use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
 use crate::social::model::remote::{RemoteEmoji, remote_id};
@@ -58,6 +59,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
 fn lookup(view: View<'_>, base: &str, uri: &str) -> Option<Object> {
     let rows = view.rows;
     match Object::of_local_uri(base, uri) {
+        Some(Object::Account(user) | Object::Post(PostId { author: user, .. })) if names::is_remote(rows, user) => None,
         Some(Object::Account(user)) => names::registration(rows, user).map(|_| Object::Account(user)),
         Some(Object::Post(post)) => remote::federated(rows, &post).map(|_| Object::Post(post)),
         None => {

@@ -6,9 +6,9 @@ use minicbor::{Decode, Encode};
 
 use super::account::Profile;
 use super::admin::Report;
+use super::key::key_of;
 use super::poll::Poll;
 use super::post::{PostId, Presentation, Visibility};
-use super::record::key_of;
 use super::remote::{Body, BodyPart, Migration, RemoteActor, RemoteContent, RemotePost, RemoteTally};
 use gaggle_base::id::{EntryId, PostText, UserId};
 use gaggle_base::limits;
@@ -138,7 +138,7 @@ pub enum Received {
     Delete(#[n(0)] String),
     #[n(3)]
     Toggle(#[n(0)] String, #[n(1)] Toggle),
-    /// Undoes a toggle. If the activity did not say what that was, it must have arrived already.
+    /// Undoes a toggle. The activity need not say what that was.
     #[n(4)]
     Undo(#[n(0)] String, #[n(1)] Option<Toggle>),
     /// Accepts the follow request of a local account.

@@ -24,6 +24,7 @@ pub mod federation;
 pub mod files;
 pub(crate) mod host;
 pub mod job;
+mod key;
 pub mod numbered;
 pub mod operation;
 pub mod payload;

@@ -304,6 +304,11 @@ impl Post {
     /// The post after an edit.
     #[must_use]
     pub(crate) fn revised(mut self, change: &Change) -> Self {
+        // Two hosts may have stored the edits of a remote post in the wrong order.
+        let versions = change.federated.as_deref().zip(self.extension.federated.as_deref());
+        if versions.is_some_and(|(new, current)| new.is_outdated_by(current)) {
+            return self;
+        }
         if let Some(attachments) = &change.attachments {
             let is_dropped = |files: &&MediaFiles| attachments.iter().all(|kept| kept.files != **files);
             let replaced: Vec<MediaFiles> = self.media_files().filter(is_dropped).cloned().collect();

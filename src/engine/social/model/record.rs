@@ -12,6 +12,7 @@ pub use super::collection::OperatorRecord;
 use super::collection::{Collection, KeyType, ValueType};
 use super::files::MediaId;
 use super::job::ScheduledPost;
+pub use super::key::key_of;
 use super::post::PostId;
 use super::preview::LinkPreview;
 use super::tagged::{self, positional};
@@ -32,11 +33,6 @@ pub fn operator_key() -> PublicKey {
 /// The owner of the operators' records. With one owner, the latest change by any operator wins.
 pub fn operator_id() -> UserId {
     UserId::of(&operator_key())
-}
-
-/// The key of an [`OperatorRecord`] that is known by a name.
-pub fn key_of(name: impl AsRef<[u8]>) -> UserId {
-    UserId::of(&PublicKey(blake3::derive_key("gaggle record keys", name.as_ref())))
 }
 
 /// An [`OperatorRecord`] as it is read.

@@ -6,7 +6,7 @@
 use minicbor::bytes::ByteVec;
 use minicbor::{Decode, Encode};
 
-use super::record::key_of;
+use super::key::key_of;
 use super::tagged;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
@@ -70,6 +70,16 @@ pub struct Federated {
     /// Set if another server wrote it.
     #[n(1)]
     pub remote: Option<RemotePost>,
+    /// When a remote post was stored, if it is listed at an earlier date. Its retention counts from then.
+    #[n(2)]
+    pub fetched: Option<Wall>,
+}
+
+impl Federated {
+    /// Whether both are versions of a remote post, and this one is not the later one by its server's clock.
+    pub(super) fn is_outdated_by(&self, other: &Self) -> bool {
+        self.remote.as_ref().zip(other.remote.as_ref()).is_some_and(|(own, other)| own.updated <= other.updated)
+    }
 }
 
 /// What only a remote post has.

@@ -57,7 +57,7 @@ fn of_remote(cx: Context<'_>, requested: Option<&Federated>) -> Result<Option<Bo
 }
 
 fn of_local(rows: &dyn Rows, text: &PostText) -> Box<Federated> {
-    Box::new(Federated { mentions: mentioned(rows, text).into_iter().collect(), remote: None })
+    Box::new(Federated { mentions: mentioned(rows, text).into_iter().collect(), ..Federated::default() })
 }
 
 /// The known remote accounts that a text mentions.

@@ -199,7 +199,11 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         // lock on the other side of a partition.
         (true, _) | (false, Locked) => is_import,
         // An undo may overtake what it undoes.
-        (false, Follow | Block | Collection::Like | Collection::Boost) if cx.is_remote() => true,
+        (false, Follow | Block | Collection::Like | Collection::Boost | Collection::FollowActivity)
+            if cx.is_remote() =>
+        {
+            true
+        }
         // The other side of a partition may hold the grant.
         (false, Collection::Role) => is_import || is_cut_off,
         // Apps take "nothing to do" as done, and so does whoever clears a text. But a host that is cut off may lack a write.

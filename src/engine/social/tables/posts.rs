@@ -125,7 +125,7 @@ pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
             }
         }
     }
-    if let Some(Federated { mentions, remote: Some(remote) }) = post.extension.federated.as_deref() {
+    if let Some(Federated { mentions, remote: Some(remote), .. }) = post.extension.federated.as_deref() {
         topics.extend([Topic::Remote, Topic::Uri(remote.key)]);
         topics.extend(mentions.iter().copied().filter(|_| post.extension.audience.is_none()).map(Topic::Inbox));
     }

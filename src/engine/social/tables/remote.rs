@@ -53,7 +53,7 @@ fn assemble<T: for<'a> Decode<'a, ()>>(rows: &dyn Rows, owner: UserId, body: &Bo
 }
 
 /// What a viewer gets of a federated post. If a part is missing, the HTML is empty, and clients show the plain text.
-pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote }: &Federated) -> FederatedView {
+pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote, .. }: &Federated) -> FederatedView {
     let remote = remote.as_ref().map(|remote| assemble::<RemoteContent>(rows, post.author, &remote.body));
     let remote = remote.map(Option::unwrap_or_default);
     let uri = match &remote {

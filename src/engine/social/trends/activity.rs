@@ -18,7 +18,7 @@ use gaggle_base::time::{DAY, Wall, micros};
 /// The weeks that the activity covers.
 const WEEKS: u16 = 12;
 
-/// The unrestricted posts, their authors and the registrations of each week, the current one first. That also gets what is
+/// The local unrestricted posts, their authors and the registrations of each week, the current one first. That also gets what is
 /// dated after it.
 pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
     let current = week_of(now);
@@ -37,7 +37,8 @@ fn add_scanned(view: View<'_>, activity: &mut [Activity], current: u16) {
     view.rows.descend(Table::Posts, &[], &[], &mut |key, value| {
         let Some(item) = view.item(Table::Posts, key, value) else { return Walk::On };
         let Some(week) = activity.get_mut(age(item.timestamp.hlc)) else { return Walk::Stop };
-        if let Some(row) = PostRow::decode(value).filter(|row| row.extension.audience.is_none())
+        if let Some(row) =
+            PostRow::decode(value).filter(|row| row.extension.audience.is_none() && !row.extension.is_remote())
             && !hidden.has_post(&PostId { author: item.user, request: row.cause.request })
         {
             week.posts += 1;

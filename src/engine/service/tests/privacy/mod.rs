@@ -3,6 +3,7 @@
 mod admittance;
 mod clocks;
 mod conversations;
+mod federation;
 mod follows;
 mod hiding;
 mod imported;

@@ -1,6 +1,6 @@
 //! Creates and updates remote accounts.
 
-use super::{Sender, id_of, remove_parts};
+use super::steps::{Sender, id_of, remove_parts};
 use crate::social::commands::plan::{Condition, Plan};
 use crate::social::context::bad_request;
 use crate::social::model::collection::Collection;

@@ -6,29 +6,22 @@
 
 mod accounts;
 mod posts;
+mod steps;
+
+pub(crate) use steps::Sender;
+use steps::{id_of, name};
 
 use super::plan::{Condition, Plan};
 use crate::replica::requests::RequestRow;
 use crate::replica::{keys, rows};
-use crate::social::auth::credentials::derived_id;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::PostId;
 use crate::social::model::record::{RecordKey, Value, key_of};
-use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
-use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::time::Wall;
-
-/// The account whose activity is planned, and all that the host holds.
-#[derive(Clone, Copy)]
-pub(crate) struct Sender<'a> {
-    pub(crate) view: View<'a>,
-    pub(crate) user: UserId,
-    pub(crate) now: Wall,
-}
+use gaggle_base::id::RequestId;
 
 /// Plans the command with this id.
 pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> Result<Plan, Refusal> {
@@ -43,6 +36,10 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
                 // The first step keeps a late original out. The second wins if another host has taken that already.
                 plan.push_as(id_of("ap", uri), set(&toggle, Value::Off), Condition::UnlessDone);
                 plan.push_as(id_of("undo", uri), set(&toggle, Value::Off), Condition::UnlessDone);
+            } else {
+                // The original has not arrived. A write without an effect takes its id.
+                let op = Operation::set_account(Collection::FollowActivity, name(sender.user), Value::Off);
+                plan.push_as(id_of("ap", uri), op, Condition::UnlessDone);
             }
         }
         Received::Accept(follower) => {
@@ -64,14 +61,6 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
     Ok(plan)
 }
 
-fn id_of(purpose: &'static str, uri: &str) -> RequestId {
-    derived_id(purpose, key_of(uri))
-}
-
-fn name(user: UserId) -> String {
-    format!("~{user}")
-}
-
 fn set(toggle: &Toggle, value: Value) -> Operation {
     match toggle {
         Toggle::Follow(user) => Operation::set_account(Collection::Follow, name(*user), value),
@@ -82,23 +71,23 @@ fn set(toggle: &Toggle, value: Value) -> Operation {
 }
 
 fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) {
+    let is_stored = |purpose| RequestRow::<Payload>::get(sender.view.rows, sender.user, &id_of(purpose, uri)).is_some();
     plan.push_as(id_of("ap", uri), set(toggle, Value::On), Condition::UnlessDone);
     match toggle {
-        // Each write of this is accepted again: a server repeats a follow if it has lost the response.
-        Toggle::Follow(user) => {
+        // Each write of this is accepted again: a server repeats a follow if it has lost the response. A late repeat of one
+        // that is undone must not replace the URI of the next.
+        Toggle::Follow(user) if !is_stored("undo") => {
             let op = Operation::set_account(Collection::FollowActivity, name(*user), Value::of(&uri));
             plan.push_derived(op, Condition::Always);
         }
         // The other server has ended the follows in both directions.
-        Toggle::Block(user)
-            if RequestRow::<Payload>::get(sender.view.rows, sender.user, &id_of("ap", uri)).is_none() =>
-        {
+        Toggle::Block(user) if !is_stored("ap") => {
             plan.push_derived(Operation::RemoveFollower(name(*user)), Condition::UnlessDone);
             if sender.view.is_on(sender.user, Collection::Follow, &RecordKey::Account(*user)) {
                 plan.push_derived(Operation::unfollow(name(*user)), Condition::UnlessDone);
             }
         }
-        Toggle::Block(_) | Toggle::Like(_) | Toggle::Boost(_) => {}
+        Toggle::Follow(_) | Toggle::Block(_) | Toggle::Like(_) | Toggle::Boost(_) => {}
     }
 }
 
@@ -119,14 +108,4 @@ fn stored_toggle(sender: Sender<'_>, uri: &str) -> Option<Toggle> {
     ];
     let collection: Collection = rows::decode_first(&row.subject)?;
     toggles.into_iter().find(|(of, _)| *of == collection)?.1
-}
-
-/// Removes parts that nothing refers to any more.
-fn remove_parts(plan: &mut Plan, parts: impl IntoIterator<Item = UserId>) {
-    for key in parts {
-        plan.push_derived(
-            Operation::set(Collection::RemotePart, RecordKey::Id(key), Value::Off),
-            Condition::UnlessDone,
-        );
-    }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Sender, remove_parts};
+use super::steps::{Sender, name, remove_parts};
 use crate::replica::payload::KnownRevision;
 use crate::social::auth::credentials::derived_id;
 use crate::social::commands::plan::{Condition, Plan};
@@ -15,7 +15,7 @@ use crate::social::model::post::{Change, NewPost, PostId, Revision};
 use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::model::remote::Federated;
 use crate::social::posts::polls;
-use crate::social::tables::{posts, remote};
+use crate::social::tables::{names, posts, remote};
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -35,36 +35,46 @@ fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
 
 pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
     let (rows, id) = (sender.view.rows, post_id(sender, draft.post.key));
-    let mentions: BTreeSet<UserId> = draft.mentions.iter().copied().filter(|user| *user != sender.user).collect();
-    let mentions = Vec::from_iter(mentions.into_iter().take(limits::POST_RECIPIENTS_MAX));
-    let federated = Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(draft.post.clone()) }));
-    let presentation = Some(Box::new(draft.presentation.clone()));
+    let (mentions, presentation) = (mentions(sender, draft), Some(Box::new(draft.presentation.clone())));
+    let federated =
+        |fetched| Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(draft.post.clone()), fetched }));
+    let edit = |plan: &mut Plan, poll, fetched| {
+        let (text, presentation, federated) = (Some(draft.text.clone()), presentation.clone(), federated(fetched));
+        let change = Change { text, presentation, poll, federated, ..Change::default() };
+        let version = key_of([&draft.post.key.0[..], &draft.post.updated.unwrap_or(Wall(0)).0.to_be_bytes()].concat());
+        let op = Operation::Revision(Revision { post: id.clone(), change });
+        plan.push_as(derived_id("edit", version), op, Condition::Always);
+    };
     // The acknowledgement of a repeat waits for the replicas of the first attempt.
     plan.omitted.push(id.request.clone());
     if posts::request(rows, &id).is_none() {
+        let (poll, fetched) = (poll(draft, draft.backdated.unwrap_or(sender.now)), draft.backdated.map(|_| sender.now));
         let post = NewPost {
             created: draft.backdated.map(Hlc::at),
             reply_to: draft.parent.clone(),
-            presentation,
+            presentation: presentation.clone(),
             visibility: Some(draft.visibility),
-            to: mentions.iter().filter(|_| draft.visibility.is_restricted()).map(|user| super::name(*user)).collect(),
-            poll: poll(draft, draft.backdated.unwrap_or(sender.now)),
+            to: mentions.iter().filter(|_| draft.visibility.is_restricted()).copied().map(name).collect(),
+            poll: poll.clone(),
             quote: draft.quote.clone(),
-            federated,
+            federated: federated(fetched),
             ..NewPost::new(draft.text.clone())
         };
         plan.push_as(id.request.clone(), Operation::Post(post), Condition::Always);
+        // An unreachable host may have stored an earlier version, whose entry would replace this one.
+        if sender.is_cut_off && draft.post.updated.is_some() {
+            edit(plan, poll, fetched);
+        }
     } else if let Some(((at, _), stored)) = posts::find(rows, &id).zip(remote::federated(rows, &id)) {
         if draft.post.updated <= stored.remote.and_then(|stored| stored.updated) {
             let used = remote::parts_of(rows, &id);
             remove_parts(plan, draft.post.body.parts.iter().copied().filter(|key| !used.contains(key)));
         } else {
-            let poll = poll(draft, at.hlc.wall()).or_else(|| polls::find(rows, &id).map(|_| Box::default()));
-            let change = Change { text: Some(draft.text.clone()), presentation, poll, federated, ..Change::default() };
-            let version =
-                key_of([&draft.post.key.0[..], &draft.post.updated.unwrap_or(Wall(0)).0.to_be_bytes()].concat());
-            let op = Operation::Revision(Revision { post: id.clone(), change });
-            plan.push_as(derived_id("edit", version), op, Condition::Always);
+            edit(
+                plan,
+                poll(draft, at.hlc.wall()).or_else(|| polls::find(rows, &id).map(|_| Box::default())),
+                stored.fetched,
+            );
         }
     } else {
         return remove_parts(plan, draft.post.body.parts.iter().copied());
@@ -74,6 +84,15 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
     {
         plan.push_derived(Operation::set_post(Collection::RemoteTally, id, Value::of(tally)), Condition::Always);
     }
+}
+
+/// As many of the mentioned accounts as a post may have, sorted. Local ones are preferred, because they would miss the post.
+fn mentions(sender: Sender<'_>, draft: &RemoteDraft) -> Vec<UserId> {
+    let others = draft.mentions.iter().copied().filter(|user| *user != sender.user);
+    let ranked = BTreeSet::from_iter(others.map(|user| (names::is_remote(sender.view.rows, user), user)));
+    let mut kept = Vec::from_iter(ranked.into_iter().take(limits::POST_RECIPIENTS_MAX).map(|(_, user)| user));
+    kept.sort_unstable();
+    kept
 }
 
 /// The poll of a post with this date. One without an end stays open for as long as ours may.

@@ -118,7 +118,11 @@ impl Keys {
         let is_removed = records::has_owner(rows, Collection::Remove, &id);
         let is_hidden = is_removed || is_suspended(rows, author);
         self.push_unless([Index::Account(author).count(Count::Posts)], || is_removed);
-        self.push_unless([weekly(&week(at), Count::Posts), Index::WeeklyPosts(author).key(&week(at))], || is_hidden);
+        if !post.extension.is_remote() {
+            self.push_unless([weekly(&week(at), Count::Posts), Index::WeeklyPosts(author).key(&week(at))], || {
+                is_hidden
+            });
+        }
         self.push_unless(post.reply_to.iter().map(|parent| Index::Post(parent).count(Count::Replies)), || is_hidden);
         let day = day_of(at.hlc.wall());
         for (hash, (kind, _)) in trend_names(post) {

@@ -1,0 +1,190 @@
+//! Received activities, the outbox and the expiry of remote posts, as a gateway drives them.
+
+mod expiry;
+mod inbox;
+mod outbox;
+mod simulation;
+mod stored;
+
+use minicbor::Decode;
+
+use super::*;
+use crate::social::commands::stored::{CommandRequest, Performed};
+use crate::social::context::{AdmissionRules, Source};
+use crate::social::model::command::Action;
+use crate::social::model::federation::{
+    Activity, ActorDraft, FederationQuery, FederationSite, Object, Outgoing, Page, Received, RemoteDraft, SITE_KEY,
+    Toggle, account_uri, post_uri,
+};
+use crate::social::model::post::Presentation;
+use crate::social::model::record::RecordKey;
+use crate::social::model::remote::{Body, BodyPart, RemoteActor, RemoteContent, RemotePost, remote_id, remote_key};
+use crate::social::tables::derived;
+use gaggle_base::id::PublicKey;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
+
+const BASE: &str = "https://here.example";
+const NOW: u64 = 1_780_000_000_000_000;
+const DAY: u64 = 86_400_000_000;
+
+/// A remote account, by its name. Each has a server of its own.
+#[derive(Debug, Clone, Copy)]
+struct Remote<'a>(&'a str);
+
+/// Follows Ann.
+const EVE: Remote<'static> = Remote("eve");
+/// Follows nobody.
+const FAY: Remote<'static> = Remote("fay");
+
+impl Remote<'_> {
+    fn url(self, path: &str) -> String {
+        format!("https://{}.example/{path}", self.0)
+    }
+
+    fn id(self) -> UserId {
+        remote_id(&self.url("actor"))
+    }
+
+    fn key(self) -> PublicKey {
+        remote_key(&self.url("actor"))
+    }
+
+    fn handle(self) -> String {
+        format!("{0}@{0}.example", self.0)
+    }
+
+    fn actor(self) -> ActorDraft {
+        let (uri, handle, inbox) = (self.url("actor"), self.handle(), self.url("inbox"));
+        let actor = RemoteActor { uri, handle, inbox, ..RemoteActor::default() };
+        ActorDraft { actor, display_name: None, about: None, indexable: true }
+    }
+
+    /// A public post whose URI has this path.
+    fn note(self, path: &str, words: &str) -> RemoteDraft {
+        let mut draft = RemoteDraft {
+            post: RemotePost { key: UserId::NOBODY, updated: None, body: Body::default() },
+            text: text(words),
+            presentation: Presentation::default(),
+            visibility: Visibility::Public,
+            mentions: Vec::new(),
+            parent: None,
+            quote: None,
+            poll: None,
+            backdated: None,
+        };
+        assert_eq!(draft.set_content(&self.content(path, words)), Some(Vec::new()));
+        draft
+    }
+
+    fn content(self, path: &str, html: &str) -> RemoteContent {
+        RemoteContent { uri: self.url(path), html: html.to_owned(), ..RemoteContent::default() }
+    }
+}
+
+/// A host at version 11 that holds what `first` does, if there is one, and has its derived rows.
+fn current(name: &str, first: Option<&Host>) -> Host {
+    let mut host = Host::new(name, first.map_or(NOW, |first| first.wall.0));
+    host.write(Write::RaiseVersion(limits::VERSION_11));
+    first.into_iter().for_each(|first| host.pull(first));
+    while derived::is_due(&host.rows, limits::VERSION_11) {
+        host.write(Write::Index);
+    }
+    host
+}
+
+/// A site that federates, with Ann, Bob and Cat.
+fn site() -> Host {
+    let mut host = current("a", None);
+    for (who, name) in [(ANN, "ann"), (BOB, "bob"), (CAT, "cat")] {
+        host.register(who, name);
+    }
+    let identity = Value::of(&FederationSite { url: BASE.to_owned(), key: vec![1] });
+    host.run_as_operator(Operation::set(Collection::FederationSite, RecordKey::Id(SITE_KEY), identity));
+    host.run_as_operator(Operation::set_own(Collection::Federating, Value::On));
+    host
+}
+
+/// [`site`] with Eve and Fay, and an empty outbox.
+fn connected() -> Host {
+    let mut host = site();
+    [EVE, FAY].into_iter().for_each(|remote| host.meet(remote));
+    host.receive(EVE, Received::Toggle(EVE.url("follow"), Toggle::Follow(user(ANN))));
+    assert_eq!(host.drain(), [(Activity::Accept, vec![EVE.url("inbox")])]);
+    host
+}
+
+impl Host {
+    /// Sends a command as a gateway does.
+    fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
+        let (id, rules) =
+            (self.fresh_id().parse().unwrap(), AdmissionRules { source: Source::Door, ..self.rules.clone() });
+        let outcome = self.write(Write::Command(CommandRequest { key, id, command: action.into(), rules }));
+        let WriteOutcome::Command(result) = outcome else { panic!("not a result") };
+        result
+    }
+
+    #[track_caller]
+    fn receive(&mut self, from: Remote<'_>, received: Received) {
+        self.perform(from.key(), Action::Receive(received)).unwrap();
+    }
+
+    #[track_caller]
+    fn meet(&mut self, remote: Remote<'_>) {
+        self.receive(remote, Received::Actor(Box::new(remote.actor())));
+    }
+
+    #[track_caller]
+    fn store_parts(&mut self, from: Remote<'_>, parts: Vec<BodyPart>) {
+        for (key, bytes) in parts {
+            let op = Operation::set(Collection::RemotePart, RecordKey::Id(key), Value::of(&bytes));
+            let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
+            let request =
+                OperationRequest::from_parts(from.key(), self.fresh_id().parse().unwrap(), op, rules, Scope::All);
+            assert!(matches!(self.write(Write::Operation(request)), WriteOutcome::Request(Ok(_))));
+        }
+    }
+
+    /// Stores a remote post with this content, and returns its id.
+    #[track_caller]
+    fn store_with(&mut self, from: Remote<'_>, mut draft: RemoteDraft, content: &RemoteContent) -> PostId {
+        self.store_parts(from, draft.set_content(content).unwrap());
+        self.receive(from, Received::Post(Box::new(draft)));
+        self.lookup(&content.uri).and_then(Object::into_post).unwrap()
+    }
+
+    #[track_caller]
+    fn store(&mut self, from: Remote<'_>, path: &str, change: impl FnOnce(&mut RemoteDraft)) -> PostId {
+        let mut draft = from.note(path, path);
+        change(&mut draft);
+        self.store_with(from, draft, &from.content(path, path))
+    }
+
+    #[track_caller]
+    fn federation<T: for<'a> Decode<'a, ()>>(&self, query: FederationQuery) -> T {
+        let response = self.evaluate(operator_id(), Scope::All, Query::Federation(query));
+        let Ok(QueryResponse::Value(value)) = response else { panic!("{response:?}") };
+        value.get().unwrap()
+    }
+
+    fn lookup(&self, uri: &str) -> Option<Object> {
+        self.federation::<Vec<Option<Object>>>(FederationQuery::Lookup(vec![uri.to_owned()])).remove(0)
+    }
+
+    fn outbox(&self) -> Vec<(UserId, Outgoing)> {
+        self.federation::<Page<_>>(FederationQuery::Outbox(None)).items
+    }
+
+    fn inboxes(&self, outgoing: &Outgoing) -> Vec<String> {
+        self.federation::<Page<_>>(FederationQuery::Inboxes(Box::new(outgoing.clone()), None)).items
+    }
+
+    /// Empties the outbox, and returns each activity with the inboxes that get it.
+    fn drain(&mut self) -> Vec<(Activity, Vec<String>)> {
+        let all = self.outbox();
+        for (key, _) in &all {
+            self.run_as_operator(Operation::set(Collection::Outbox, RecordKey::Id(*key), Value::Off));
+        }
+        all.into_iter().map(|(_, outgoing)| (outgoing.activity.clone(), self.inboxes(&outgoing))).collect()
+    }
+}

@@ -1,0 +1,203 @@
+//! Seeded runs of the inbox: activities arrive repeatedly, in any order and at any host, during partitions (P5, P14).
+//!
+//! Afterwards the hosts must agree, and show what they would if each activity had arrived once and in order.
+//! `GAGGLE_JOBS_SEEDS=N` runs more seeds.
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{RngCore, SeedableRng};
+
+use super::*;
+use crate::service::log::read_log;
+use crate::social::counts;
+use crate::social::model::poll::Poll;
+use crate::social::model::record::key_of;
+use gaggle_base::convert::to_usize;
+
+const SEEDS: u64 = 8;
+const HOSTS: usize = 3;
+const ACTORS: [Remote<'static>; 3] = [EVE, FAY, Remote("gus")];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Mutant {
+    /// The id of a post does not derive from its URI.
+    FreshIds,
+    /// The delete of an unknown post is ignored.
+    EarlyDeleteIgnored,
+    /// An undo does not name the activity that it undoes.
+    UnrelatedUndo,
+    /// The version of a post that arrives last wins.
+    ArrivalOrder,
+    /// A host takes no care while it is cut off.
+    NeverCutOff,
+}
+
+/// What Ann sees.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Seen {
+    posts: Vec<String>,
+    notifications: Vec<String>,
+    likes: u32,
+    boosts: u32,
+    followers: u32,
+    votes: u32,
+}
+
+struct World {
+    random: ChaCha8Rng,
+    mutant: Option<Mutant>,
+    hosts: Vec<Host>,
+    sides: [u64; HOSTS],
+    /// Ann's poll.
+    poll: PostId,
+    arrivals: Vec<(Remote<'static>, Received)>,
+    expected: Seen,
+}
+
+impl World {
+    fn new(seed: u64, mutant: Option<Mutant>) -> Self {
+        let mut first = site();
+        let poll = Some(Box::new(Poll::new(&["yes".into(), "no".into()], 86_400)));
+        let poll = first.publish(ANN, NewPost { poll, ..NewPost::new(text("well?")) });
+        let mut hosts = Vec::from(["b", "c"].map(|name| current(name, Some(&first))));
+        hosts.push(first);
+        let (random, (sides, arrivals, expected)) = (ChaCha8Rng::seed_from_u64(seed), Default::default());
+        Self { random, mutant, hosts, sides, poll, arrivals, expected }
+    }
+
+    fn roll(&mut self, below: u64) -> u64 {
+        self.random.next_u64() % below
+    }
+
+    /// Lets an activity arrive once or twice, at random places in the order.
+    fn send(&mut self, actor: Remote<'static>, received: &Received) {
+        for _ in 0..=self.roll(2) {
+            let place = to_usize(self.roll(self.arrivals.len() as u64 + 1));
+            self.arrivals.insert(place, (actor, received.clone()));
+        }
+    }
+
+    fn write_post(&mut self, actor: Remote<'static>, path: &str) {
+        let (edits, words) = (self.roll(3), |version| format!("{} {path} {version}", actor.0));
+        for version in 0..=edits {
+            let mut draft = RemoteDraft { mentions: vec![user(ANN)], ..actor.note(path, &words(version)) };
+            draft.post.updated = (version > 0).then_some(Wall(version));
+            self.send(actor, &Received::Post(Box::new(draft)));
+        }
+        if self.roll(3) == 0 {
+            return self.send(actor, &Received::Delete(actor.url(path)));
+        }
+        self.expected.posts.push(words(edits));
+        self.expected.notifications.push(format!("Mention {}", actor.handle()));
+    }
+
+    /// Returns 1 if the toggle stays on.
+    fn toggle(&mut self, actor: Remote<'static>, kind: &str, toggle: Toggle) -> u32 {
+        self.send(actor, &Received::Toggle(actor.url(kind), toggle.clone()));
+        if self.roll(2) == 0 {
+            self.expected.notifications.push(format!("{kind} {}", actor.handle()));
+            return 1;
+        }
+        // A host that is cut off cannot tell whose follow an undo ends if that has only its URI.
+        let is_named = matches!(toggle, Toggle::Follow(_)) || self.roll(2) == 0;
+        self.send(actor, &Received::Undo(actor.url(kind), is_named.then_some(toggle)));
+        0
+    }
+
+    fn plan(&mut self) {
+        for actor in ACTORS {
+            ["1", "2"].into_iter().for_each(|path| self.write_post(actor, path));
+            self.expected.likes += self.toggle(actor, "Like", Toggle::Like(self.poll.clone()));
+            self.expected.boosts += self.toggle(actor, "Boost", Toggle::Boost(self.poll.clone()));
+            self.expected.followers += self.toggle(actor, "Follow", Toggle::Follow(user(ANN)));
+            self.send(actor, &Received::Vote(actor.url("vote"), self.poll.clone(), "no".into()));
+            self.expected.votes += 1;
+        }
+        self.expected.posts.sort();
+        self.expected.notifications.sort();
+    }
+
+    /// Replicates within each side, until its hosts hold the same entries.
+    fn replicate(&mut self) {
+        let pairs = (0..HOSTS).flat_map(|to| (0..HOSTS).map(move |from| (to, from)));
+        let pairs = Vec::from_iter(pairs.filter(|(to, from)| self.sides[*to] == self.sides[*from]));
+        let vectors = |hosts: &[Host]| Vec::from_iter(hosts.iter().map(|host| host.store_state().vector));
+        while let held = vectors(&self.hosts)
+            && let Some(&(to, from)) = pairs.iter().find(|(to, from)| !held[*to].covers(&held[*from]))
+        {
+            let after = Vec::from_iter(held[from].iter().map(|(origin, _)| (origin, held[to].get(origin))));
+            let batches = read_log(&self.hosts[from].rows, &after, usize::MAX).batches;
+            self.hosts[to].commit(batches.into_iter().map(Write::Batch).collect());
+            assert_ne!(self.hosts[to].store_state().vector, held[to], "replication is stuck");
+        }
+    }
+
+    fn arrive(&mut self, number: u64, actor: Remote<'_>, mut received: Received) {
+        if self.roll(8) == 0 {
+            self.sides = [0, self.roll(2), self.roll(3)];
+            self.replicate();
+        }
+        let (at, skew) = (to_usize(self.roll(HOSTS as u64)), self.roll(5_000));
+        let (host, is_split) = (&mut self.hosts[at], self.sides != [0; HOSTS]);
+        host.wall = Wall(host.wall.0.max(NOW + number * 1_000 + skew));
+        host.rules.is_cut_off = is_split && self.mutant != Some(Mutant::NeverCutOff);
+        match (self.mutant, &mut received) {
+            (Some(Mutant::FreshIds), Received::Post(draft)) => draft.post.key = key_of(number.to_be_bytes()),
+            (Some(Mutant::ArrivalOrder), Received::Post(draft)) => draft.post.updated = Some(Wall(number)),
+            (Some(Mutant::EarlyDeleteIgnored), Received::Delete(uri)) if host.lookup(uri).is_none() => return,
+            (Some(Mutant::UnrelatedUndo), Received::Undo(uri, Some(_))) => uri.push('!'),
+            (_, _) => {}
+        }
+        if host.lookup(&actor.url("actor")).is_none() {
+            host.meet(actor);
+        }
+        host.receive(actor, received);
+        self.replicate();
+    }
+
+    fn seen(&self, host: &Host) -> Seen {
+        let mut posts = host.sees(ANN, Timeline::Remote);
+        let mut notifications = Vec::from_iter(host.notifiers(ANN).iter().map(|(kind, by)| format!("{kind:?} {by}")));
+        posts.sort();
+        notifications.sort();
+        let QueryResponse::Profiles { profiles, .. } = host.response(ANN, Query::Profile(None)) else { panic!() };
+        let details = host.view(ANN, &self.poll).unwrap().details;
+        let (followers, votes) = (profiles[0].followers, details.poll.as_ref().unwrap().votes);
+        Seen { posts, notifications, likes: details.likes, boosts: details.boosts, followers, votes }
+    }
+}
+
+fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<(), String> {
+    let mut world = World::new(seed, mutant);
+    world.plan();
+    for (number, (actor, received)) in (1..).zip(std::mem::take(&mut world.arrivals)) {
+        world.arrive(number, actor, received);
+    }
+    world.sides = [0; HOSTS];
+    world.replicate();
+    for host in &world.hosts {
+        assert_eq!(host.store_state().digest, world.hosts[0].store_state().digest, "seed {seed}");
+        assert_eq!(counts::verify(&host.rows), Some(Vec::new()), "seed {seed}");
+        let seen = world.seen(host);
+        if seen != world.expected {
+            return Err(format!("{seen:?}, not {:?}", world.expected));
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn each_activity_has_one_effect_in_any_order_and_partition() {
+    for seed in 0..std::env::var("GAGGLE_JOBS_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap()) {
+        simulate(seed, None).unwrap_or_else(|reason| panic!("seed {seed}: {reason}"));
+    }
+}
+
+#[test]
+fn the_simulation_catches_its_mutants() {
+    use Mutant::{ArrivalOrder, EarlyDeleteIgnored, FreshIds, NeverCutOff, UnrelatedUndo};
+    for mutant in [FreshIds, EarlyDeleteIgnored, UnrelatedUndo, ArrivalOrder, NeverCutOff] {
+        let caught = (0..SEEDS).find(|seed| simulate(*seed, Some(mutant)).is_err());
+        println!("{mutant:?}: seed {caught:?}");
+        assert!(caught.is_some(), "{mutant:?} survives");
+    }
+}

@@ -1,0 +1,121 @@
+//! Keeps a response within a frame, however long its remote posts and profiles are (P9).
+//!
+//! Timelines and streams end a page by its bytes. Other lists have a fixed number of items, so a few long posts from one
+//! server could make a user's notifications unreadable. Their longest items lose their HTML, and show their plain text.
+
+use std::cmp::Reverse;
+
+use crate::social::model::account::Profile;
+use crate::social::model::admin_views::{AccountView, Listing, ModeratedPost, ReportView};
+use crate::social::model::remote::{Migration, RemoteContent, RemoteProfile};
+use crate::social::model::response::{PostView, QueryResponse};
+use crate::social::model::tagged;
+use gaggle_base::limits;
+
+/// What another server has written.
+pub(crate) enum Part<'a> {
+    Post(&'a mut RemoteContent),
+    Profile(&'a mut RemoteProfile),
+}
+
+impl Part<'_> {
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Post(content) => tagged::encode(&**content).len(),
+            Self::Profile(profile) => tagged::encode(&**profile).len(),
+        }
+    }
+
+    fn shorten(&mut self) {
+        match self {
+            Self::Post(content) => {
+                let (uri, published) = (std::mem::take(&mut content.uri), content.published);
+                **content = RemoteContent { uri, published, ..RemoteContent::default() };
+            }
+            Self::Profile(profile) => {
+                (profile.note, profile.fields, profile.emojis) = Default::default();
+                (profile.url, profile.header, profile.outbox, profile.featured) = Default::default();
+                profile.migration = Migration::default();
+            }
+        }
+    }
+}
+
+/// A response, or an item of one, that may have remote posts or profiles.
+pub(crate) trait HasRemote {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>);
+}
+
+/// The response with its longest remote parts shortened, until the others fit.
+pub(crate) fn fit<T: HasRemote>(mut response: T) -> T {
+    let mut parts = Vec::new();
+    response.collect(&mut parts);
+    let mut parts = Vec::from_iter(parts.into_iter().map(|part| (part.bytes(), part)));
+    let mut left: usize = parts.iter().map(|(bytes, _)| bytes).sum();
+    parts.sort_by_key(|(bytes, _)| Reverse(*bytes));
+    for (bytes, mut part) in parts {
+        if left > limits::ANSWER_BYTES_MAX {
+            part.shorten();
+            left -= bytes;
+        }
+    }
+    response
+}
+
+fn each<'a, T: HasRemote + 'a>(items: impl IntoIterator<Item = &'a mut T>, parts: &mut Vec<Part<'a>>) {
+    items.into_iter().for_each(|item| item.collect(parts));
+}
+
+impl HasRemote for PostView {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        let details = &mut self.details;
+        parts.extend(details.federated.as_mut().and_then(|one| one.remote.as_mut()).map(Part::Post));
+        each(details.quote.as_mut().and_then(|quote| quote.post.as_deref_mut()), parts);
+    }
+}
+
+impl HasRemote for Profile {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        parts.extend(self.remote.as_deref_mut().map(Part::Profile));
+    }
+}
+
+impl HasRemote for QueryResponse {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        match self {
+            Self::Profiles { profiles, .. } => each(profiles, parts),
+            Self::Notifications { found, .. } => each(found.iter_mut().flat_map(|one| &mut one.post), parts),
+            Self::Conversations { found, .. } => each(found.iter_mut().map(|one| &mut one.last), parts),
+            Self::DatedProfiles(found) => each(found.iter_mut().map(|(_, profile)| profile), parts),
+            Self::Posts { .. } | Self::Suggestions(_) | Self::Devices(_) | Self::Exported { .. } => {}
+            Self::WhoAmI { .. } | Self::Names { .. } | Self::Relationships(_) | Self::Totals { .. } => {}
+            Self::Value(_) | Self::Trends(_) | Self::Activity(_) => {}
+            Self::OnlyHidden { .. } | Self::ClusterRecords { .. } | Self::DatedTags(_) | Self::Records { .. } => {}
+        }
+    }
+}
+
+impl<T: HasRemote> HasRemote for Listing<T> {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        each(self.found.iter_mut().map(|(_, item)| item), parts);
+    }
+}
+
+impl HasRemote for AccountView {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        self.profile.collect(parts);
+    }
+}
+
+impl HasRemote for ModeratedPost {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        self.post.collect(parts);
+    }
+}
+
+impl HasRemote for ReportView {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        each([&mut self.reporter, &mut self.target], parts);
+        each(&mut self.posts, parts);
+    }
+}
