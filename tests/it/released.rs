@@ -403,3 +403,10 @@ async fn a_data_folder_of_version_10_opens_with_its_derived_rows() {
     start(&mut cluster).await;
     check_club(&cluster).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_11_opens_whole() {
+    let mut cluster = unpack("host-version-11.txt");
+    start(&mut cluster).await;
+    check_club(&cluster).await;
+}

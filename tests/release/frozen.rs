@@ -41,6 +41,9 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-10.txt", "76df0f7b22cfec77f2487781673a0d772906dda2336c4d773fc075d2e3f34203"),
     ("wire-10-alerts.txt", "9addc8dd7294c93bcdf0e9de45d846d49fe24cf098d504619ecd940f0ec8ec93"),
     ("host-version-10.txt", "1a28377dcc15a86bc31179ee32b504c648f9914393be32baca11c84f4a902d48"),
+    ("wire-11.txt", "eb866c82b488117a109c9d48f592bd8fa82d034da4a6652c5f6682483350649c"),
+    ("disk-11.txt", "50bc4cfd80a2490dde8e0fa4edcb903acac125e12022c9fef6a787f4e4f87a5b"),
+    ("host-version-11.txt", "7540783f31b54cacc918b9dd60798c6be461316cc001cdbdd4f10bb4a8a774e1"),
 ];
 
 #[test]
