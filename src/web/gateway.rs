@@ -20,7 +20,7 @@ use crate::server::middleware;
 use crate::server::restart::serve_until_restart;
 use crate::server::state::Gateway;
 use crate::server::tls::{Certificate, CurrentCertificate};
-use crate::{alerts, api, dns, federation, floating, jobs, oauth, reachability, ui};
+use crate::{alerts, api, dns, federation, floating, jobs, media, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::Client;
@@ -169,7 +169,9 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     }
     let pages =
         ui::routes(&gateway.topology.web).layer(from_fn_with_state(Arc::clone(&gateway), federation::serve::negotiate));
-    let routes = api::routes().merge(oauth::routes()).merge(federation::routes()).merge(pages);
+    let host_folder = host.map(|host| options.base().join(&options.topology.data).join(host.to_string()));
+    let remote_media = host_folder.as_deref().map(media::remote::routes).unwrap_or_default();
+    let routes = api::routes().merge(oauth::routes()).merge(federation::routes()).merge(remote_media).merge(pages);
     let routes = middleware::wrap(routes, Arc::clone(&gateway)).merge(readiness.routes());
     let service = routes.into_make_service_with_connect_info::<SocketAddr>();
     let connections = || handle.connection_count() + gateway.rate_limits.open_sockets();

@@ -18,6 +18,7 @@
 //! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
 //! | `reachability` | checks other hosts' ports, and who holds the floating address |
 //! | `api` | the client API: one module per resource, each with its own routes |
+//! | `media` | uploads, and the cache of other servers' files |
 //! | `federation` | ActivityPub: inbox, delivery, and the documents of local accounts and posts |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |

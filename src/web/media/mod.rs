@@ -1,6 +1,8 @@
-//! Uploads at a gateway: receiving files, processing and storing them, and serving them.
+//! Media at a gateway: receiving uploads, processing and storing them, caching other servers' files, and serving both.
 
 pub(crate) mod form;
+pub(crate) mod remote;
+mod response;
 mod serve;
 pub(crate) mod uploads;
 

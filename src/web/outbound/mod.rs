@@ -16,8 +16,8 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use axum::body::Bytes;
-use axum::http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
+use axum::body::{Body, Bytes};
+use axum::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt, Full};
 use hyper_util::client::legacy::connect::dns::Name;
 use rustls::RootCertStore;
@@ -30,7 +30,7 @@ use gaggle_node::files::http_client::{HttpClient, HttpClientBuilder, machine_roo
 const TIME_MAX: Duration = Duration::from_secs(10);
 /// How long connecting may take. The addresses of a host share it.
 const CONNECT_MAX: Duration = Duration::from_secs(6);
-const REDIRECTS_MAX: usize = 3;
+pub(crate) const REDIRECTS_MAX: usize = 3;
 /// How much of the response to a POST is read.
 const POST_RESPONSE_BYTES_MAX: usize = 4 << 10;
 const USER_AGENT: &str = concat!("Gaggle/", env!("CARGO_PKG_VERSION"));
@@ -81,9 +81,14 @@ impl Fetched {
 
     /// Where it redirects to, if it does.
     pub(crate) fn redirect(&self) -> Option<Url> {
-        let location = self.headers.get(header::LOCATION).filter(|_| self.status.is_redirection())?;
-        self.url.join(std::str::from_utf8(location.as_bytes()).ok()?).ok()
+        redirect(&self.url, self.status, &self.headers)
     }
+}
+
+/// Where the response to a request for `url` redirects to, if it does.
+pub(crate) fn redirect(url: &Url, status: StatusCode, headers: &HeaderMap) -> Option<Url> {
+    let location = headers.get(header::LOCATION).filter(|_| status.is_redirection())?;
+    url.join(std::str::from_utf8(location.as_bytes()).ok()?).ok()
 }
 
 /// The client.
@@ -174,6 +179,14 @@ impl Outbound {
         tokio::time::timeout(self.time_max, self.send(method, url, content, bytes_max)).await.map_err(timed_out)?
     }
 
+    /// Starts a download. It follows no redirect, and the caller must limit the size and the time of the body.
+    pub(crate) async fn open(&self, url: &Url) -> Result<Response<Body>, OutboundError> {
+        let headers = HeaderMap::from_iter([(header::ACCEPT, HeaderValue::from_static("*/*"))]);
+        tokio::time::timeout(self.time_max, self.begin(Method::GET, url, (headers, Vec::new())))
+            .await
+            .map_err(timed_out)?
+    }
+
     /// The addresses of a URL's host. One forbidden address rejects all.
     async fn resolve(&self, url: &Url) -> Result<Vec<SocketAddr>, OutboundError> {
         self.check(url)?;
@@ -191,15 +204,14 @@ impl Outbound {
         Ok(addrs)
     }
 
-    /// One hop, on its own connection.
-    async fn send(
+    /// Sends a request on its own connection, and waits for the head of the response.
+    async fn begin(
         &self,
         method: Method,
-        url: Url,
+        url: &Url,
         (mut headers, body): (HeaderMap, Vec<u8>),
-        bytes_max: usize,
-    ) -> Result<Fetched, OutboundError> {
-        let addrs = Resolved(self.resolve(&url).await?);
+    ) -> Result<Response<Body>, OutboundError> {
+        let addrs = Resolved(self.resolve(url).await?);
         let roots = Arc::clone(self.roots.get_or_init(|| Arc::new(machine_roots())));
         let client: HttpClient<Full<Bytes>, _> =
             HttpClientBuilder::new(roots, CONNECT_MAX).build_with_resolver(addrs).map_err(failed)?;
@@ -207,7 +219,18 @@ impl Outbound {
         let mut request = request.map_err(|error| OutboundError::Forbidden(error.to_string()))?;
         headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
         *request.headers_mut() = headers;
-        let (parts, mut incoming) = client.request(request).await.map_err(failed)?.into_parts();
+        Ok(client.request(request).await.map_err(failed)?.map(Body::new))
+    }
+
+    /// One hop, with up to `bytes_max` of its body.
+    async fn send(
+        &self,
+        method: Method,
+        url: Url,
+        content: (HeaderMap, Vec<u8>),
+        bytes_max: usize,
+    ) -> Result<Fetched, OutboundError> {
+        let (parts, mut incoming) = self.begin(method, &url, content).await?.into_parts();
         let mut body = Vec::new();
         while body.len() <= bytes_max && !parts.status.is_redirection() {
             let Some(frame) = incoming.frame().await else { break };
