@@ -5,6 +5,7 @@ use std::path::Path;
 use super::report::Report;
 use gaggle_base::error::Reason;
 use gaggle_client::v2::Attachment;
+use gaggle_client::v2::federation_model::Object;
 
 /// Stores media files, and shows progress.
 pub trait Destination: Sync {
@@ -13,6 +14,12 @@ pub trait Destination: Sync {
 
     /// Makes a file the user's avatar or header.
     fn set_picture(&self, picture: Picture, file: &Path) -> impl Future<Output = Result<(), String>> + Send;
+
+    /// Fetches the account with a handle, or the post at a URL, from another server. The error says why that failed.
+    /// `None` means that the address is not another server's, or that the site does not federate.
+    fn resolve(&self, _address: &str) -> impl Future<Output = Option<Result<Object, String>>> + Send {
+        async { None }
+    }
 
     /// Shows the state of the import. It is called for every post and row.
     fn progress(&self, report: &Report);

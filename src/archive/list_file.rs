@@ -20,7 +20,7 @@ const FALSE: [&str; 9] = ["false", "0", "no", "falsch", "faux", "falso", "onwaar
 /// One row of a list.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Row {
-    /// The name of an account without its domain, or the URL of a bookmark.
+    /// The name of an account, with its domain if the row has one, or the URL of a bookmark.
     pub(super) target: String,
     /// The list that the account is in.
     pub(super) title: String,
@@ -51,9 +51,7 @@ pub(super) fn read(mut file: impl Read + Seek, options: &Options) -> Result<List
 
 fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, Error> {
     if kind.is_none() && name.to_lowercase().contains("domain") {
-        return Err(Error::Invalid(
-            "blocked domains cannot be imported, because this site does not federate".to_owned(),
-        ));
+        return Err(Error::Invalid("blocked domains cannot be imported, because only admins block domains".to_owned()));
     }
     if content.trim().is_empty() {
         return Err(Error::Invalid("the file is empty".to_owned()));
@@ -159,12 +157,15 @@ fn has_domain(cell: &str) -> bool {
     cell.trim_start_matches(['\'', '@']).contains('@') && account(cell).is_some()
 }
 
-/// The name in `ann`, `@ann` or `ann@social.example`. Spreadsheets put an apostrophe before `@`.
+/// `ann` or `ann@social.example`, without a leading `@`. Spreadsheets put an apostrophe before `@`.
 fn account(cell: &str) -> Option<&str> {
     let address = cell.trim_start_matches(['\'', '@']);
     let (name, domain) = address.split_once('@').unwrap_or((address, ""));
     let is_domain = domain.chars().all(|char| char.is_alphanumeric() || ".-:".contains(char));
-    (is_domain && UserName::of_shown(name).is_ok()).then_some(name)
+    // Other servers allow more names.
+    let is_remote_name = !name.is_empty() && name.chars().all(|char| char.is_alphanumeric() || "_.-".contains(char));
+    let is_name = UserName::of_shown(name).is_ok() || (is_remote_name && !domain.is_empty());
+    (is_domain && is_name).then(|| address.trim_end_matches('@'))
 }
 
 #[cfg(test)]
@@ -179,8 +180,13 @@ mod tests {
     #[test]
     fn follows_are_the_same_as_any_spreadsheet_saves_them() {
         let languages = vec!["en".to_owned(), "de".to_owned()];
-        let ben =
-            Row { target: "ben".into(), show_boosts: Some(false), notify: Some(true), languages, ..Row::default() };
+        let ben = Row {
+            target: "ben@old.example".into(),
+            show_boosts: Some(false),
+            notify: Some(true),
+            languages,
+            ..Row::default()
+        };
         let expected = (ListKind::Follows, vec![Ok(ben)]);
         for content in [
             "Account address,Show boosts,Notify on new posts,Languages\nben@old.example,false,true,\"en, de\"\n",
@@ -193,7 +199,7 @@ mod tests {
 
     #[test]
     fn a_list_without_a_header_is_known_by_its_name() {
-        let member = Row { target: "ben".into(), title: "Near, dear".into(), ..Row::default() };
+        let member = Row { target: "ben@old.example".into(), title: "Near, dear".into(), ..Row::default() };
         let expected = (ListKind::Lists, vec![Ok(member), Err("not the address of an account")]);
         assert_eq!(rows("Near, dear;ben@old.example\nFar;\n", "lists.csv"), expected);
         assert_eq!(rows("ben@old.example\tNear,\u{a0}dear\nFar\n", "lists.csv"), expected);

@@ -1,4 +1,6 @@
-//! Applies the rows of a CSV list. An address stands for the local account with its name, and a row only ever adds.
+//! Applies the rows of a CSV list. A row only ever adds.
+//!
+//! Unless the destination resolves it, an address stands for the stored account that has it, or else the local one of its name.
 
 use std::collections::BTreeSet;
 
@@ -12,6 +14,7 @@ use super::options::ListKind;
 use super::posts::exists;
 use super::report::{Error, Outcome, Report};
 use gaggle_base::id::UserId;
+use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::personal::{FollowOptions, ListSettings, MuteOptions};
 use gaggle_client::v2::{Action, Client, Collection, FollowState, Operation, PostId, RecordKey, Relationship, Value};
 use gaggle_client::{ClientError, ErrorCode};
@@ -46,10 +49,10 @@ pub(super) async fn import(
         // A second row about an account waits for the first.
         while writes.len() < at_once
             && let Some((example, row)) =
-                rows.next_if(|(_, row)| row.iter().all(|row| targets.insert(row.target.to_lowercase())))
+                rows.next_if(|(_, row)| row.iter().all(|row| targets.insert(local_name(&row.target).to_lowercase())))
         {
             examples.push(example);
-            writes.push(writer.write(kind, row));
+            writes.push(writer.write(destination, kind, row));
         }
         let mut failure = None;
         for (result, example) in join_all(writes).await.into_iter().zip(examples) {
@@ -61,6 +64,11 @@ pub(super) async fn import(
         failure.map_or(Ok(()), Err)?;
     }
     Ok(())
+}
+
+/// The name in an address.
+fn local_name(address: &str) -> &str {
+    address.split_once('@').map_or(address, |(name, _)| name)
 }
 
 /// Turns an error that concerns one row into an outcome.
@@ -85,15 +93,25 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    async fn write(&self, kind: ListKind, row: Result<Row, &'static str>) -> Result<Outcome, ClientError> {
+    async fn write(
+        &self,
+        destination: &impl Destination,
+        kind: ListKind,
+        row: Result<Row, &'static str>,
+    ) -> Result<Outcome, ClientError> {
         let row = match row {
             Ok(row) => row,
             Err(reason) => return Ok(Outcome::Skipped(reason.to_owned())),
         };
         if kind == ListKind::Bookmarks {
-            return self.bookmark(&row.target).await;
+            return self.bookmark(destination, &row.target).await;
         }
-        let found = self.client.relationships(vec![row.target.clone()]).await?.pop();
+        let names = match if row.target.contains('@') { destination.resolve(&row.target).await } else { None } {
+            Some(Ok(found)) => Vec::from_iter(found.into_account().map(|user| format!("~{user}"))),
+            Some(Err(reason)) => return Ok(Outcome::Skipped(reason)),
+            None => vec![local_name(&row.target).to_owned(), row.target.clone()],
+        };
+        let found = self.client.relationships(names).await?.pop();
         let Some(other) = found.filter(|other| other.suspended != Some(true)) else {
             return Ok(Outcome::Skipped("no account here has this name".to_owned()));
         };
@@ -149,7 +167,8 @@ impl Writer<'_> {
     }
 
     /// Finds a post of this site by its permanent URL, and one of the old site if the account of its name has imported it.
-    async fn bookmark(&self, uri: &str) -> Result<Outcome, ClientError> {
+    /// Any other is fetched.
+    async fn bookmark(&self, destination: &impl Destination, uri: &str) -> Result<Outcome, ClientError> {
         let name = uri.split_once("/users/").and_then(|(_, rest)| rest.split('/').next()).map(str::to_owned);
         let namesakes = self.client.relationships(name.into_iter().collect()).await?;
         let authors = namesakes.iter().map(|namesake| namesake.user).chain([self.me]);
@@ -157,10 +176,18 @@ impl Writer<'_> {
         candidates.extend(authors.filter_map(|author| local_id(author, uri)));
         for post in candidates {
             if exists(self.client, &post).await? {
-                self.client.write(Operation::set_post(Collection::Bookmark, post, Value::On)).await?;
-                return Ok(Outcome::Imported);
+                return self.add_bookmark(post).await;
             }
         }
-        Ok(Outcome::Skipped("the post is not on this site".to_owned()))
+        match destination.resolve(uri).await {
+            Some(Ok(Object::Post(post))) => self.add_bookmark(post).await,
+            Some(Err(reason)) => Ok(Outcome::Skipped(reason)),
+            Some(Ok(Object::Account(_))) | None => Ok(Outcome::Skipped("the post is not on this site".to_owned())),
+        }
+    }
+
+    async fn add_bookmark(&self, post: PostId) -> Result<Outcome, ClientError> {
+        self.client.write(Operation::set_post(Collection::Bookmark, post, Value::On)).await?;
+        Ok(Outcome::Imported)
     }
 }

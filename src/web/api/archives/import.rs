@@ -14,12 +14,17 @@ use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::watch;
 
+use crate::api::common::domain;
 use crate::error::{ApiError, ApiResult};
+use crate::federation::resolve;
+use crate::federation::site::Site;
 use crate::media::{form, uploads};
 use crate::server::caller::{Caller, User};
 use gaggle_archive::{self as archive, Destination, ListKind, Options, Picture, Report, UploadError};
 use gaggle_base::limits;
+use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{Attachment, Collection, Operation, Value, Visibility};
+use gaggle_federation::discovery::Handle;
 use gaggle_media::Purpose;
 
 /// The interval between two lines of the response.
@@ -135,6 +140,22 @@ impl Destination for InGateway {
         // Otherwise it expires in a day.
         let _ = self.caller.client.end_upload(upload.files.id).await;
         written.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn resolve(&self, address: &str) -> Option<Result<Object, String>> {
+        let gateway = &self.caller.gateway;
+        if gateway.federation.is_none()
+            || Handle::parse(address).is_some_and(|one| domain::is_own(gateway, &one.domain))
+        {
+            return None;
+        }
+        let found = async { resolve::any(&Site::required(gateway).await?, address).await };
+        // The report groups rows by these texts, so they name no server.
+        let reason = |error: ApiError| match error.is_client_error() {
+            true => "its server does not have it, or this site does not federate with that server".to_owned(),
+            false => "its server cannot be reached: import the file again later".to_owned(),
+        };
+        Some(Box::pin(found).await.map_err(reason))
     }
 
     fn progress(&self, report: &Report) {

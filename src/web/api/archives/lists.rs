@@ -1,5 +1,6 @@
 //! The user's lists of accounts and bookmarks, as Mastodon writes them in CSV.
 
+use crate::api::common::domain;
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Caller;
@@ -14,8 +15,11 @@ const PAGE_POSTS: u32 = 100;
 
 /// The content of a list's file.
 pub(super) async fn csv(caller: &Caller, kind: ListKind) -> ApiResult<Vec<u8>> {
-    let domain = caller.base.split_once("://").map_or("", |(_, domain)| domain);
-    let address = |account: &Profile| format!("{}@{domain}", handle(&account.name));
+    let domain = domain::own(&caller.gateway, &caller.base);
+    let address = |account: &Profile| match account.remote {
+        Some(_) => handle(&account.name),
+        None => format!("{}@{domain}", handle(&account.name)),
+    };
     let header = |titles: &[&str]| titles.iter().map(|title| (*title).to_owned()).collect::<Vec<_>>();
     let mut rows: Vec<Vec<String>> = Vec::new();
     match kind {
@@ -76,7 +80,10 @@ async fn accounts(caller: &Caller, collection: Collection) -> ApiResult<Vec<(Pro
 pub(super) async fn marked(caller: &Caller, collection: Collection) -> ApiResult<Vec<String>> {
     let (mut all, mut after) = (Vec::new(), Hlc::ZERO);
     while let Some(page) = next_page(caller, Timeline::Marked(collection), &mut after).await? {
-        all.extend(page.iter().map(|post| uri_of(&post.post_id(), &caller.base)));
+        all.extend(page.iter().map(|post| match &post.details.federated {
+            Some(federated) => federated.uri.clone(),
+            None => uri_of(&post.post_id(), &caller.base),
+        }));
     }
     Ok(all)
 }
