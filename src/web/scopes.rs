@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// Every scope that can be granted. Tokens store positions in this list, so new names go to its end.
-pub(crate) const NAMES: [&str; 37] = [
+pub(crate) const NAMES: [&str; 41] = [
     "read",
     "write",
     "follow",
@@ -41,6 +41,10 @@ pub(crate) const NAMES: [&str; 37] = [
     "admin:read:reports",
     "admin:write:accounts",
     "admin:write:reports",
+    "admin:read:domain_allows",
+    "admin:read:domain_blocks",
+    "admin:write:domain_allows",
+    "admin:write:domain_blocks",
 ];
 
 /// What the `follow` scope may read and write.
@@ -167,7 +171,10 @@ mod tests {
             "follow read:blocks read:follows read:mutes write:blocks write:follows write:mutes"
         );
         assert_eq!(allowed("write:media profile crypto"), "profile write:media");
-        assert_eq!(allowed("admin:read"), "admin:read admin:read:accounts admin:read:reports");
+        assert_eq!(
+            allowed("admin:read"),
+            "admin:read admin:read:accounts admin:read:reports admin:read:domain_allows admin:read:domain_blocks"
+        );
         assert!(allowed("read").split(' ').all(|name| name.starts_with("read")) && allowed("read").contains("search"));
         assert_eq!(Scopes::first_unknown("read admin:write:accounts read:reports crypto"), None);
         assert_eq!(Scopes::first_unknown("read:media minds"), Some("minds"));

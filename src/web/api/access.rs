@@ -93,6 +93,15 @@ pub(super) async fn check_current(caller: &Caller, token: &Token, params: &Passw
     )))
 }
 
+/// [`check_current`] for a request that apps may send too. Without a password, the account needs a browser session.
+pub(super) async fn confirm_password(caller: &Caller, current_password: Option<String>) -> ApiResult<()> {
+    let token = match &caller.token {
+        Some(token) if !caller.client.own_text(Collection::Password).await?.is_empty() => token,
+        Some(_) | None => session_token(caller)?,
+    };
+    check_current(caller, token, &Passwords { current_password, password: None }).await
+}
+
 /// Revokes a device: a machine, a browser or an app.
 async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult {
     session_token(&caller)?;

@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::api::common::paging::{PageParams, PageSize};
 use crate::api::common::posts::{is_reply, passes_media_filter, timeline_response};
 use crate::api::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
+use crate::api::migration::account_with_successor;
 use crate::entities::account::account;
 use crate::entities::tag;
 use crate::error::{ApiError, ApiResult};
@@ -34,7 +35,7 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    json(&account(&users::find(&caller, &id).await?, &caller.base, &*caller.gateway.site().await))
+    json(&account_with_successor(&caller, &users::find(&caller, &id).await?).await?)
 }
 
 #[derive(Deserialize)]
@@ -75,7 +76,7 @@ struct Lookup {
 
 async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiResult {
     let name = account_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
-    json(&account(&caller.client.profile(Some(name)).await?, &caller.base, &*caller.gateway.site().await))
+    json(&account_with_successor(&caller, &caller.client.profile(Some(name)).await?).await?)
 }
 
 async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {

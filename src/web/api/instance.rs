@@ -4,6 +4,7 @@ use axum::extract::Path;
 use axum::routing::get;
 use serde_json::{Value, json};
 
+use crate::api::common::domain;
 use crate::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, account};
 use crate::entities::attachment::original_url;
 use crate::entities::{emoji, site};
@@ -30,6 +31,9 @@ const PRIVACY: &str = "can see your public and unlisted posts, follows, likes an
      you can see your bookmarks, mutes and blocks. Nothing is end-to-end encrypted: the operators of this server can read \
      everything, including direct messages. Moderators can read a post that one of its readers reports.";
 
+const PRIVACY_FEDERATED: &str = " Unless a post is local-only, it is also sent to the servers of its readers, whose \
+     operators can read it and may keep it. Other servers can see your profile, and learn when you block one of their accounts.";
+
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/instance", get(version_1))
@@ -53,6 +57,8 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
         Readers::Everybody => "public",
         Readers::People => "authenticated",
     };
+    let federation = visitor.gateway.federation.as_ref();
+    let remote = if federation.is_some() { local } else { "disabled" };
     let push_key = visitor.gateway.push_key().await;
     let files = visitor.gateway.files.config();
     json!({
@@ -94,20 +100,16 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
         },
         "translation": {"enabled": false},
         "timelines_access": {
-            "live_feeds": {"local": local, "remote": "disabled"},
-            "hashtag_feeds": {"local": local, "remote": "disabled"},
-            "trending_link_feeds": {"local": local, "remote": "disabled"},
+            "live_feeds": {"local": local, "remote": remote},
+            "hashtag_feeds": {"local": local, "remote": remote},
+            "trending_link_feeds": {"local": local, "remote": remote},
         },
-        "limited_federation": true,
+        "limited_federation": federation.is_none_or(|federation| federation.config.is_allow_list),
     })
 }
 
 fn stream_url(base: &str) -> String {
     base.replacen("http", "ws", 1)
-}
-
-fn host(base: &str) -> &str {
-    base.split_once("://").map_or(base, |(_, host)| host)
 }
 
 fn contact<'a>(visitor: &'a Visitor, info: &'a SiteInfo) -> &'a str {
@@ -160,7 +162,7 @@ async fn version_1(visitor: Visitor) -> ApiResult {
     let info = visitor.gateway.info().await;
     let contact_account = contact_account(&visitor, &info).await?;
     json(&json!({
-        "uri": host(base),
+        "uri": domain::own(&visitor.gateway, base),
         "title": title(&visitor, &info),
         "short_description": description(&info),
         "description": description(&info),
@@ -187,7 +189,7 @@ async fn version_2(visitor: Visitor) -> ApiResult {
     let info = visitor.gateway.info().await;
     let contact_account = contact_account(&visitor, &info).await?;
     json(&json!({
-        "domain": host(base),
+        "domain": domain::own(&visitor.gateway, base),
         "title": title(&visitor, &info),
         "version": VERSION,
         // Apps that expect a URL here fail on an empty string.
@@ -209,6 +211,7 @@ async fn version_2(visitor: Visitor) -> ApiResult {
             "url": null,
         },
         "api_versions": {"mastodon": API_VERSION},
+        "federation": {"enabled": visitor.gateway.federation.is_some()},
         "wrapstodon": null,
         "contact": {"email": contact(&visitor, &info), "account": contact_account},
         "rules": site::rules(&info),
@@ -221,7 +224,8 @@ async fn privacy_policy(visitor: Visitor) -> ApiResult {
         Readers::People => "Every user of this server",
     };
     let info = visitor.gateway.info().await;
-    json(&site::document(&info, "privacy_policy", &format!("{readers} {PRIVACY}"), &visitor.base))
+    let federated = if visitor.gateway.federation.is_some() { PRIVACY_FEDERATED } else { "" };
+    json(&site::document(&info, "privacy_policy", &format!("{readers} {PRIVACY}{federated}"), &visitor.base))
 }
 
 async fn extended_description(visitor: Visitor) -> ApiResult {
@@ -257,7 +261,7 @@ async fn node_info(visitor: Visitor) -> ApiResult {
     json(&json!({
         "version": "2.0",
         "software": {"name": "gaggle", "version": env!("CARGO_PKG_VERSION")},
-        "protocols": [],
+        "protocols": Vec::from_iter(visitor.gateway.federation.as_ref().map(|_| "activitypub")),
         "services": {"inbound": [], "outbound": []},
         "openRegistrations": visitor.gateway.topology.registration == Registration::Open,
         "usage": {"users": {"total": users}, "localPosts": posts},

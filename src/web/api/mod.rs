@@ -27,9 +27,11 @@ mod invites;
 mod lists;
 mod markers;
 mod media;
+mod migration;
 mod notification_groups;
 mod notification_policy;
 mod notifications;
+mod peers;
 mod polls;
 mod preferences;
 mod profile_extras;
@@ -81,9 +83,11 @@ fn resources() -> Routes {
         .merge(lists::routes())
         .merge(markers::routes())
         .merge(media::routes())
+        .merge(migration::routes())
         .merge(notification_groups::routes())
         .merge(notification_policy::routes())
         .merge(notifications::routes())
+        .merge(peers::routes())
         .merge(polls::routes())
         .merge(preferences::routes())
         .merge(push::routes())

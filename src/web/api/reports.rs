@@ -54,6 +54,8 @@ struct ReportParams {
     #[serde(default)]
     status_ids: Vec<String>,
     comment: Option<String>,
+    /// Whether the server of a remote account gets the report too, without the reporter's name.
+    forward: Option<bool>,
 }
 
 async fn create(
@@ -90,7 +92,16 @@ async fn create(
     let key = given.map_or_else(|| secret().map(key_of), |key| Ok(key_of(key.as_bytes())))?;
     let id = format!("report-{key}").parse().map_err(ApiError::internal)?;
     let written = caller.client.write(Operation::set(Collection::Report, RecordKey::Id(key), value)).id(id).await?;
+    let is_forwarded = params.forward == Some(true) && target.remote.is_some() && caller.gateway.federation.is_some();
+    if is_forwarded {
+        caller
+            .client
+            .write_all(vec![Operation::set(Collection::ForwardedReport, RecordKey::Id(key), Value::On)])
+            .await?;
+    }
     let target = account(&target, &caller.base, &*caller.gateway.site().await);
     let date = caller.client.recent_date(written.accepted.hlc).await;
-    json(&own_report(written.accepted.hlc, date, &report, &created, &target))
+    let mut entity = own_report(written.accepted.hlc, date, &report, &created, &target);
+    entity["forwarded"] = is_forwarded.into();
+    json(&entity)
 }

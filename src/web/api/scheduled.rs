@@ -107,6 +107,7 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
             "quoted_status_id": quoted.map(|quoted| ids::of_timestamp(quoted.details.created)),
             "quote_approval_policy": post.quote_policy,
             "language": options.language,
+            "local_only": post.local_only,
             "application_id": 0,
             "scheduled_at": null,
             "idempotency": null,

@@ -11,7 +11,7 @@ use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 
 /// Lists that anyone may read. All paths here are relative to `/api/`.
-const PUBLIC_LISTS: &[&str] = &["v1/instance/domain_blocks", "v1/instance/languages", "v1/instance/peers"];
+const PUBLIC_LISTS: &[&str] = &["v1/instance/domain_blocks", "v1/instance/languages"];
 
 /// Lists that need a user, each with the feature to name if an app tries to add to it.
 const USER_LISTS: &[(&str, Option<&str>)] = &[("v1/domain_blocks", Some("domain blocks"))];

@@ -18,8 +18,8 @@ pub(crate) fn account(profile: &Profile, is_suspended: bool, base: &str, site: &
     public["suspended"] = is_suspended.into();
     json!({
         "id": ids::of_user(profile.user),
-        "username": handle(&profile.name),
-        "domain": null,
+        "username": account::username(&profile.name),
+        "domain": profile.name.split_once('@').map(|(_, domain)| domain),
         "created_at": wall_time(profile.created_at()),
         "email": "",
         "ip": null,

@@ -1,12 +1,22 @@
 //! Moves the local followers of an account to its successor.
 
+use super::accounts;
+use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
+use gaggle_client::v2::federation_model::AccountState;
 use gaggle_client::v2::{Client, Collection, Operation, Query, Related};
 
 /// The followers that one query returns.
 const PAGE: u32 = 100;
+
+/// An account with its current aliases. A remote one is fetched again, because its user may have just added one.
+pub(crate) async fn current_state(site: &Site, user: UserId) -> ApiResult<AccountState> {
+    let state = site.client.account_state(user).await?.ok_or_else(ApiError::not_found)?;
+    let Some(actor) = &state.actor else { return Ok(state) };
+    Ok(accounts::refresh(&mut Fetcher::new(site), &actor.uri.parse().map_err(ApiError::internal)?).await?.state)
+}
 
 /// `reader` acts as the old account, which sees all its followers. A follower whom the new account blocks stays.
 pub(crate) async fn local_followers(site: &Site, reader: &Client, old: UserId, new: UserId) -> ApiResult<()> {

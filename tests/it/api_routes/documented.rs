@@ -178,7 +178,7 @@ fn check_scopes(ann: &App, anonymous: &App) {
     }
     let (follow, all) = (token("follow"), token("read+write"));
     for row in &rows {
-        let is_relationship = ["blocks", "follows", "mutes"].iter().any(|what| row.scope.ends_with(what));
+        let is_relationship = [":blocks", ":follows", ":mutes"].iter().any(|what| row.scope.ends_with(what));
         let is_allowed = row.scope == "-" || is_relationship || row.path == OWN_ACCOUNT;
         if row.path != "/oauth/revoke" {
             assert_eq!(status(&follow, row) != 403, is_allowed, "{} {} with follow", row.method, row.path);

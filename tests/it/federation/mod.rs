@@ -1,6 +1,9 @@
 //! Federation between sites on loopback.
 
+mod admin;
 mod everyday;
+mod media;
+mod moves;
 mod outages;
 
 use std::fmt::Debug;

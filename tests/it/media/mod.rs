@@ -21,7 +21,13 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{App, Cluster, LOOK, PATIENCE, Ups};
 
 /// Sends a multipart form to the app's first gateway. The files have a misleading name and type.
-fn send_form(app: &App, method: &str, path: &str, files: &[(&str, &[u8])], texts: &[(&str, &str)]) -> (u16, Value) {
+pub(crate) fn send_form(
+    app: &App,
+    method: &str,
+    path: &str,
+    files: &[(&str, &[u8])],
+    texts: &[(&str, &str)],
+) -> (u16, Value) {
     let mut body = Vec::new();
     let file = "; filename=\"a.html\"\r\ncontent-type: text/html";
     let texts = texts.iter().map(|(name, value)| (*name, "", value.as_bytes()));
@@ -58,7 +64,7 @@ fn at_gateway(app: &App, url: &Value) -> Value {
 }
 
 /// Requests a URL without credentials.
-fn fetch(url: &Value, headers: &[(&str, &str)]) -> Response<Vec<u8>> {
+pub(crate) fn fetch(url: &Value, headers: &[(&str, &str)]) -> Response<Vec<u8>> {
     let request = App::at(Vec::new(), "").agent.get(text(url));
     let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
     request.call().unwrap().map(|mut body| body.read_to_vec().unwrap())

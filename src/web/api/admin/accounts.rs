@@ -83,7 +83,7 @@ impl Filter {
         self.has(Status::Pending, self.pending)
     }
 
-    /// Whether it asks for a kind of account that no site has.
+    /// Whether it asks for a kind of account that the list never has. It has only local accounts.
     fn is_empty(&self) -> bool {
         self.origin == Some(Origin::Remote)
             || self.by_domain.is_some()

@@ -1,10 +1,11 @@
-//! Administration: Mastodon's admin API for accounts and reports, and the web UI's own routes under `/api/gaggle/admin`.
+//! Administration: Mastodon's admin API for accounts, reports and domains, and the web UI's own routes under `/api/gaggle/admin`.
 //!
 //! Handlers take a [`Moderator`](crate::server::staff::Moderator) or an [`Admin`](crate::server::staff::Admin),
 //! and write through [`Staff::act`](crate::server::staff::Staff::act), so that every change is in the audit log.
 
 mod accounts;
 mod config;
+mod domains;
 mod listing;
 mod log;
 mod posts;
@@ -19,6 +20,7 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .merge(accounts::routes())
         .merge(config::routes())
+        .merge(domains::routes())
         .merge(log::routes())
         .merge(posts::routes())
         .merge(reports::routes())

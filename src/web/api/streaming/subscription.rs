@@ -47,7 +47,8 @@ impl Subscription {
         Ok(match self.stream.as_str() {
             "user" => StreamKind::Home,
             "user:notification" => StreamKind::Notifications,
-            "public" | "public:local" | "public:media" | "public:local:media" | "public:replies" => StreamKind::Public,
+            "public" | "public:media" | "public:replies" => StreamKind::Public,
+            "public:local" | "public:local:media" | "public:remote" | "public:remote:media" => StreamKind::Public,
             "hashtag" | "hashtag:local" => StreamKind::Hashtag(Hashtag::fold(&tag()?)),
             "direct" => StreamKind::Direct,
             "list" => {
@@ -61,12 +62,13 @@ impl Subscription {
     /// Whether the stream omits this post. Like the public timeline, the public stream has no replies.
     fn omits(&self, post: &PostView) -> bool {
         let only_media = self.stream.ends_with(":media") || matches!(self.only_media.as_deref(), Some("1" | "true"));
-        if !passes_media_filter(Some(only_media), post) {
+        let other_origin = if post.details.remote().is_some() { ":local" } else { ":remote" };
+        if self.stream.contains(other_origin) || !passes_media_filter(Some(only_media), post) {
             return true;
         }
         match self.stream.trim_end_matches(":media") {
             "user" | "user:notification" | "direct" | "list" => false,
-            "public" | "public:local" => is_unlisted(post) || is_reply(post),
+            "public" | "public:local" | "public:remote" => is_unlisted(post) || is_reply(post),
             _ => is_unlisted(post),
         }
     }

@@ -1,0 +1,88 @@
+//! The cache of other servers' files.
+
+use serde_json::{Value, json};
+use tokio::task::block_in_place;
+
+use super::admin::{add_rule, admin};
+use super::{follow, handle, list, send, site, until, user};
+use crate::media::{download, fetch, samples, send_form, upload};
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+
+/// Posts a file, and returns the post and the attachment as a remote follower gets it.
+fn share(author: &App, follower: &App, file: &[u8]) -> (Value, Value) {
+    let post = send(author, "statuses", json!({"media_ids": [upload(author, file)["id"]]}));
+    until(post["uri"].clone(), || follower.get("/api/v1/timelines/home")[0]["uri"].clone());
+    (post, list(follower, "timelines/home")[0]["media_attachments"][0].clone())
+}
+
+fn status(url: &Value) -> u16 {
+    fetch(url, &[]).status().as_u16()
+}
+
+fn size(url: &Value) -> (u32, u32) {
+    let picture = image::load_from_memory(&download(url)).unwrap();
+    (picture.width(), picture.height())
+}
+
+fn check_headers(copy: &Value) {
+    let (url, local) = (&copy["url"], fetch(&copy["remote_url"], &[]));
+    let whole = fetch(url, &[]);
+    for name in ["content-type", "cache-control", "content-security-policy", "x-content-type-options"] {
+        assert_eq!(whole.headers()[name], local.headers()[name]);
+    }
+    let part = fetch(url, &[("range", "bytes=2-5")]);
+    assert_eq!((part.status().as_u16(), &part.body()[..]), (206, &whole.body()[2..6]));
+    assert_eq!(fetch(url, &[("if-none-match", whole.headers()["etag"].to_str().unwrap())]).status(), 304);
+    assert_eq!(status(&text(url).replace("/original", "/other").into()), 404);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn remote_media_is_cached_while_its_post_and_the_rules_allow_it() {
+    let (mut here, mut there) = tokio::join!(site(""), site(""));
+    let (ann, bob) = block_in_place(|| (admin(&here, "ann"), user(&there, "bob")));
+    let (cached, unseen, account) = block_in_place(|| {
+        let pictures: [(&str, &[u8]); 2] = [("avatar", &samples::photo()), ("header", &samples::photo())];
+        let path = format!("/api/v1/accounts/{}", follow(&ann, &handle(&bob)));
+        assert_eq!(send_form(&bob, "PATCH", "/api/v1/accounts/update_credentials", &pictures, &[]).0, 200);
+        until(true, || text(&ann.get(&path)["avatar"]).contains("/remote-media/"));
+        let account = ann.get(&path);
+        assert_eq!(size(&account["header"]), (64, 32));
+
+        let (post, copy) = share(&bob, &ann, &samples::photo());
+        assert!(text(&copy["url"]).starts_with(&format!("http://{}/remote-media/", ann.doors[0])));
+        std::thread::scope(|scope| {
+            for url in [&copy["url"], &copy["preview_url"]].repeat(2) {
+                scope.spawn(move || assert_eq!(size(url), (64, 32)));
+            }
+        });
+        check_headers(&copy);
+        let rule = add_rule(&ann, "block", json!({"domain": bob.doors[0], "severity": "noop", "reject_media": true}));
+        assert_eq!(status(&copy["url"]), 404);
+        ann.call("DELETE", &rule, "", &Value::Null);
+        until(200, || status(&copy["url"]));
+        bob.call("DELETE", &format!("/api/v1/statuses/{}", text(&post["id"])), "", &Value::Null);
+        until([404, 404], || [status(&copy["url"]), status(&copy["preview_url"])]);
+
+        let [cached, unseen] = [samples::mp3(), samples::photo()].map(|file| share(&bob, &ann, &file).1);
+        assert_eq!(fetch(&cached["url"], &[]).headers()["content-type"], "audio/mpeg");
+        (cached["url"].clone(), unseen["url"].clone(), account)
+    });
+
+    there.stop();
+    block_in_place(|| {
+        assert_eq!([status(&cached), status(&unseen)], [200, 502]);
+        let default = format!("http://{}/avatars/{}.png", ann.doors[0], text(&account["id"]));
+        assert_eq!(download(&account["avatar"]), download(&default.into()));
+    });
+    there.start().await;
+    assert_eq!(block_in_place(|| status(&unseen)), 502, "the failure is remembered");
+
+    here.stop();
+    std::fs::write(here.path("topology.toml"), here.topology() + "[outbound]\nallow_private = true\n").unwrap();
+    here.start().await;
+    block_in_place(|| {
+        assert_eq!(ann.get("/api/v2/instance")["federation"]["enabled"], false);
+        assert_eq!([status(&cached), status(&unseen)], [200, 404]);
+    });
+}
