@@ -91,6 +91,9 @@ const SESSION_MARK: &str = "{session}";
 /// The placeholder for preload links to the modules of the first view, which save a round trip for each level of imports.
 const MODULES_MARK: &str = "{modules}";
 
+/// Keeps a page out of search engines.
+pub(super) const NO_INDEX: &str = r#"<meta name="robots" content="noindex">"#;
+
 /// The hash of all assets.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let mut hasher = blake3::Hasher::new();
@@ -250,9 +253,16 @@ pub(super) fn page_with(method: &Method, uri: &Uri, headers: &HeaderMap, head: &
         return ApiError::not_found().into_response();
     }
     let session = if has_cookie(headers) { "yes" } else { "no" };
-    let text = PAGE.replace(SESSION_MARK, session).replacen("</head>", &format!("{head}</head>"), 1);
+    let robots = if is_remote_path(uri.path()) { NO_INDEX } else { "" };
+    let text = PAGE.replace(SESSION_MARK, session).replacen("</head>", &format!("{robots}{head}</head>"), 1);
     let status = if is_ui_path(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
     (status, respond("index.html", text, &Cache::Never)).into_response()
+}
+
+/// Whether a path is below a handle with a domain, such as `/@bob@example.org/media`.
+fn is_remote_path(path: &str) -> bool {
+    let first = path.split('/').nth(1).unwrap_or_default().replace("%40", "@");
+    first.strip_prefix('@').is_some_and(|handle| handle.contains('@'))
 }
 
 fn is_ui_path(path: &str) -> bool {

@@ -1,7 +1,7 @@
 //! What other sites and feed readers get from a public site: OpenGraph tags, RSS feeds and oEmbed.
 //!
 //! All of it is read as an anonymous client, whoever asks. A private site, a restricted post and a missing one therefore
-//! get the same response.
+//! get the same response. A remote profile or post is not the site's own, so it only gets a link to its original.
 
 use std::time::Duration;
 
@@ -113,6 +113,10 @@ impl Shown {
         Self::all(caller, posts).await?.pop().ok_or_else(ApiError::not_found)
     }
 
+    fn is_remote(&self) -> bool {
+        self.post.details.remote().is_some()
+    }
+
     fn warning(&self) -> Option<String> {
         Some(text(&self.status, "spoiler_text"))
             .filter(|text| !text.is_empty())
@@ -150,11 +154,17 @@ async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Ma
     let site = html! { meta property="og:site_name" content=(site); };
     let Some(id) = id else {
         let (profile, account) = profile(&caller, name).await?;
+        if profile.remote.is_some() {
+            return Ok(elsewhere(text(&account, "url")));
+        }
         return Ok(
             html! { (site) (open_graph("profile", text(&account, "url"), &account, &summary(&profile.about), None)) },
         );
     };
     let shown = Shown::find(&caller, id).await?;
+    if shown.is_remote() {
+        return Ok(elsewhere(text(&shown.status, "url")));
+    }
     let (url, picture) = (text(&shown.status, "url"), shown.media().iter().find(|one| one["preview_url"].is_string()));
     let query = form_urlencoded::Serializer::new(String::new()).append_pair("url", url).finish();
     Ok(html! {
@@ -163,6 +173,11 @@ async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Ma
         meta property="article:published_time" content=(text(&shown.status, "created_at"));
         link rel="alternate" type="application/json+oembed" href={ (&*caller.base) "/api/oembed?" (query) };
     })
+}
+
+/// The tags of a copy of something that another server has published. Any name in the path leads to a post.
+fn elsewhere(url: &str) -> Markup {
+    html! { (PreEscaped(assets::NO_INDEX)) link rel="canonical" href=(url); }
 }
 
 fn open_graph(kind: &str, url: &str, account: &Value, description: &str, picture: Option<&Value>) -> Markup {
@@ -191,6 +206,9 @@ fn open_graph(kind: &str, url: &str, account: &Value, description: &str, picture
 async fn feed(visitor: &Visitor, name: &str) -> ApiResult {
     let caller = Caller::anonymous(visitor)?;
     let (profile, account) = profile(&caller, name.to_owned()).await?;
+    if profile.remote.is_some() {
+        return Err(ApiError::not_found());
+    }
     let list = Timeline::Profile(profile.name.clone());
     let mut posts = caller.client.page(list, PageOf::Newest { before: None }, FEED_POSTS_READ).await?;
     posts.retain(|post| {
@@ -281,6 +299,9 @@ async fn oembed(visitor: Visitor, Params(params): Params<OembedParams>) -> ApiRe
     let is_ours = url.authority().is_some_and(|host| caller.gateway.base_of_host(host.as_str()).is_some());
     let id = parts(url.path()).and_then(|(_, id)| id).filter(|_| is_ours).ok_or_else(ApiError::not_found)?;
     let shown = Shown::find(&caller, id).await?;
+    if shown.is_remote() {
+        return Err(ApiError::not_found());
+    }
     let (author, width) = (&shown.status["account"], params.maxwidth.unwrap_or(400));
     let html = html! {
         blockquote style={ "max-width: " (width) "px" } {
