@@ -22,6 +22,7 @@ mod demo;
 mod drafts;
 mod driver;
 mod everyday;
+mod federation;
 mod first_day;
 mod jobs;
 mod late;

@@ -100,3 +100,14 @@ test("the page does not move to another program that has a gateway's port", asyn
   await runInNewContext(`${script}; checkGateway()`, page);
   assert.deepEqual(moves, ["http://gateway"]);
 });
+
+test("a list of domains is sent in pieces of whole rows, each with the header", async () => {
+  const { pieces, domainsIn } = await load("admin/domain-csv.js");
+  const header = "#domain,#severity,#public_comment";
+  const rows = Array.from({ length: 3_000 }, (_, index) => `spam${index}.example,suspend,"größer,\n""zwei"" Zeilen"`);
+  const parts = pieces([header, ...rows].join("\r\n"));
+  assert(parts.length > 1 && parts.every((part) => part.startsWith(`${header}\nspam`) && JSON.stringify(part).length < 50_000));
+  assert.equal(parts.map((part) => part.slice(header.length + 1)).join(""), `${rows.join("\n")}\n`);
+  assert.deepEqual(pieces("domain.example\n\nb.example"), ["#domain\ndomain.example\nb.example\n"]);
+  assert.deepEqual(domainsIn('#domain\n"A.example"\na.example,x\nb.example'), ["a.example", "b.example"]);
+});

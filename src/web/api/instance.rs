@@ -251,9 +251,13 @@ async fn terms_of_date(visitor: Visitor, Path(date): Path<String>) -> ApiResult 
 async fn summary(visitor: Visitor) -> ApiResult {
     let (info, pictures) = (visitor.gateway.info().await, visitor.gateway.site().await);
     let icon = pictures.icon.as_ref().and_then(|icon| original_url(icon, operator_id(), ""));
-    json(
-        &json!({"name": info.name(), "description": info.get("description"), "icon": icon, "rules": site::rules(&info)}),
-    )
+    json(&json!({
+        "name": info.name(),
+        "description": info.get("description"),
+        "icon": icon,
+        "rules": site::rules(&info),
+        "federation": visitor.gateway.federation.is_some(),
+    }))
 }
 
 async fn node_info(visitor: Visitor) -> ApiResult {

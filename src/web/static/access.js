@@ -5,6 +5,7 @@ import { get, getAll, remove } from "./api.js";
 import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { icon } from "./icons.js";
 import { SingleKeys } from "./keys.js";
+import { federates } from "./lib/federation.js";
 import { t } from "./lib/i18n.js";
 import { onDemand } from "./lib/on-demand.js";
 import { logOut, me } from "./me.js";
@@ -14,6 +15,7 @@ import { Appearance } from "./settings/appearance.js";
 import { PrivacySettings } from "./settings/privacy.js";
 import { ProfilePictures } from "./settings/profile-pictures.js";
 import { Current, PasswordForm, Whose, isMachine, leave, readAccess } from "./settings/session.js";
+import { useSignal } from "./signal.js";
 import { fullTime, shortTime } from "./time.js";
 import { Top } from "./top.js";
 
@@ -123,6 +125,7 @@ function End({ hasPassword }) {
 const bringIntoView = (element) => element?.scrollIntoView({ block: "center" });
 
 const Archives = onDemand(() => import("./archives/view.js"));
+const Migration = onDemand(() => import("./federation/migration.js"));
 const Push = onDemand(() => import("./settings/push.js"));
 const Security = onDemand(() => import("./settings/security.js"));
 
@@ -141,6 +144,7 @@ export function Settings() {
   const [access, setAccess] = useState(null);
   const [error, setError] = useState("");
   const [isPartly, setPartly] = useState(false);
+  const canMove = useSignal(federates);
   const read = () => readAccess().then(setAccess, (refusal) => setError(refusal.message));
   useEffect(() => void read(), []);
   const onRevoke = async ({ id }) => {
@@ -208,6 +212,6 @@ export function Settings() {
       }
       <${Contact} />
     <//>
-    <${Group} name="data"><${Archives} />${access && html`<${End} hasPassword=${access.password} />`}<//>
+    <${Group} name="data"><${Archives} />${access && canMove && html`<${Migration} hasPassword=${access.password} />`}${access && html`<${End} hasPassword=${access.password} />`}<//>
   `;
 }

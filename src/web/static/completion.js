@@ -2,7 +2,9 @@
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, query } from "./api.js";
+import { federates } from "./lib/federation.js";
 import { t } from "./lib/i18n.js";
+import { completeName } from "./lib/mentions.js";
 import { loadModule } from "./lib/on-demand.js";
 import { Avatar, richNameOf } from "./people.js";
 
@@ -14,6 +16,8 @@ function wordAt(text, cursor) {
   // Two letters after a space, so that neither `:D` nor `12:30` opens the list.
   const emoji = /(?:^|[^!-~]):(\w{2,})$/.exec(text.slice(0, cursor));
   if (emoji) return { mark: ":", word: emoji[1], start: cursor - emoji[1].length - 1 };
+  const handle = federates.value && /(?:^|[^\w@/])@([\w.~-]+@[\w.:-]*)$/.exec(text.slice(0, cursor));
+  if (handle) return { mark: "@", word: handle[1], start: cursor - handle[1].length - 1 };
   // Words of some scripts stand side by side, as in `social/model/text`.
   const found = /(?:^|[^\p{L}\p{M}\p{N}_@#/]|[\p{Script=Thai}\p{Script=Lao}\p{Script=Myanmar}\p{Script=Khmer}\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}])([@#＃])([\p{L}\p{M}\p{N}_.~·・-]+)$/u.exec(text.slice(0, cursor));
   return found && { mark: found[1] === "@" ? "@" : "#", word: found[2], start: cursor - found[2].length - 1 };
@@ -25,7 +29,7 @@ async function find({ mark, word }) {
     return (await findEmoji(word)).slice(0, OPTIONS_MAX).map((emoji) => ({ ...emoji, label: `:${emoji.name}:` }));
   }
   if (mark === "@") {
-    const people = await get(`/api/v1/accounts/search?${query({ q: word, limit: OPTIONS_MAX })}`);
+    const people = await completeName(word, OPTIONS_MAX);
     return people.slice(0, OPTIONS_MAX).map((account) => ({ insert: `@${account.acct}`, account }));
   }
   const { hashtags } = await get(`/api/v2/search?${query({ q: `#${word}`, type: "hashtags", limit: OPTIONS_MAX })}`);

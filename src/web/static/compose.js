@@ -7,13 +7,14 @@ import { get, put } from "./api.js";
 import { Options, useCompletion } from "./completion.js";
 import { ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
-import { AudienceHint, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
+import { AudienceHint, LocalSwitch, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
 import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./composer/attach.js";
 import { LanguageSelect, defaultLanguage } from "./composer/language.js";
 import { ScheduleButton, ScheduleField, schedule } from "./composer/schedule.js";
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
 import { icon } from "./icons.js";
+import { federates, isLocalOnly, serverIn } from "./lib/federation.js";
 import { locale, t } from "./lib/i18n.js";
 import { CHARS_MAX, postLength } from "./lib/length.js";
 import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames } from "./lib/mentions.js";
@@ -103,7 +104,7 @@ const changeOf = ({ key }) => `refused ${key}`;
 
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
-  for (const part of ["", " warning", " visibility", " media", " poll", " time", " language"]) draftOf(changeOf(item) + part).set("");
+  for (const part of ["", " warning", " visibility", " media", " poll", " time", " language", " local"]) draftOf(changeOf(item) + part).set("");
   discardRefused(item.key);
   sweep();
 }
@@ -118,6 +119,7 @@ export function writeAgain(item) {
   openAnswer(t("Edit and retry"), reading, (question) => {
     beginWith(changeOf(item), text, warning, visibility, item.media, JSON.stringify(item.poll));
     draftOf(`${changeOf(item)} language`).set(item.language ?? "");
+    draftOf(`${changeOf(item)} local`).set(item.localOnly ? "yes" : "");
     const onDone = () => {
       dropRefused(item);
       closeDialog();
@@ -158,12 +160,13 @@ function Edit({ status, text }) {
 function Quoted({ id }) {
   const status = useSignal(signalOf(id));
   if (!status) return null;
-  const { account, content: text, spoiler_text: warning, visibility, emojis } = status.reblog ?? status;
+  const shown = status.reblog ?? status;
+  const { account, spoiler_text: warning, visibility, emojis } = shown;
   return html`<blockquote>
     <${Avatar} of=${account} size=${28} />
     <div>
       <b>${richNameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibility} />
-      <div class="text" dir="auto">${warning ? withEmoji(warning, emojis) : content(ownContent({ content: text }), emojis)}</div>
+      <div class="text" dir="auto">${warning ? withEmoji(warning, emojis) : content(ownContent(shown), emojis, shown)}</div>
     </div>
   </blockquote>`;
 }
@@ -224,6 +227,11 @@ export function Compose({
   const time = useSignal(timeDraft);
   const languageDraft = draftOf(`${purpose} language`);
   const language = useSignal(languageDraft) || (changed ? changed.language : defaultLanguage());
+  const localDraft = draftOf(`${purpose} local`);
+  const localOnly = useSignal(localDraft) ? true : undefined;
+  const hasLocalSwitch = (useSignal(federates) || localOnly) && !only;
+  // A reply to a local-only post stays on the site too.
+  const mustStay = isLocalOnly(changed ?? repliedTo);
   const [isPicking, setPicking] = useState(false);
   const [wasFocused, setFocused] = useState(false);
   const [isWarning, setWarning] = useState(Boolean(warning));
@@ -273,7 +281,8 @@ export function Compose({
   const body = text.trim().replaceAll("\t", "    ");
   const written = [...(to ?? []).map(({ acct }) => `@${acct}`), body].join(" ").trim();
   const unknown = useUnknownNames(text === start ? "" : text);
-  const isMisaddressed = visibility === "direct" && !parent && !changed && unknownRecipient(written, unknown);
+  const unreached = localOnly || mustStay ? mentionsIn(written).filter(serverIn) : [];
+  const isMisaddressed = visibility === "direct" && !changed && (unreached.length > 0 || (!parent && unknownRecipient(written, unknown)));
   const outsiders = to ? mentionsIn(body).filter((name) => !unknown.includes(name) && ![...to, me.value].some(({ acct }) => acct.toLowerCase() === name)) : [];
   const shown = isWarning ? warning.trim() : "";
   const length = postLength(written, shown);
@@ -298,7 +307,7 @@ export function Compose({
     } else if (time) {
       setBusy(true);
       try {
-        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, language, poll, quoted_status_id: quoted, ...(await mediaParams(media)) });
+        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, language, poll, quoted_status_id: quoted, local_only: localOnly, ...(await mediaParams(media)) });
       } catch (error) {
         return notice.set(error.message);
       } finally {
@@ -306,7 +315,7 @@ export function Compose({
       }
       timeDraft.set("");
     } else {
-      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted, language });
+      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted, language, localOnly });
     }
     mediaDraft.set("");
     pollDraft.set("");
@@ -315,6 +324,7 @@ export function Compose({
     setEmptied(false);
     // The editor in a thread keeps a visibility that was narrowed for its next reply.
     visibilityDraft.set(parent && !onDone && isWider(usual, visibility) ? visibility : "");
+    if (!parent || onDone) localDraft.set("");
     // The editor in a thread stays, and so does its warning.
     const kept = parent && !onDone && !to ? shown : "";
     warningDraft.set(kept);
@@ -401,6 +411,8 @@ export function Compose({
       ${isPicking && html`<${EmojiPicker} onPick=${insertEmoji} onClose=${closePicker} />`}
       ${unknown.length > 0 && html`<p class="audience-hint widened" role="status" data-about="unknown">${unknown.map(noSuchAccount).join(" ")}</p>`}
       ${outsiders.map((name) => html`<p class="audience-hint widened" role="status">${t("@{name} will get this message too, in a separate conversation.", { name })}</p>`)}
+      ${unreached.map((name) => html`<p class="audience-hint widened" role="status">${t("@{name} is on another server, and will not get this post.", { name })}</p>`)}
+      ${hasLocalSwitch && (localOnly || mustStay) && html`<p class="audience-hint" role="status">${t("This post is not sent to other servers.")}</p>`}
       ${!to && html`<${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />`}
     </div>
     <footer>
@@ -421,6 +433,7 @@ export function Compose({
         ${icon("warning")}
       </button>
       ${!only && html`<${ScheduleButton} draft=${timeDraft} />`}
+      ${hasLocalSwitch && html`<${LocalSwitch} isOn=${Boolean(localOnly) || mustStay} onToggle=${mustStay ? undefined : () => localDraft.set(localOnly ? "" : "yes")} />`}
       ${!to && html`<${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />`}
       <${LanguageSelect} value=${language ?? ""} onChange=${(now) => languageDraft.set(now)} />
       <${Count} length=${length} />

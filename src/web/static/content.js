@@ -6,35 +6,38 @@ import { withEmoji } from "./components/emoji.js";
 
 const LINK_CHARS_MAX = 42;
 
-/** The HTML of a status or a profile, as elements. */
-export function content(html, emojis) {
+/** The HTML of a status or a profile, as elements. `status` supplies the known mentions and hashtags. */
+export function content(html, emojis, status = {}) {
   const { body } = new DOMParser().parseFromString(html, "text/html");
-  return [...body.childNodes].map((node) => convert(node, emojis));
+  return [...body.childNodes].map((node) => convert(node, emojis, status));
 }
 
 /** The same as plain text, in one line. */
 export function plain(html) {
   return new DOMParser()
-    .parseFromString(html.replaceAll("</p>", " </p>").replaceAll("<br", " <br"), "text/html")
+    .parseFromString(html.replace(/<\/(p|li|pre|blockquote)>|<br/g, " $&"), "text/html")
     .body.textContent.trim();
 }
 
-function convert(node, emojis) {
-  if (node.nodeType === Node.TEXT_NODE) return withEmoji(node.data, emojis);
-  const children = () => [...node.childNodes].map((child) => convert(child, emojis));
-  switch (node.localName) {
-    case "p":
-      return h("p", null, children());
-    case "br":
-      return h("br");
-    case "a":
-      return link(node, children);
-    case "span":
-      return h("span", null, children());
-    default:
-      return node.textContent;
-  }
+/** The elements that are copied. None keeps an attribute, so a remote post cannot use the UI's classes or actions. */
+const ELEMENTS = /^(p|span|ul|ol|li|blockquote|pre|code|strong|b|em|i|u|s|del|ruby|rt|rp)$/;
+
+function convert(node, emojis, status) {
+  if (node.nodeType === Node.TEXT_NODE) return node.parentElement.closest("pre, code") ? node.data : withEmoji(unwrapped(node), emojis);
+  if (node.nodeType !== Node.ELEMENT_NODE) return null;
+  const { localName: name, classList: classes } = node;
+  const children = () => [...node.childNodes].map((child) => convert(child, emojis, status));
+  if (classes.contains("quote-inline") && status.quote?.state === "accepted") return null;
+  if (name === "br") return h("br");
+  if (name === "a") return link(node, children, status);
+  // Mastodon shortens links with these classes. Elsewhere they could hide text from moderators.
+  if (node.closest("a") && classes.contains("invisible")) return null;
+  if (node.closest("a") && classes.contains("ellipsis")) return [children(), "…"];
+  return ELEMENTS.test(name) ? h(name, name === "ol" ? { start: node.start } : null, children()) : node.textContent;
 }
+
+/** Paragraphs keep their white space, but a newline in HTML is not a line break. */
+const unwrapped = ({ data, previousSibling }) => data.replace(/\n\s*/g, (_, at) => (at === 0 && previousSibling?.localName === "br" ? "" : " "));
 
 const isTag = ({ pathname }) => pathname.startsWith("/tags/");
 
@@ -47,16 +50,39 @@ function address(text) {
   }
 }
 
-function link(node, children) {
-  const url = address(node.getAttribute("href"));
-  if (!/^https?:$/.test(url?.protocol)) return node.textContent;
-  if (node.classList.contains("mention") && isOwnOrigin(url.origin)) {
+/** Links a mention or a hashtag to its view in the UI, if it has one. */
+function topicLink(node, url, children, status) {
+  const isTopic = node.matches(".mention, .hashtag");
+  if (isTopic && isOwnOrigin(url.origin) && /^\/(@|tags\/)[^/]+$/.test(url.pathname)) {
     return h("a", { href: url.pathname, class: "mention", dir: isTag(url) ? "auto" : "ltr" }, children());
   }
-  const text = [...node.textContent.replace(/^https?:\/\/(www\.)?/i, "")];
-  const short = text.length > LINK_CHARS_MAX ? `${text.slice(0, LINK_CHARS_MAX - 1).join("")}…` : text.join("");
+  const [, tag] = /^#([\p{L}\p{M}\p{N}_]+)$/u.exec(node.textContent) ?? [];
+  if (tag && (isTopic || status.tags?.some(({ name }) => name === tag.toLowerCase()))) {
+    return h("a", { href: `/tags/${encodeURIComponent(tag)}`, class: "mention", dir: "auto" }, `#${tag}`);
+  }
+  // Some servers link an account's URI instead of its page.
+  const handle = `${node.textContent.split("@")[1]}@${url.host}`.toLowerCase();
+  const mention = status.mentions?.find((one) => one.url === url.href || one.acct.toLowerCase() === handle);
+  // The whole handle shows, so that a remote account cannot pass for a local one.
+  return mention && isTopic && h("a", { href: `/@${mention.acct}`, class: "mention", dir: "ltr" }, `@${mention.acct}`);
+}
+
+const siteOf = (url) => url?.host.replace(/^www\./, "");
+
+function link(node, children, status) {
+  const url = address(node.getAttribute("href"));
+  if (!/^https?:$/.test(url?.protocol)) return node.textContent;
+  const topic = topicLink(node, url, children, status);
+  if (topic) return topic;
   // A link to a post of this service opens here.
-  const elsewhere = isOwnOrigin(url.origin) ? {} : { target: "_blank", rel: "nofollow noopener noreferrer" };
+  const attributes = { href: url.href, title: url.href, ...(!isOwnOrigin(url.origin) && { target: "_blank", rel: "nofollow noopener noreferrer" }) };
+  const label = node.textContent.trim();
+  if (siteOf(address(/^https?:\/\//i.test(label) ? label : `https://${label}`)) !== siteOf(url) || /\s|^[^/?#]*@/.test(label.replace("://", ""))) {
+    // A remote post chooses its links' labels. One that looks like an address or a handle is followed by the real host.
+    return h("a", attributes, children(), /\S\.\S|@/.test(label) && h("bdi", null, ` (${url.host})`));
+  }
+  const text = [...label.replace(/^https?:\/\/(www\.)?/i, "")];
+  const short = text.length > LINK_CHARS_MAX ? `${text.slice(0, LINK_CHARS_MAX - 1).join("")}…` : text.join("");
   // Among Hebrew or Arabic words, an address would be turned, and could show another host than it opens.
-  return h("a", { href: url.href, title: url.href, dir: "ltr", ...elsewhere }, short);
+  return h("a", { ...attributes, dir: "ltr" }, short);
 }

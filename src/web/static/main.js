@@ -13,6 +13,7 @@ import { keepForOffline } from "./home/offline.js";
 import { HOME, HomeSwitches, HomeTimeline } from "./home/view.js";
 import { icon } from "./icons.js";
 import { listen, showKeys } from "./keys.js";
+import { federates } from "./lib/federation.js";
 import { isOwnOrigin } from "./lib/gateways.js";
 import { rich, t } from "./lib/i18n.js";
 import { onDemand } from "./lib/on-demand.js";
@@ -56,10 +57,10 @@ const Incidents = onDemand(() => import("./status/banner.js"));
 const Waiting = onDemand(() => import("./admin/waiting.js"));
 
 /** A list of posts with a title. */
-function Timeline({ title, path, stream, empty, isMine }) {
+function Timeline({ title, path, stream, empty, isMine, children }) {
   const list = useList(path, { stream });
   useOwnPosts(list, isMine);
-  return html`<${Top} title=${title} /><${Feed}
+  return html`<${Top} title=${title} />${children}<${Feed}
       key=${path}
       list=${list}
       label=${title}
@@ -77,14 +78,21 @@ function Home() {
   `;
 }
 
-const Everybody = () =>
-  html`<${Timeline}
+/** The public timeline. A site that federates has two. */
+function Everybody() {
+  const hasTabs = useSignal(federates);
+  const isLocal = useSignal(place).query.get("from") !== "all" && hasTabs;
+  const tab = (address, text, isOpen) => html`<a href=${address} aria-current=${isOpen ? "page" : undefined}>${text}</a>`;
+  return html`<${Timeline}
     title=${t("Public timeline")}
-    path="/api/v1/timelines/public"
-    stream="public"
+    path="/api/v1/timelines/public${isLocal ? "?local=true" : ""}"
+    stream=${isLocal ? "public:local" : "public"}
     isMine=${(status) => status.visibility === "public" && !isAnswer(status)}
     empty=${t("No posts yet. Be the first!")}
-  />`;
+  >
+    ${hasTabs && html`<nav class="tabs" aria-label=${t("Public timeline")}>${tab("/everybody", t("This server"), isLocal)}${tab("/everybody?from=all", t("All servers"), !isLocal)}</nav>`}
+  <//>`;
+}
 
 const never = () => false;
 

@@ -12,9 +12,9 @@ import { forgetPost, keepPost, notice, recount, signalOf, written } from "./post
 import { Signal, useSignal } from "./signal.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
-const KEPT = "outbox2 ";
-/** A tab that still runs the previous release sends whatever it finds under this prefix, without its visibility. */
-const KEPT_BEFORE = "outbox ";
+const KEPT = "outbox3 ";
+/** A tab that still runs an earlier release sends whatever it finds under these prefixes, without its visibility or `localOnly`. */
+const KEPT_BEFORE = /^outbox2? /;
 
 const store = (item) => localStorage.setItem(KEPT + item.key, JSON.stringify(item));
 
@@ -27,7 +27,7 @@ const read = () =>
 // An earlier version kept a list.
 JSON.parse(localStorage.getItem("outbox") ?? "[]").forEach((item, at) => store({ ...item, at }));
 localStorage.removeItem("outbox");
-for (const [name, item] of Object.entries(localStorage).filter(([name]) => name.startsWith(KEPT_BEFORE))) {
+for (const [name, item] of Object.entries(localStorage).filter(([name]) => KEPT_BEFORE.test(name))) {
   store(JSON.parse(item));
   localStorage.removeItem(name);
 }
@@ -64,12 +64,12 @@ function add(item) {
 }
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply, visibility, media, poll, quote, language }) {
+export function send({ text, warning, reply, visibility, media, poll, quote, language, localOnly }) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
   const isSame = (item) =>
-    item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility;
+    item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility && item.localOnly === localOnly;
   const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify([item.media, item.poll, item.quote]) === JSON.stringify([media, poll, quote]));
-  add({ text, warning, reply, visibility, media, poll, quote, language, ...(refused && { key: refused.key }) });
+  add({ text, warning, reply, visibility, media, poll, quote, language, localOnly, ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -119,10 +119,10 @@ async function deliverOne(item, until) {
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, language }, until) {
+async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, language, localOnly }, until) {
   const unknown = visibility === "direct" && !reply && unknownRecipient(text, await unknownAmong(mentionsIn(text)));
   if (unknown) throw new Refusal(422, noSuchAccount(unknown));
-  const item = { status: text, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, ...(await mediaParams(media)) };
+  const item = { status: text, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, local_only: localOnly, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   keepPost(status);
   recount(reply);

@@ -1,11 +1,12 @@
 // People: their pictures, names, and rows in lists.
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
-import { get } from "./api.js";
+import { get, sleep } from "./api.js";
 import { withEmoji } from "./components/emoji.js";
 import { plain } from "./content.js";
 import { confirm } from "./dialog.js";
 import { icon } from "./icons.js";
+import { isRemote } from "./lib/federation.js";
 import { t } from "./lib/i18n.js";
 import { invalidateListsOf, readListsAnew } from "./lists.js";
 import { me } from "./me.js";
@@ -39,14 +40,30 @@ export const confirmBlock = ({ acct }, block) =>
 /** What there is between oneself and a person, as the last change has left it. */
 export const changed = new Signal(null);
 
+/** The pauses between reads of a follow that another server has yet to accept. */
+const ACCEPTANCE_PAUSES = [500, 1_000, 2_000, 4_000, 8_000, 16_000];
+
+async function awaitAcceptance(id) {
+  const by = me.value?.id;
+  for (const pause of ACCEPTANCE_PAUSES) {
+    await sleep(pause);
+    const [now] = await readRelations([id]);
+    if (by !== me.value?.id) return;
+    if (now.requested) continue;
+    invalidateListsOf(id);
+    return changed.set(now);
+  }
+}
+
 /** Follows, mutes or blocks a person, or takes that back. Returns what there is between the two then; null if it was refused. */
-export async function relate({ id }, action) {
+export async function relate({ id, acct = "" }, action) {
   const resource = action === "authorize" || action === "reject" ? "follow_requests" : "accounts";
   const relation = await act(`/api/v1/${resource}/${id}/${action}`);
   // The request may have been cancelled, or answered on another device.
   if (!relation && resource === "follow_requests") readRelations([id]).then(([now]) => now && changed.set(now), () => {});
   if (!relation) return null;
   if (action === "follow" || action === "unfollow") invalidateListsOf(id);
+  if (action === "follow" && relation.requested && isRemote({ acct })) awaitAcceptance(id).catch(() => {});
   if (action === "unmute" || action === "unblock") {
     readListsAnew();
     shunned.set(shunned.value.filter((other) => other !== id));
@@ -63,7 +80,8 @@ export function FollowButton({ account, relation, onChange }) {
     const action = blocking ? "unblock" : following || requested ? "unfollow" : "follow";
     // The posts of somebody blocked can be read only after the answer.
     const isFollow = action === "follow";
-    if (!blocking) onChange({ ...relation, following: isFollow && !account.locked, requested: isFollow && account.locked });
+    const mustWait = account.locked || isRemote(account);
+    if (!blocking) onChange({ ...relation, following: isFollow && !mustWait, requested: isFollow && mustWait });
     onChange((await relate(account, action)) ?? relation);
   };
   const text = blocking ? t("Unblock") : following ? t("Following") : requested ? t("Cancel request") : account.locked ? t("Request to follow") : t("Follow");

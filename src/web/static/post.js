@@ -6,12 +6,14 @@ import { Card, Quote, ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { Gallery } from "./components/gallery.js";
 import { reactionItems } from "./components/reactions.js";
-import { VisibilityMark, canBoost } from "./components/visibility.js";
+import { LocalMark, VisibilityMark, canBoost } from "./components/visibility.js";
 import { edit, quote, reply } from "./compose.js";
-import { content } from "./content.js";
+import { content, plain } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
+import { federates, isLocalOnly, isRemote, serverOf } from "./lib/federation.js";
 import { locale, rich, t } from "./lib/i18n.js";
+import { onDemand } from "./lib/on-demand.js";
 import { Login } from "./login.js";
 import { me } from "./me.js";
 import { chatOf } from "./messages/conversations.js";
@@ -57,11 +59,15 @@ function shun(account, action) {
   notice.set(action === "mute" ? t("@{name} is muted. You can undo this in Settings.", { name: account.acct }) : t("@{name} is blocked. You can undo this in Settings.", { name: account.acct }));
 }
 
+const ShareForm = onDemand(() => import("./federation/share.js"));
+
 export function menuOf(status) {
   const { id, account } = status;
   const copy = () =>
     navigator.clipboard?.writeText(status.url).then(() => notice.set(t("Link copied.")));
-  const items = [["link", t("Copy link"), copy], ...reactionItems(status), ...quoteItems(status)];
+  const original = ["globe", t("Open original"), () => window.open(status.url, "_blank", "noopener,noreferrer")];
+  const share = ["globe", t("Share with other servers"), () => openDialog(t("Share with other servers"), () => html`<${ShareForm} id=${id} />`)];
+  const items = [["link", t("Copy link"), copy], ...(isRemote(account) ? [original] : []), ...reactionItems(status), ...quoteItems(status)];
   if (!me.value) return items;
   if (account.id !== me.value.id) {
     return [
@@ -78,6 +84,7 @@ export function menuOf(status) {
     ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? t("Unpin from profile") : t("Pin to profile"), () => flip(status, "pin")]]),
     threadItem(status),
     null,
+    ...(isLocalOnly(status) && status.visibility !== "direct" ? [share] : []),
     ["edit", t("Edit"), () => edit(id)],
     ["trash", t("Delete"), () => confirm(t("Delete this post?"), t("Delete"), () => (goOn(), deletePost(id)))],
   ];
@@ -163,6 +170,11 @@ function ReplyTo({ id, status, isSpoken }) {
 
 /** In lists, a post with more lines is folded. */
 const LINES_MAX = 20;
+/** So is a remote post with more characters. */
+const CHARS_SHOWN_MAX = 1_500;
+
+const isLong = ({ content: text, account }) =>
+  text.split(/<br|<p|<li|\n(?!\s*<)/).length > LINES_MAX + 1 || (isRemote(account) && text.length > CHARS_SHOWN_MAX && plain(text).length > CHARS_SHOWN_MAX);
 
 /** The text; behind its warning, if it has one. */
 export function Text({ status, id, mayFold = false }) {
@@ -170,7 +182,7 @@ export function Text({ status, id, mayFold = false }) {
   const warning = filters.length > 0 ? t("Filtered: {names}", { names: filters.join(", ") }) : status.spoiler_text;
   const [isOpen, setOpen] = useState(false);
   const [isWhole, setWhole] = useState(false);
-  const isFolded = mayFold && !isWhole && status.content.split(/<br|<p/).length > LINES_MAX + 1;
+  const isFolded = mayFold && !isWhole && isLong(status);
   const unfold = () => setWhole(true);
   const showAll = ({ target }) => {
     target.closest("article").focus({ preventScroll: true });
@@ -184,7 +196,7 @@ export function Text({ status, id, mayFold = false }) {
       lang=${status.language ?? undefined}
       onfocusin=${isFolded ? unfold : undefined}
     >
-      ${content(ownContent(status), status.emojis)}
+      ${content(ownContent(status), status.emojis, status)}
     </div>
     ${isFolded && html`<button class="link" data-action="show-all" onClick=${showAll}>${t("Read more")}</button>`}
     <${Gallery} status=${status} />
@@ -219,7 +231,7 @@ export function Post({ id, place = "", isPinned = false, more = [] }) {
   const outer = useSignal(signalOf(id));
   const status = foresee(useSignal(signalOf(outer?.reblog?.id ?? id)), useOutbox());
   // A list is drawn anew with each post that arrives. The others must cost nothing.
-  const seen = [outer, status, place, isPinned, me.value?.id];
+  const seen = [outer, status, place, isPinned, me.value?.id, useSignal(federates)];
   return useMemo(() => outer && status && draw({ outer, status, place, isPinned, more }), seen);
 }
 
@@ -251,7 +263,7 @@ function draw({ outer, status, place, isPinned, more }) {
       ${!isMain && status.edited_at && html`<${Edited} status=${status} /><span class="when" aria-hidden="true">·</span>`}
       ${!isMain && html`<a class="when" href=${addressOf(status)}><${Ago} at=${status.created_at} /></a>`}
     </header>
-    ${!isMain && html`<${VisibilityMark} id=${audience} value=${status.visibility} />`}
+    ${!isMain && html`<${VisibilityMark} id=${audience} value=${status.visibility} /><${LocalMark} status=${status} />`}
     ${tellsParent && html`<${ReplyTo} id=${parent} status=${status} isSpoken=${Boolean(place)} />`}
     <${Text} status=${status} id=${text} mayFold=${!isMain} />
     ${
@@ -259,7 +271,8 @@ function draw({ outer, status, place, isPinned, more }) {
       html`<p class="when">
         <time datetime=${status.created_at}>${fullTime(status.created_at)}</time>
         ${status.edited_at && html` · <${Edited} status=${status} />`}
-        <${VisibilityMark} id=${audience} value=${status.visibility} />
+        <${VisibilityMark} id=${audience} value=${status.visibility} /><${LocalMark} status=${status} />
+        ${isRemote(account) && html` · <a class="original" href=${status.url} target="_blank" rel="nofollow noopener noreferrer">${t("View on {server}", { server: serverOf(account) })}</a>`}
       </p>`
     }
     ${isMain && html`<p class="counts">${reactionItems(status).map(([kind, text, show]) => html`<button class="plain" data-list=${kind} onClick=${show}>${text}</button>`)}</p>`}

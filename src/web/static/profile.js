@@ -8,7 +8,9 @@ import { Placeholders } from "./components/placeholders.js";
 import { write } from "./compose.js";
 import { content } from "./content.js";
 import { Menu, closeDialog, confirm, openAnswer, useForm } from "./dialog.js";
+import { findAccount } from "./federation/remote.js";
 import { icon } from "./icons.js";
+import { federates, isRemote, serverOf } from "./lib/federation.js";
 import { locale, rich, t } from "./lib/i18n.js";
 import { Feed, useAnswer, useList, useOwnPosts } from "./lists.js";
 import { me, setMe } from "./me.js";
@@ -144,6 +146,12 @@ function Head({ account, setAccount, relation, setRelation }) {
       relation?.requested_by &&
       html`<div class="request-banner"><p>${t("@{name} has requested to follow you.", { name: account.acct })}</p><${RequestButtons} account=${account} /></div>`
     }
+    ${
+      account.moved &&
+      html`<p class="request-banner" data-about="moved">
+        <span>${rich("This account has moved to {link}.", { link: html`<a href="/@${account.moved.acct}"><bdi>@${account.moved.acct}</bdi></a>` })}</span>
+      </p>`
+    }
     <div class="banner">${isUploaded(account.header) && html`<img src=${account.header_static} alt="" />`}</div>
     <div class="row">
       <${Avatar} of=${account} size=${88} />
@@ -168,6 +176,7 @@ function Head({ account, setAccount, relation, setRelation }) {
     <h2>${richNameOf(account)}<${LockMark} of=${account} /></h2>
     <p class="acct">
       <bdi>@${account.acct}</bdi> ${relation?.followed_by && html`<span class="tag">${t("Follows you")}</span>`}
+      ${relation?.requested && isRemote(account) && html`<span class="tag" data-about="requested">${t("Follow requested")}</span>`}
       ${relation?.muting && html`<span class="tag">${t("Muted")}</span>`}
       <${BotMark} of=${account} />
       ${account.roles?.map((role) => html`<span class="tag">${role.name}</span>`)}
@@ -193,6 +202,13 @@ function Head({ account, setAccount, relation, setRelation }) {
       </a>
       <span>${t("Joined {date}", { date: monthOf(account.created_at) })}</span>
     </p>
+    ${
+      isRemote(account) &&
+      html`<p class="hint remote">
+        ${t("This account is on another server, so some posts and followers may be missing here.")}${" "}
+        <a class="original" href=${account.url} target="_blank" rel="nofollow noopener noreferrer">${t("View on {server}", { server: serverOf(account) })}</a>
+      </p>`
+    }
     <${Featured} account=${account} />
   </section>`;
 }
@@ -240,11 +256,13 @@ export function Profile({ name, part }) {
   const [error, setError] = useState("");
   const [relations, setRelation] = useRelations(account ? [account] : []);
   useEffect(() => {
-    get(`/api/v1/accounts/lookup?${query({ acct: name })}`).then(
-      (found) => (keepPerson(found), setAccount(found)),
-      (refusal) => setError(refusal.status === 404 ? t("Account @{name} was not found.", { name }) : refusal.message),
+    let isLate = false;
+    findAccount(name).then(
+      (found) => (keepPerson(found), setAccount(found), setError("")),
+      (refusal) => isLate || setError(refusal.status === 404 ? t("Account @{name} was not found.", { name }) : refusal.message),
     );
-  }, []);
+    return () => (isLate = true);
+  }, [useSignal(federates)]);
   const top = html`<${Top} title=${account ? richNameOf(account) : `@${name}`} hasBack />`;
   if (error)
     return html`${top}

@@ -4,6 +4,8 @@ import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, query } from "./api.js";
 import { Placeholders } from "./components/placeholders.js";
 import { SearchField } from "./components/search-field.js";
+import { Lookup } from "./federation/lookup.js";
+import { federates, serverIn } from "./lib/federation.js";
 import { t } from "./lib/i18n.js";
 import { useAnswer } from "./lists.js";
 import { me } from "./me.js";
@@ -11,6 +13,7 @@ import { People } from "./people.js";
 import { Post } from "./post.js";
 import { keepPerson, keepPost, notice } from "./posts.js";
 import { go } from "./router.js";
+import { useSignal } from "./signal.js";
 
 /** Posts that are asked for at a time. */
 const PAGE = 30;
@@ -37,6 +40,10 @@ const EXAMPLES = ["from:NAME", "language:de", "before:2026-12-31", "after:2026-0
 export function Search({ text }) {
   const [found, setFound] = useAnswer("search", null);
   const [repeats, setRepeats] = useState(0);
+  // The text that the user has last asked another server for, and how often.
+  const [asked, setAsked] = useState({ text, count: 1 });
+  const ask = (now) => setAsked({ text: now, count: asked.count + 1 });
+  const mayLookUp = useSignal(federates) && me.value;
   useEffect(() => {
     if (!text) return setFound(null);
     // Whoever comes back to further pages keeps them.
@@ -62,21 +69,24 @@ export function Search({ text }) {
     // The button may go away.
     document.querySelector("main .item:last-child article")?.focus({ preventScroll: true });
   };
+  const isRemote = mayLookUp && serverIn(text) && !accounts.some(({ acct }) => acct.toLowerCase() === text.replace(/^@/, "").toLowerCase());
   const isEmpty = found && accounts.length + statuses.length + hashtags.length === 0;
   return html`
     <header class="top">
       <h1 tabindex="-1" class="spoken">${t("Search")}</h1>
-      <${SearchField} text=${text} isLive onRepeat=${() => setRepeats(repeats + 1)} />
+      <${SearchField} text=${text} isLive onRepeat=${() => setRepeats(repeats + 1)} onEnter=${ask} />
     </header>
     <${Operators} text=${text} />
     ${text && !found && html`<${Placeholders} />`}
     ${
       !text &&
       html`<p class="empty operators">${t("Search for people, hashtags and posts. You can also type:")}<br />${EXAMPLES.map((one) => html`<code>${one}</code> `)}</p>
+        ${mayLookUp && html`<p class="view-note">${t("To find an account or a post on another server, enter its handle or its URL.")}</p>`}
         <${Directory} />`
     }
     <p class="spoken" role="status">${found && !isEmpty && t("Results: {count}", { count: accounts.length + hashtags.length + statuses.length })}</p>
-    ${isEmpty && html`<div class="empty" role="status">${found.error ?? t("No results for “{text}”.", { text })}</div>`}
+    ${isRemote && found?.text === text && html`<${Lookup} key=${text} text=${text} requests=${asked.text === text ? asked.count : 0} onRequest=${() => ask(text)} />`}
+    ${isEmpty && (!isRemote || found.error) && html`<div class="empty" role="status">${found.error ?? t("No results for “{text}”.", { text })}</div>`}
     ${
       accounts.length > 0 &&
       html`<section>

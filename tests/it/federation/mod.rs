@@ -20,25 +20,25 @@ use gaggle_testkit::processes::{App, LOOK, PATIENCE};
 const FEDERATING: &str = "[outbound]\nallow_private = true\n[federation]\nenabled = true\nallow_http = true\n";
 
 /// Starts a site of one process, with `more` after [`FEDERATING`] in its topology.
-async fn site(more: &str) -> Single {
+pub(crate) async fn site(more: &str) -> Single {
     let mut site = Single::prepare();
     std::fs::write(site.path("topology.toml"), site.topology() + FEDERATING + more).unwrap();
     site.start().await;
     site
 }
 
-fn user(site: &Single, name: &str) -> App {
+pub(crate) fn user(site: &Single, name: &str) -> App {
     App::register(vec![site.gateway()], name)
 }
 
 /// The handle of a user whose site has the address of its first gateway.
-fn handle(user: &App) -> String {
+pub(crate) fn handle(user: &App) -> String {
     format!("{}@{}", user.name, user.doors[0])
 }
 
 /// Waits until `look` returns what is expected.
 #[track_caller]
-fn until<T: PartialEq<E> + Debug, E: Debug>(expected: E, look: impl Fn() -> T) {
+pub(crate) fn until<T: PartialEq<E> + Debug, E: Debug>(expected: E, look: impl Fn() -> T) {
     let deadline = Instant::now() + 2 * PATIENCE;
     loop {
         let found = look();
@@ -50,11 +50,11 @@ fn until<T: PartialEq<E> + Debug, E: Debug>(expected: E, look: impl Fn() -> T) {
     }
 }
 
-fn send(user: &App, path: &str, body: Value) -> Value {
+pub(crate) fn send(user: &App, path: &str, body: Value) -> Value {
     user.call("POST", &format!("/api/v1/{path}"), "", &body)
 }
 
-fn list(user: &App, path: &str) -> Vec<Value> {
+pub(crate) fn list(user: &App, path: &str) -> Vec<Value> {
     user.get(&format!("/api/v1/{path}")).as_array().unwrap().clone()
 }
 
@@ -74,7 +74,7 @@ fn relationship(user: &App, id: &str) -> Value {
 }
 
 /// Follows a remote account, waits for its acceptance, and returns its id.
-fn follow(user: &App, handle: &str) -> String {
+pub(crate) fn follow(user: &App, handle: &str) -> String {
     let id = id_of(user, handle);
     send(user, &format!("accounts/{id}/follow"), json!({}));
     until(true, || relationship(user, &id)["following"].clone());
@@ -82,19 +82,19 @@ fn follow(user: &App, handle: &str) -> String {
 }
 
 /// The texts of a list of statuses without their markup, the oldest first.
-fn texts(statuses: &[Value]) -> Vec<String> {
+pub(crate) fn texts(statuses: &[Value]) -> Vec<String> {
     let plain = |status: &Value| {
         text(&status["content"]).split('<').filter_map(|part| part.split_once('>')).map(|(_, text)| text).collect()
     };
     statuses.iter().rev().map(plain).collect()
 }
 
-fn home(user: &App) -> Vec<String> {
+pub(crate) fn home(user: &App) -> Vec<String> {
     texts(&list(user, "timelines/home?limit=40"))
 }
 
 /// The kind and the sender's name of each notification, the oldest first.
-fn notifications(user: &App) -> Vec<String> {
+pub(crate) fn notifications(user: &App) -> Vec<String> {
     let line = |one: &Value| format!("{} {}", text(&one["type"]), text(&one["account"]["username"]));
     list(user, "notifications").iter().rev().map(line).collect()
 }

@@ -1,4 +1,5 @@
-//! The cluster's everyday settings. Those that can delete data, send it elsewhere or take the site down are for operators.
+//! The cluster's everyday settings. Those that can delete users' data, send it elsewhere or take the site down are for
+//! operators.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -23,7 +24,7 @@ const SMTP: &str = "email.smtp";
 const PASSWORD: &str = "email.password";
 
 /// The keys that admins may read and change.
-const EVERYDAY: [&str; 13] = [
+const EVERYDAY: [&str; 16] = [
     "people.registration",
     "people.public",
     "outbound.link_previews",
@@ -37,6 +38,9 @@ const EVERYDAY: [&str; 13] = [
     "media.picture_megabytes",
     "media.video_megabytes",
     "media.quota_megabytes",
+    "federation.allow_list",
+    "federation.reject_words",
+    "federation.post_max_age",
 ];
 
 pub(super) fn routes() -> Routes {

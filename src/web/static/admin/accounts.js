@@ -3,6 +3,7 @@
 import { html, useState } from "../vendor/preact-htm.js";
 import { post, put, query, remove } from "../api.js";
 import { Menu, closeDialog, openDialog, useForm } from "../dialog.js";
+import { isRemote, serverIn } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { Avatar, richNameOf } from "../people.js";
@@ -12,7 +13,7 @@ import { focusTitle, isAdmin } from "../site/site.js";
 import { monthOf } from "../time.js";
 import { Choice } from "../top.js";
 import { askForResetLink } from "./invites.js";
-import { Listing, attempt } from "./parts.js";
+import { Listing, attempt, useLoaded } from "./parts.js";
 
 /**
  * @typedef {object} AdminAccount
@@ -48,7 +49,7 @@ const outranks = (account) => rankOf(account) < rankOf(me.value);
 /** @type {(props: AccountProps) => Measure[]} The measures that the account's state and the user's role allow. */
 function measuresFor({ of, reportId }) {
   if (!outranks(of)) return [];
-  const [path, name] = [`/api/v1/admin/accounts/${of.id}`, of.username];
+  const [path, name] = [`/api/v1/admin/accounts/${of.id}`, of.account.acct];
   /** @type {(type: string) => Measure["send"]} */
   const action = (type) => (text) => post(`${path}/action`, { type, text, warn: type === "none", report_id: reportId });
   const warn = {
@@ -89,7 +90,7 @@ function measuresFor({ of, reportId }) {
   const unsilence = { name: "unsilence", sign: "undo", label: t("Unsilence @{name}", { name }), done: t("@{name} is no longer silenced.", { name }), send: () => post(`${path}/unsilence`) };
   const unsuspend = { name: "unsuspend", sign: "check", label: t("Unsuspend @{name}", { name }), done: t("@{name} is active again.", { name }), send: () => post(`${path}/unsuspend`) };
   if (of.suspended) return isAdmin() ? [unsuspend, erase] : [unsuspend];
-  return [warn, of.silenced ? unsilence : silence, suspend];
+  return [...(isRemote(of.account) ? [] : [warn]), of.silenced ? unsilence : silence, suspend];
 }
 
 /** @param {{ measure: Measure, onChange: () => unknown }} props */
@@ -137,18 +138,20 @@ function RoleForm({ of: { id, username, role }, onChange }) {
 
 /** @type {(account: AdminAccount, reload: () => unknown) => unknown[]} The menu of an account's row. */
 function itemsOf(account, reload) {
-  const { id, username } = account;
+  const { id, acct: username } = account.account;
+  const isLocal = !isRemote(account.account);
   const askRole = () => openDialog(t("Role of @{name}", { name: username }), () => html`<${RoleForm} of=${account} onChange=${reload} />`);
   return [
-    isAdmin() && id !== me.value.id && ["shield", t("Change role"), askRole],
-    isAdmin() && outranks(account) && ["link", t("Reset link"), () => askForResetLink(account)],
+    isAdmin() && isLocal && id !== me.value.id && ["shield", t("Change role"), askRole],
+    isAdmin() && isLocal && outranks(account) && ["link", t("Reset link"), () => askForResetLink(account)],
     ...measuresFor({ of: account, onChange: reload }).map((measure) => [measure.sign, measure.label, take(measure, reload)]),
   ].filter(Boolean);
 }
 
 /** @type {(account: AdminAccount, reload: () => unknown) => unknown} */
 function render(account, reload) {
-  const { username, role, silenced, suspended } = account;
+  const { role, silenced, suspended } = account;
+  const username = account.account.acct;
   const items = itemsOf(account, reload);
   return html`<div class="admin-account" data-account=${username}>
     <${Avatar} of=${account.account} size=${40} />
@@ -164,6 +167,18 @@ function render(account, reload) {
   </div>`;
 }
 
+/** @param {{ id: string }} props */
+function OneAccount({ id }) {
+  const [account, reload] = useLoaded(`/api/v1/admin/accounts/${id}`);
+  return account && html`<ul class="admin-list"><li>${render(account, reload)}</li></ul>`;
+}
+
+/** @param {{ handle: string }} props The list has only local accounts. */
+function RemoteAccount({ handle }) {
+  const [found, , error] = useLoaded(`/api/v1/accounts/lookup?${query({ acct: handle })}`);
+  return error ? html`<p class="empty">${t("No accounts match.")}</p>` : found && html`<${OneAccount} id=${found.id} />`;
+}
+
 const FILTERS = { [t("All")]: "", [t("Staff")]: "staff", [t("Silenced")]: "silenced", [t("Suspended")]: "suspended" };
 
 export default function Accounts() {
@@ -173,6 +188,9 @@ export default function Accounts() {
   return html`<div class="form admin-search">
       <label>${t("Find by username")} <input type="search" name="account" value=${name} autocapitalize="none" onInput=${(/** @type {any} */ event) => setName(event.target.value)} /></label>
     </div>
-    <${Choice} options=${FILTERS} chosen=${filter} onChoose=${setFilter} />
-    <${Listing} path=${path} empty=${t("No accounts match.")} render=${render} />`;
+    ${
+      serverIn(name.trim())
+        ? html`<${RemoteAccount} handle=${name.trim()} />`
+        : html`<${Choice} options=${FILTERS} chosen=${filter} onChoose=${setFilter} /><${Listing} path=${path} empty=${t("No accounts match.")} render=${render} />`
+    }`;
 }

@@ -4,9 +4,11 @@ import { html, useState } from "../vendor/preact-htm.js";
 import { useLoaded } from "./parts.js";
 import { account, patch } from "../api.js";
 import { useForm } from "../dialog.js";
+import { federates } from "../lib/federation.js";
 import { gateway } from "../lib/gateways.js";
 import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
+import { useSignal } from "../signal.js";
 
 const CONFIG = "/api/gaggle/admin/config";
 
@@ -28,6 +30,15 @@ const GROUPS = [
       },
       { name: "people.public", label: t("Visitors can read public posts"), choices: YES_OR_NO },
       { name: "outbound.link_previews", label: t("Fetch previews of links"), choices: YES_OR_NO },
+    ],
+  },
+  {
+    id: "federation",
+    title: t("Federation"),
+    fields: [
+      { name: "federation.allow_list", label: t("Federate only with allowed domains"), choices: YES_OR_NO },
+      { name: "federation.reject_words", label: t("Reject remote posts with these words (separated by commas)") },
+      { name: "federation.post_max_age", label: t("Delete untouched remote posts after (such as 30d)") },
     ],
   },
   {
@@ -131,9 +142,10 @@ function TestEmail() {
 /** The page. */
 export default function Config() {
   const [loaded, , error] = useLoaded(CONFIG);
+  const isFederating = useSignal(federates);
   if (!loaded) return error && html`<p class="empty" role="alert">${error}</p>`;
-  return GROUPS.map(
-    ({ id, title, fields }) => html`<section class="settings">
+  return GROUPS.filter(({ id }) => id !== "federation" || isFederating).map(
+    ({ id, title, fields }) => html`<section class="settings" key=${id}>
       <h2>${title}</h2>
       <${Group} id=${id} fields=${fields} loaded=${loaded} />
       ${id === "email" && html`<${TestEmail} />`}

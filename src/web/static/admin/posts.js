@@ -36,7 +36,7 @@ export function ModeratedPost({ status, isRemoved, isHidden = isRemoved, onChang
       ${status.since_report === "deleted" && html` <span class="tag">${t("Deleted since the report")}</span>`}
     </p>
     ${status.spoiler_text && html`<p dir="auto"><b>${status.spoiler_text}</b></p>`}
-    <div class="prose" dir="auto">${content(status.content, status.emojis)}</div>
+    <div class="prose" dir="auto">${content(status.content, status.emojis, status)}</div>
     ${status.poll && html`<ul>${status.poll.options.map(({ title }) => html`<li dir="auto">${title}</li>`)}</ul>`}
     ${isHidden && !status.since_report ? files > 0 && html`<p class="hint">${t("Hidden attachments: {count}", { count: files })}</p>` : html`<${Gallery} status=${status} />`}
     ${status.since_report !== "deleted" && actions}

@@ -41,9 +41,9 @@ function render(report, reload) {
   /** @type {(name: string, text: string, done: string) => unknown} */
   const step = (name, text, done) =>
     html`<${Action} name=${name} send=${() => post(`/api/v1/admin/reports/${id}/${name}`)} done=${done} onDone=${reload}>${text}<//>`;
-  return html`<h2><${Handle} name=${target.username} />: ${CATEGORIES[report.category]} ${target.suspended && html`<span class="tag">${t("Suspended")}</span>`}</h2>
+  return html`<h2><${Handle} name=${target.account.acct} />: ${CATEGORIES[report.category]} ${target.suspended && html`<span class="tag">${t("Suspended")}</span>`}</h2>
     <p class="hint">
-      ${rich("Reported by {name}", { name: html`<${Handle} name=${report.account.username} />` })} · <${Ago} at=${report.created_at} />
+      ${rich("Reported by {name}", { name: html`<${Handle} name=${report.account.account.acct} />` })} · <${Ago} at=${report.created_at} />
       ${assigned && ` · ${t("Assigned to @{name}", { name: assigned.username })}`} ${resolver && ` · ${t("Resolved by @{name}", { name: resolver.username })}`}
     </p>
     ${report.rules.map(({ text }) => html`<p dir="auto">${t("Rule: {text}", { text })}</p>`)}

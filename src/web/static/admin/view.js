@@ -1,6 +1,7 @@
 // The frame of the admin views. Each section is a module of its own, which loads when it is opened.
 
 import { html, useEffect } from "../vendor/preact-htm.js";
+import { federates } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { onDemand } from "../lib/on-demand.js";
 import { findMe, me } from "../me.js";
@@ -18,6 +19,7 @@ const SECTIONS = {
   removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },
   site: { title: t("Site"), View: onDemand(() => import("./site.js")), isForAdmins: true },
   config: { title: t("Settings"), View: onDemand(() => import("./config.js")), isForAdmins: true },
+  federation: { title: t("Federation"), View: onDemand(() => import("./federation.js")), isForAdmins: true },
   announcements: { title: t("Announcements"), View: onDemand(() => import("./announcements.js")), isForAdmins: true },
   log: { title: t("Log"), View: onDemand(() => import("./log.js")) },
 };
@@ -25,11 +27,12 @@ const SECTIONS = {
 export default function Administration() {
   const { path, key } = useSignal(place);
   useSignal(me);
+  const isFederating = useSignal(federates);
   // The role may have changed since the page was loaded.
   useEffect(() => void findMe(), []);
   const top = html`<${Top} title=${t("Administration")} hasBack />`;
   if (!isStaff()) return html`${top}<p class="empty">${t("Only admins and moderators can open this page.")}</p>`;
-  const sections = Object.entries(SECTIONS).filter(([, { isForAdmins }]) => !isForAdmins || isAdmin());
+  const sections = Object.entries(SECTIONS).filter(([name, { isForAdmins }]) => (!isForAdmins || isAdmin()) && (name !== "federation" || isFederating));
   const [open, { View }] = sections.find(([name]) => path === `/admin/${name}`) ?? sections[0];
   return html`${top}
     <nav class="sections" aria-label=${t("Administration")}>

@@ -2,6 +2,7 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { plain } from "../content.js";
+import { isRemote } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { Avatar, richNameOf } from "../people.js";
 import { withEmoji } from "./emoji.js";
@@ -16,8 +17,13 @@ const MISSING = {
   muted_account: t("This quotes an account that you have muted."),
 };
 
-/** The HTML of a status, without the link that stands in for its quote in apps that show none. @param {Status} status @returns {string} */
-export const ownContent = ({ content }) => content.replace(/^<p class="quote-inline">.*?<\/p>/, "");
+/**
+ * The HTML of a status, without the link that stands in for its quote in apps that show none. A remote post may have only that link.
+ * @param {Status} status
+ * @returns {string}
+ */
+export const ownContent = ({ content, account, quote }) =>
+  isRemote(account) && quote?.state !== "accepted" ? content : content.replace(/^<p class="quote-inline">.*?<\/p>/, "");
 
 /** @param {{ quote: { state: string, quoted_status: Status | null } }} props */
 export function Quote({ quote: { state, quoted_status: status } }) {

@@ -10,6 +10,8 @@ import { Blurhash } from "./blurhash.js";
 
 /** The ratio of width to height of several pictures together, and the range for one. Anything beyond it is cropped. */
 const [RATIO_GRID, RATIO_MIN, RATIO_MAX] = [3 / 2, 4 / 5, 3];
+/** A remote post can have more pictures. The viewer shows them all. */
+const TILES_MAX = 4;
 const NOUNS = { image: t("Picture"), video: t("Video"), audio: t("Audio"), unknown: t("Attachment") };
 
 /** @type {(status: import("../lib/entities.js").Status) => string} What a summary says of a post that has no text. */
@@ -55,8 +57,8 @@ function Viewer({ pictures, first }) {
   </div>`;
 }
 
-/** @param {{ attachment: Attachment, onOpen: () => void }} props */
-function Picture({ attachment: { url, preview_url: preview, description, blurhash, meta }, onOpen }) {
+/** @param {{ attachment: Attachment, more: number, onOpen: () => void }} props `more` counts the pictures that have no tile. */
+function Picture({ attachment: { url, preview_url: preview, description, blurhash, meta }, more, onOpen }) {
   const [isLoaded, setLoaded] = useState(false);
   const { x = 0, y = 0 } = meta.focus ?? {};
   const isAnimated = preview !== url && /\.(gif|webp)$/.test(url ?? "");
@@ -69,7 +71,7 @@ function Picture({ attachment: { url, preview_url: preview, description, blurhas
       style=${{ objectPosition: `${50 + 50 * x}% ${50 - 50 * y}%` }}
       onLoad=${() => setLoaded(true)}
     />
-    <span class="labels" aria-hidden="true">${isAnimated && html`<b>GIF</b>`}${description && html`<b>ALT</b>`}</span>
+    <span class="labels" aria-hidden="true">${isAnimated && html`<b>GIF</b>`}${description && html`<b>ALT</b>`}${more > 0 && html`<b>+${more}</b>`}</span>
   </button>`;
 }
 
@@ -83,14 +85,34 @@ function Player({ attachment: { type, url, preview_url: preview, description, me
 }
 
 /**
- * The attachments of a post or of one of its versions. Sensitive ones are not loaded until the reader asks for them.
+ * The attachments of a post or of one of its versions. A remote post can mix pictures, players and other files.
  * @param {{ status: import("../lib/entities.js").Status }} props
  */
 export function Gallery({ status: { media_attachments: all, sensitive, spoiler_text: warning } }) {
-  const [isRevealed, setRevealed] = useState(false);
-  if (all.length === 0) return null;
   // Behind a content warning, the reader has asked already.
   const isSensitive = sensitive && !warning;
+  /** @param {Attachment} one */
+  const apart = (one) => (one.type === "unknown" ? html`<${FileLink} key=${one.id} attachment=${one} />` : html`<${Grid} key=${one.id} all=${[one]} isSensitive=${isSensitive} />`);
+  return html`<${Grid} all=${all.filter(({ type }) => type === "image")} isSensitive=${isSensitive} />${all.filter(({ type }) => type !== "image").map(apart)}`;
+}
+
+/** @param {{ attachment: Attachment }} props A file that stays on its server. */
+function FileLink({ attachment: { url, description } }) {
+  const { host, pathname } = Object.assign(document.createElement("a"), { href: url });
+  return html`<a class="embed file" href=${url} target="_blank" rel="nofollow noopener noreferrer">
+    <span class="acct">${icon("link")} ${NOUNS.unknown} · ${host}</span>
+    <b class="lines" dir="auto">${description || pathname.split("/").pop()}</b>
+  </a>`;
+}
+
+/**
+ * Pictures, or one player. Sensitive ones are not loaded until the reader asks for them.
+ * @param {{ all: Attachment[], isSensitive: boolean }} props
+ */
+function Grid({ all, isSensitive }) {
+  const [isRevealed, setRevealed] = useState(false);
+  if (all.length === 0) return null;
+  const shown = all.slice(0, TILES_MAX);
   const isHidden = isSensitive && !isRevealed;
   const ratio = all.length > 1 ? RATIO_GRID : Math.min(RATIO_MAX, Math.max(RATIO_MIN, all[0].meta.original.aspect ?? RATIO_GRID));
   /** @type {(attachment: Attachment, at: number) => unknown} */
@@ -99,11 +121,11 @@ export function Gallery({ status: { media_attachments: all, sensitive, spoiler_t
     if (isHidden) return html`<span class="tile" key=${id}>${blurhash && html`<${Blurhash} hash=${blurhash} />`}</span>`;
     if (type !== "image") return html`<${Player} key=${id} attachment=${attachment} />`;
     const open = () => openDialog(t("Pictures"), () => html`<${Viewer} pictures=${all} first=${at} />`);
-    return html`<${Picture} key=${id} attachment=${attachment} onOpen=${open} />`;
+    return html`<${Picture} key=${id} attachment=${attachment} more=${at === TILES_MAX - 1 ? all.length - TILES_MAX : 0} onOpen=${open} />`;
   };
   const isAudio = all[0].type === "audio";
-  return html`<div class="gallery ${isAudio ? "audio" : ""}" data-count=${all.length} style=${isAudio ? {} : { aspectRatio: String(ratio) }}>
-    ${all.map(tile)}
+  return html`<div class="gallery ${isAudio ? "audio" : ""}" data-count=${shown.length} style=${isAudio ? {} : { aspectRatio: String(ratio) }}>
+    ${shown.map(tile)}
     ${
       isSensitive &&
       html`<button key="reveal" class="reveal" data-action="reveal" aria-expanded=${String(isRevealed)} onClick=${() => setRevealed(!isRevealed)}>
@@ -117,12 +139,13 @@ export function Gallery({ status: { media_attachments: all, sensitive, spoiler_t
  * The attachments of a quoted post, which is one link. Sensitive ones stay blurred.
  * @param {{ status: import("../lib/entities.js").Status }} props
  */
-export function Thumbnails({ status: { media_attachments: all, sensitive } }) {
+export function Thumbnails({ status: { media_attachments: attachments, sensitive } }) {
+  const all = attachments.slice(0, TILES_MAX);
   /** @param {Attachment} attachment */
   const tile = ({ id, type, preview_url: preview, description, blurhash, meta }) =>
     html`<span class="tile" key=${id}>
       ${blurhash && html`<${Blurhash} hash=${blurhash} />`}
-      ${!sensitive && (type === "image" || meta.small) && html`<img src=${preview} alt=${description ?? NOUNS[type]} loading="lazy" />`}
+      ${!sensitive && preview && (type === "image" || meta.small) && html`<img src=${preview} alt=${description ?? NOUNS[type]} loading="lazy" />`}
       ${(sensitive || type !== "image") && html`<span class="labels"><b>${sensitive ? t("Sensitive content") : NOUNS[type]}</b></span>`}
     </span>`;
   return all.length > 0 && html`<span class="gallery ${all[0].type}" data-count=${all.length}>${all.map(tile)}</span>`;

@@ -10,9 +10,9 @@ const PAUSE = 200;
 
 /**
  * Enter opens the results. A field that `isLive` updates them while the user types.
- * @param {{ text?: string, isLive?: boolean, onRepeat?: () => void }} props
+ * @param {{ text?: string, isLive?: boolean, onRepeat?: () => void, onEnter?: (text: string) => void }} props
  */
-export function SearchField({ text = "", isLive = false, onRepeat }) {
+export function SearchField({ text = "", isLive = false, onRepeat, onEnter }) {
   const field = useRef();
   const timer = useRef();
   // The address may have changed, but never while somebody types.
@@ -25,6 +25,7 @@ export function SearchField({ text = "", isLive = false, onRepeat }) {
   const submit = (event) => {
     event.preventDefault();
     clearTimeout(timer.current);
+    onEnter?.(field.current.value.trim());
     if (onRepeat && field.current.value.trim() === text) onRepeat();
     else search();
   };

@@ -2,6 +2,7 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { icon } from "../icons.js";
+import { isLocalOnly } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 
@@ -108,3 +109,15 @@ export function VisibilityMark({ value, id }) {
   const { label, symbol, audience } = LEVELS[value];
   return html`<span id=${id} class="visibility-mark ${value}" title=${audience}>${icon(symbol)} ${label}</span>`;
 }
+
+/** @param {{ status: Status }} props Marks a post that stays on a site that federates. */
+export const LocalMark = ({ status }) =>
+  isLocalOnly(status) &&
+  status.visibility !== "direct" &&
+  html`<span class="visibility-mark local" title=${t("This post is not sent to other servers.")}>${icon("home")} ${t("Local only")}</span>`;
+
+/** @param {{ isOn: boolean, onToggle?: () => void }} props The composer's switch. Without `onToggle` it cannot be changed. */
+export const LocalSwitch = ({ isOn, onToggle }) =>
+  html`<button type="button" class="icon-button attach" data-action="local-only" aria-label=${t("Local only")} title=${t("Local only")} aria-pressed=${String(isOn)} disabled=${!onToggle} onClick=${onToggle}>
+    ${icon("home")}
+  </button>`;

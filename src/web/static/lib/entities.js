@@ -5,7 +5,7 @@
 /**
  * @typedef {object} Account
  * @property {string} id
- * @property {string} acct
+ * @property {string} acct The name, followed by `@domain` if the account is remote.
  * @property {Emoji[]} emojis
  * @property {boolean} indexable Whether searches find its public posts.
  * @property {boolean} hide_collections Whether its follows and followers are hidden.
@@ -27,6 +27,8 @@
  * @property {Emoji[]} emojis
  * @property {boolean} sensitive
  * @property {Attachment[]} media_attachments
+ * @property {{ state: string } | null} [quote]
+ * @property {false} [local_only] Present if other servers may know the post.
  */
 
 /**

@@ -2,9 +2,10 @@
 
 import { useEffect, useState } from "../vendor/preact-htm.js";
 import { get, query } from "../api.js";
+import { serverIn } from "./federation.js";
 import { t } from "./i18n.js";
 
-const MENTION = /(?:^|[^\w/=@])@(\w+(?:[-.~@]\w+)*(?:-(?=\s|$))?)/g;
+const MENTION = /(?:^|[^\w/=@])@(\w[\w.~-]*@[\w.-]+:\d+|\w+(?:[-.~@]\w+)*(?:-(?=\s|$))?)/g;
 /** The most names of one text that are looked up. */
 const NAMES_MAX = 20;
 const PAUSE = 400;
@@ -12,8 +13,9 @@ const PAUSE = 400;
 /** @type {(text: string) => string[]} In lowercase, without the `@`. */
 export const mentionsIn = (text) => [...new Set([...text.replace(/https?:\/\/\S+/gi, " ").matchAll(MENTION)].map((found) => found[1].toLowerCase()))];
 
-/** @type {(name: string) => Promise<boolean>} A final hyphen may be punctuation. */
-const exists = (name) =>
+/** @type {(name: string) => Promise<boolean>} A final hyphen may be punctuation. The server checks a remote account when the post is sent. */
+const exists = async (name) =>
+  serverIn(name) !== "" ||
   get(`/api/v1/accounts/lookup?${query({ acct: name })}`).then(
     () => true,
     (error) => error.status !== 404 || (name.endsWith("-") && exists(name.slice(0, -1))),
@@ -35,6 +37,19 @@ export function unknownRecipient(text, unknown) {
   const all = mentionsIn(text);
   const addressed = all.every((name) => unknown.includes(name)) ? all : mentionsIn(/^(\s*@\S+)*/.exec(text)?.[0] ?? "");
   return addressed.find((name) => unknown.includes(name));
+}
+
+/** How many accounts with one name are read to complete its domain. */
+const NAMESAKES_MAX = 40;
+
+/** @type {(text: string, limit: number) => Promise<any[]>} The known accounts that match the start of a name or a handle. */
+export async function completeName(text, limit) {
+  const [name, domain] = text.split("@");
+  if (domain === undefined) return get(`/api/v1/accounts/search?${query({ q: name, limit })}`);
+  /** @type {{ id: string, acct: string }[][]} */
+  const [exact, namesakes] = await Promise.all([text, name].map((q) => get(`/api/v1/accounts/search?${query({ q, limit: NAMESAKES_MAX })}`)));
+  const others = namesakes.filter(({ id, acct }) => acct.toLowerCase().startsWith(text.toLowerCase()) && !exact.some((one) => one.id === id));
+  return [...exact, ...others].slice(0, limit);
 }
 
 /** @type {(name: string) => string} */

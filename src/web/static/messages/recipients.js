@@ -1,11 +1,13 @@
 // The dialog that chooses who a new message goes to.
 
 import { html, useEffect, useRef, useState } from "../vendor/preact-htm.js";
-import { get, query } from "../api.js";
+import { get } from "../api.js";
 import { useForm } from "../dialog.js";
+import { findAccount } from "../federation/remote.js";
 import { icon } from "../icons.js";
+import { serverIn } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
-import { noSuchAccount } from "../lib/mentions.js";
+import { completeName, noSuchAccount } from "../lib/mentions.js";
 import { me } from "../me.js";
 import { Avatar, richNameOf } from "../people.js";
 import { go } from "../router.js";
@@ -21,8 +23,8 @@ function useMatches(name) {
   const [found, setFound] = useState([]);
   useEffect(() => {
     let isLate = false;
-    const path = `/api/v1/accounts/${name ? "search" : `${me.value.id}/following`}?${query({ q: name, limit: SHOWN_MAX })}`;
-    const timer = setTimeout(() => get(path).then((accounts) => isLate || setFound(accounts), () => {}), PAUSE);
+    const read = () => (name ? completeName(name, SHOWN_MAX) : get(`/api/v1/accounts/${me.value.id}/following?limit=${SHOWN_MAX}`));
+    const timer = setTimeout(() => read().then((accounts) => isLate || setFound(accounts), () => {}), PAUSE);
     return () => {
       isLate = true;
       clearTimeout(timer);
@@ -42,7 +44,8 @@ export function RecipientPicker() {
   // A typed name must be exact: guessing would send a private message to somebody else.
   const { onSubmit, isBusy, error } = useForm(async () => {
     setChecked(name);
-    const typed = name && (await get(`/api/v1/accounts/lookup?${query({ acct: name })}`).catch((failure) => Promise.reject(failure.status === 404 ? new Error(noSuchAccount(name)) : failure)));
+    const missing = serverIn(name) ? t("Account @{name} was not found.", { name }) : noSuchAccount(name);
+    const typed = name && (await findAccount(name).catch((failure) => Promise.reject(failure.status === 404 ? new Error(missing) : failure)));
     go(chatWith(typed ? [...chosen, typed] : chosen));
   });
   /** @param {Account[]} accounts */

@@ -12,7 +12,7 @@ import { useSignal } from "../signal.js";
 /** @typedef {import("../lib/entities.js").Account} Account */
 
 /** @type {(url: string) => boolean} Whether a picture is the user's own, and not the generated one. */
-export const isUploaded = (url) => url.includes("/media/");
+export const isUploaded = (url) => /\/(remote-)?media\//.test(url);
 
 /** @param {{ name: "avatar" | "header", onChange?: (account: Account) => void }} props */
 function Choice({ name, onChange }) {

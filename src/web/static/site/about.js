@@ -3,6 +3,7 @@
 import { html } from "../vendor/preact-htm.js";
 import { useLoaded } from "../admin/parts.js";
 import { Placeholders } from "../components/placeholders.js";
+import { federates } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { useSignal } from "../signal.js";
 import { Top } from "../top.js";
@@ -31,6 +32,7 @@ export default function About() {
   const [instance, , error] = useLoaded("/api/v2/instance");
   /** @type {import("./announcements.js").Announcement[]} */
   const all = useSignal(announcements);
+  const isFederating = useSignal(federates);
   const top = html`<${Top} title=${t("About")} hasBack />`;
   if (!instance) return html`${top}${error ? html`<p class="empty" role="alert">${error}</p>` : html`<${Placeholders} />`}`;
   const { title, contact, configuration } = instance;
@@ -39,6 +41,13 @@ export default function About() {
   const isAddress = /^[^\s@:]+@[^\s@]+$/.test(contact.email);
   return html`${top}
     <${Document} title=${title} name="extended_description" />
+    ${
+      isFederating &&
+      html`<section class="settings prose" data-about="federation">
+        <h2>${t("Federation")}</h2>
+        <p>${t("This site exchanges posts with other servers through ActivityPub. They receive profiles and the posts that their users may see, direct messages included, and can keep copies. Local-only posts are not sent.")}</p>
+      </section>`
+    }
     ${rules.length > 0 && html`<section class="settings prose"><h2>${t("Rules")}</h2><ol>${rules.map(({ text }) => html`<li dir="auto">${text}</li>`)}</ol></section>`}
     ${
       (contact.email || contact.account) &&

@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { post, put } from "../api.js";
 import { closeDialog, useForm } from "../dialog.js";
+import { federates, isRemote, serverOf } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { forgetPost, notice } from "../posts.js";
 import { useSignal } from "../signal.js";
@@ -24,7 +25,7 @@ export function ReportForm({ account, status }) {
   useEffect(() => void loadSite(), []);
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form, /** @type {AbortSignal} */ until) => {
     const data = new FormData(form);
-    const report = { account_id: account.id, status_ids: status ? [status.id] : [], category, rule_ids: data.getAll("rule"), comment: data.get("comment") };
+    const report = { account_id: account.id, status_ids: status ? [status.id] : [], category, rule_ids: data.getAll("rule"), comment: data.get("comment"), forward: data.has("forward") };
     await post("/api/v1/reports", report, { "Idempotency-Key": key }, until);
     closeDialog();
     notice.set(t("Thank you. The moderators have your report."));
@@ -46,6 +47,14 @@ export function ReportForm({ account, status }) {
       </fieldset>`
     }
     <label>${t("Comment (optional)")} <textarea name="comment" rows="3" maxlength="1000" dir="auto"></textarea></label>
+    ${
+      federates.value &&
+      isRemote(account) &&
+      html`<div>
+        <label class="check"><input type="checkbox" name="forward" aria-describedby="forward-hint" /> ${t("Forward to their server")}</label>
+        <p class="hint" id="forward-hint">${t("The moderators of {server} get the report with your comment, but without your name.", { server: serverOf(account) })}</p>
+      </div>`
+    }
     <p class="hint">
       ${t("Moderators see who sent a report. @{name} is not notified.", { name: account.acct })}
       ${isRestricted && ` ${t("This post is not public: reporting it lets the moderators read it.")}`}

@@ -2,6 +2,7 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { get, post, remove } from "../api.js";
+import { federates } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { findMe, me } from "../me.js";
 import { notice } from "../posts.js";
@@ -15,6 +16,10 @@ const KEPT = "site";
 
 /** The `name`, `description`, `icon` and `rules` that admins have set. The values of the last visit apply until they are read. */
 export const site = new Signal(JSON.parse(localStorage.getItem(KEPT) ?? "null") ?? { rules: [] });
+
+const takeFederation = () => Boolean(site.value.federation) !== federates.value && federates.set(!federates.value);
+takeFederation();
+site.watch(takeFederation);
 
 export async function loadSite() {
   const found = await get("/api/gaggle/site").catch(() => null);

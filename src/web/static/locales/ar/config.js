@@ -32,4 +32,7 @@ export default {
   "The SMTP server has accepted the e-mail.": "قبِل خادم SMTP الرسالة.",
   "Recipient of a test with the saved settings": "مستلم الاختبار بالإعدادات المحفوظة",
   "Send a test e-mail": "إرسال رسالة تجريبية",
+  "Federate only with allowed domains": "الاتحاد مع النطاقات المسموح بها فقط",
+  "Reject remote posts with these words (separated by commas)": "رفض منشورات الخوادم الأخرى التي تحوي هذه الكلمات (افصل بينها بالرمز ,)",
+  "Delete untouched remote posts after (such as 30d)": "حذف منشورات الخوادم الأخرى التي لم يتفاعل معها أحد بعد (مثل 30d)",
 };

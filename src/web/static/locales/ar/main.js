@@ -324,4 +324,11 @@ export default {
   "Your reply": "ردك",
   "Your reply will be visible to more people than the post you are replying to.": "سيرى ردك أشخاص أكثر ممن يرون المنشور الأصلي.",
   "Your vote": "صوتك",
+  "This post is not sent to other servers.": "لا يُرسل هذا المنشور إلى خوادم أخرى.",
+  "Local only": "محلي فقط",
+  "@{name} is on another server, and will not get this post.": "@{name} على خادم آخر ولن يصله هذا المنشور.",
+  "Share with other servers": "مشاركة مع الخوادم الأخرى",
+  "This server": "هذا الخادم",
+  "All servers": "كل الخوادم",
+  "View on {server}": "عرض على {server}",
 };

@@ -32,4 +32,7 @@ export default {
   "The SMTP server has accepted the e-mail.": "Der SMTP-Server hat die E-Mail angenommen.",
   "Recipient of a test with the saved settings": "Empfänger eines Tests mit den gespeicherten Einstellungen",
   "Send a test e-mail": "Test-E-Mail senden",
+  "Federate only with allowed domains": "Nur mit erlaubten Domains föderieren",
+  "Reject remote posts with these words (separated by commas)": "Beiträge anderer Server mit diesen Wörtern ablehnen (durch Kommas getrennt)",
+  "Delete untouched remote posts after (such as 30d)": "Beiträge anderer Server ohne Interaktion löschen nach (etwa 30d)",
 };

@@ -324,4 +324,11 @@ export default {
   "Your reply": "Deine Antwort",
   "Your reply will be visible to more people than the post you are replying to.": "Deine Antwort sehen mehr Personen als den Beitrag, auf den du antwortest.",
   "Your vote": "Deine Stimme",
+  "This post is not sent to other servers.": "Dieser Beitrag wird nicht an andere Server gesendet.",
+  "Local only": "Nur lokal",
+  "@{name} is on another server, and will not get this post.": "@{name} ist auf einem anderen Server und erhält diesen Beitrag nicht.",
+  "Share with other servers": "Mit anderen Servern teilen",
+  "This server": "Dieser Server",
+  "All servers": "Alle Server",
+  "View on {server}": "Auf {server} ansehen",
 };

@@ -32,4 +32,7 @@ export default {
   "The SMTP server has accepted the e-mail.": "El servidor SMTP ha aceptado el correo.",
   "Recipient of a test with the saved settings": "Destinatario de una prueba con los ajustes guardados",
   "Send a test e-mail": "Enviar un correo de prueba",
+  "Federate only with allowed domains": "Federar solo con los dominios permitidos",
+  "Reject remote posts with these words (separated by commas)": "Rechazar publicaciones remotas con estas palabras (separadas por comas)",
+  "Delete untouched remote posts after (such as 30d)": "Eliminar las publicaciones remotas sin interacción tras (p. ej., 30d)",
 };

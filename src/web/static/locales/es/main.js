@@ -324,4 +324,11 @@ export default {
   "Your reply": "Tu respuesta",
   "Your reply will be visible to more people than the post you are replying to.": "Tu respuesta será visible para más personas que la publicación original.",
   "Your vote": "Tu voto",
+  "This post is not sent to other servers.": "Esta publicación no se envía a otros servidores.",
+  "Local only": "Solo local",
+  "@{name} is on another server, and will not get this post.": "@{name} está en otro servidor y no recibirá esta publicación.",
+  "Share with other servers": "Compartir con otros servidores",
+  "This server": "Este servidor",
+  "All servers": "Todos los servidores",
+  "View on {server}": "Ver en {server}",
 };

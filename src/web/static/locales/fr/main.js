@@ -324,4 +324,11 @@ export default {
   "Your reply": "Votre réponse",
   "Your reply will be visible to more people than the post you are replying to.": "Votre réponse sera visible par plus de monde que la publication d’origine.",
   "Your vote": "Votre vote",
+  "This post is not sent to other servers.": "Ce message n’est pas envoyé aux autres serveurs.",
+  "Local only": "Local uniquement",
+  "@{name} is on another server, and will not get this post.": "@{name} est sur un autre serveur et ne recevra pas ce message.",
+  "Share with other servers": "Partager avec les autres serveurs",
+  "This server": "Ce serveur",
+  "All servers": "Tous les serveurs",
+  "View on {server}": "Voir sur {server}",
 };

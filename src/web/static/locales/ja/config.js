@@ -32,4 +32,7 @@ export default {
   "The SMTP server has accepted the e-mail.": "SMTPサーバーがメールを受け付けました。",
   "Recipient of a test with the saved settings": "保存済みの設定でテストする宛先",
   "Send a test e-mail": "テストメールを送信",
+  "Federate only with allowed domains": "許可したドメインとのみ連合する",
+  "Reject remote posts with these words (separated by commas)": "次の語を含む他サーバーの投稿を拒否（カンマ区切り）",
+  "Delete untouched remote posts after (such as 30d)": "反応のない他サーバーの投稿を削除するまでの期間（例: 30d）",
 };

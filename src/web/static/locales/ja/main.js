@@ -324,4 +324,11 @@ export default {
   "Your reply": "返信を入力",
   "Your reply will be visible to more people than the post you are replying to.": "この返信は元の投稿より広い範囲に公開されます。",
   "Your vote": "あなたの投票",
+  "This post is not sent to other servers.": "この投稿は他のサーバーに送信されません。",
+  "Local only": "ローカル限定",
+  "@{name} is on another server, and will not get this post.": "@{name} は他のサーバーにいるため、この投稿は届きません。",
+  "Share with other servers": "他のサーバーと共有",
+  "This server": "このサーバー",
+  "All servers": "すべてのサーバー",
+  "View on {server}": "{server} で見る",
 };

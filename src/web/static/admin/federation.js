@@ -1,0 +1,63 @@
+// The Federation page: the deliveries to each server, and the rules for domains.
+
+import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { Placeholders } from "../components/placeholders.js";
+import { t } from "../lib/i18n.js";
+import { repeatWhileVisible } from "../lib/refresh.js";
+import { shortTime } from "../time.js";
+import { Allows, Blocks } from "./domains.js";
+import { useLoaded } from "./parts.js";
+
+const REREAD_EVERY = 10_000;
+const SERVERS_AT_ONCE = 10;
+
+/**
+ * @typedef {object} Server
+ * @property {string} origin
+ * @property {number} queued
+ * @property {string | null} last_success
+ * @property {string | null} last_error
+ * @property {string | null} last_error_at
+ * @property {string | null} failing_since
+ */
+
+/** @type {(one: Server, other: Server) => number} Failing servers come first, and then long queues. */
+const byUrgency = (one, other) => Number(!one.failing_since) - Number(!other.failing_since) || other.queued - one.queued || one.origin.localeCompare(other.origin);
+
+/** @param {Server} server */
+const row = ({ origin, queued, last_success: success, last_error: error, last_error_at: errorAt, failing_since: failing }) =>
+  html`<li key=${origin} data-server=${origin}>
+    <h3 dir="ltr">${origin.replace("https://", "")}</h3>
+    ${failing && html`<p class="admin-failing">${t("Failing since {date}", { date: shortTime(failing) })}</p>`}
+    <p class="hint">${t("Queued: {count}", { count: queued })} · ${success ? t("Last success: {date}", { date: shortTime(success) }) : t("Nothing delivered yet")}</p>
+    ${error && html`<p class="hint">${errorAt && t("Last error, {date}:", { date: shortTime(errorAt) })} <bdi>${error}</bdi></p>`}
+  </li>`;
+
+/** @param {{ servers: Server[] }} props */
+function Servers({ servers }) {
+  const [text, setText] = useState("");
+  const [count, setCount] = useState(SERVERS_AT_ONCE);
+  const found = servers.filter(({ origin }) => origin.includes(text.trim().toLowerCase())).sort(byUrgency);
+  if (servers.length === 0) return html`<p class="empty">${t("Nothing has been sent to other servers yet.")}</p>`;
+  return html`${
+      (text || servers.length > SERVERS_AT_ONCE) &&
+      html`<div class="form"><label>${t("Domain")} <input type="search" dir="ltr" value=${text} onInput=${(/** @type {any} */ event) => setText(event.target.value)} /></label></div>`
+    }
+    <ul class="admin-list">${found.slice(0, count).map(row)}</ul>
+    ${found.length > count && html`<p class="empty"><button class="quiet-button" onClick=${() => setCount(2 * count)}>${t("Show more")}</button></p>`}`;
+}
+
+export default function Federation() {
+  const [state, reload, error] = useLoaded("/api/gaggle/admin/federation");
+  const [version, setVersion] = useState(0);
+  useEffect(() => repeatWhileVisible(REREAD_EVERY, reload), []);
+  if (!state) return error ? html`<p class="empty" role="alert">${error}</p>` : html`<${Placeholders} rows=${3} />`;
+  const onChange = () => setVersion((/** @type {number} */ now) => now + 1);
+  return html`<section class="settings" data-about="servers">
+      <h2>${t("Deliveries")}</h2>
+      <p>${state.ready ? t("Other servers know this site as {url}.", { url: state.url }) : t("Federation has not started yet. Check Cluster status if this lasts.")}</p>
+      <${Servers} servers=${state.servers} />
+    </section>
+    <${Blocks} version=${version} onChange=${onChange} />
+    <${Allows} isEnforced=${state.allow_list} version=${version} onChange=${onChange} />`;
+}

@@ -1,0 +1,21 @@
+// Whether the site federates, and what that means for an account or a post.
+
+import { Signal } from "../signal.js";
+
+/** Whether the site exchanges posts with other servers. */
+export const federates = new Signal(false);
+
+/** @type {(account: { acct: string }) => string} The server of a remote account. It is empty for a local one. */
+export const serverOf = ({ acct }) => acct.split("@")[1] ?? "";
+
+/** @type {(account: { acct: string }) => boolean} */
+export const isRemote = (account) => serverOf(account) !== "";
+
+/** @type {(status?: import("./entities.js").Status | null) => boolean} Whether a post stays on a site that federates. */
+export const isLocalOnly = (status) => Boolean(federates.value && status && status.local_only !== false && !isRemote(status.account));
+
+/** @type {(text: string) => string} The other server that a handle or a URL names, if the site federates. */
+export function serverIn(text) {
+  const [, server = ""] = /^https?:\/\/([^\s/?#@]+)\S*$/i.exec(text) ?? /^@?[^\s@/:]+@([^\s@/]+\.[^\s@/]+)$/.exec(text) ?? [];
+  return federates.value && server.toLowerCase() !== location.host ? server.toLowerCase() : "";
+}

@@ -1,0 +1,182 @@
+//! A user of one site meets a user of another.
+
+use serde_json::json;
+
+use super::first_day::check_size;
+use super::{Driver, PASSWORD, Page};
+use crate::federation::{follow, handle, home, list, notifications, send, site, texts, until, user};
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+
+/// HTML as other programs write it, with attempts to pass for the UI. Gaggle itself sends only paragraphs and links.
+const ARTICLE: &str = r#"<p class="warning button" data-action="like"><strong>Tea</strong> for
+<a class="u-url mention" href="https://c.example/users/cat">@<span>cat</span></a>
+<a class="mention hashtag" href="https://c.example/tags/tea">#<span>tea</span></a></p>
+<blockquote><p>Boil <em>fresh</em> water.</p></blockquote><ol start="3"><li>Pour</li><li>Wait</li></ol><pre><code>steep(3)
+  .pour()</code></pre><p><a href="https://c.example/a"><span class="invisible">https://</span>c.example/a</a>
+<a href="https://evil.example/">https://bank.example</a></p>"#;
+
+impl Page {
+    fn wait_for_element(&self, selector: &str) {
+        self.wait_until(&format!("document.querySelector({selector:?})"));
+    }
+
+    fn search(&self, text: &str) {
+        self.ask("document.querySelector('main [type=search]').value = ''");
+        self.write("main [type=search]", &format!("{text}\n"));
+    }
+}
+
+fn find_and_follow(ann: &Page, bob: &App) {
+    ann.follow_link("/search");
+    ann.wait_for("main [type=search]");
+    // This port closes each connection at once.
+    let broken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let server = broken.local_addr().unwrap();
+    std::thread::spawn(move || broken.incoming().for_each(drop));
+    ann.search(&format!("@bob@{server}"));
+    ann.wait_for_text(&format!("{server} could not be reached"));
+    ann.check_accessibility("federation-unreachable");
+    ann.search(&format!("@{}", handle(bob)));
+    ann.wait_for_element("[data-about=lookup] .person");
+    ann.follow_link(&format!("/@{}", handle(bob)));
+    ann.click(".profile [data-action=follow]");
+    ann.wait_for(".profile [data-action=follow][aria-pressed=true]");
+    let original = ann.ask("return document.querySelector('.profile .original').href");
+    assert_eq!(original, format!("http://{}/@bob", bob.doors[0]));
+    ann.check_accessibility("federation-profile");
+}
+
+/// Returns the path of Bob's post on Ann's site.
+fn read_and_reply(ann: &Page, bob: &App, gateway: &str) -> String {
+    send(bob, "statuses", json!({"status": format!("#tea with @ann@{gateway}")}));
+    ann.follow_link("/");
+    ann.check(&["#tea with @ann".into()]);
+    let links =
+        "return [...document.querySelectorAll('main article .text a')].map((link) => link.getAttribute('href'))";
+    assert_eq!(ann.ask(links), json!(["/tags/tea", "/@ann"]));
+    let path = text(&ann.ask("return document.querySelector('main article a.when').pathname"));
+    ann.click("main article [data-action=reply]");
+    ann.write("dialog textarea", "gladly");
+    assert_eq!(ann.ask("return document.querySelector('dialog textarea').value"), format!("@{} gladly", handle(bob)));
+    ann.click("dialog [data-action=send]");
+    until(["follow ann", "mention ann"], || notifications(bob));
+    ann.follow_link(&path);
+    ann.wait_for_element(".post.main .original");
+    ann.choose(".post.main", "flag");
+    ann.wait_for("dialog [name=forward]");
+    ann.check_accessibility("federation-report");
+    ann.click("dialog [aria-label=Close]");
+    path
+}
+
+fn check_markup(ann: &Page) {
+    let status = json!({"content": ARTICLE, "tags": [{"name": "tea"}],
+        "mentions": [{"id": "2", "acct": "cat@c.example", "url": "https://c.example/@cat"}],
+        "media_attachments": [{"id": "3", "type": "unknown", "url": "https://c.example/menu.pdf", "meta": {}}]});
+    // The stored post is frozen, because the UI would read the real one again.
+    ann.ask(&format!(
+        "return import(document.querySelector('[rel=modulepreload][href$=\"/posts.js\"]').href).then(({{ signalOf }}) => {{
+            const post = signalOf(document.querySelector('.post.main').dataset.post);
+            post.set({{ ...post.value, ...{status} }});
+            post.set = () => {{}};
+        }})"
+    ));
+    ann.wait_for_element(".post.main ol[start='3'] li");
+    ann.wait_for_element(".post.main a.file[href='https://c.example/menu.pdf']");
+    let links =
+        "return [...document.querySelectorAll('.post.main .text a')].map((a) => [a.innerText, a.getAttribute('href')])";
+    let expected = json!([
+        ["@cat@c.example", "/@cat@c.example"],
+        ["#tea", "/tags/tea"],
+        ["c.example/a", "https://c.example/a"],
+        ["https://bank.example (evil.example)", "https://evil.example/"]
+    ]);
+    assert_eq!(ann.ask(links), expected);
+    assert_eq!(
+        ann.ask("return document.querySelectorAll('.post.main .text :is([class]:not(a), [data-action])').length"),
+        0
+    );
+    ann.check_accessibility("federation-article");
+}
+
+fn check_crawlers(bob: &App, gateway: &str, post: &str) {
+    let get = |path: &str| bob.agent.get(format!("http://{gateway}{path}")).call().unwrap();
+    let profile = format!("/@{}", handle(bob));
+    let under_local_name = post.replace(&profile, "/@ann");
+    for path in [&profile, post, &under_local_name, &format!("{profile}/tagged/tea")] {
+        let page = get(path).body_mut().read_to_string().unwrap();
+        assert!(page.contains(r#"content="noindex""#) && !page.contains("og:"), "{path}: {page}");
+    }
+    let canonical = format!(r#"rel="canonical" href="http://{}/@bob"#, bob.doors[0]);
+    assert!(get(post).body_mut().read_to_string().unwrap().contains(&canonical));
+    for path in [format!("{profile}.rss"), format!("/api/oembed?url=http://{gateway}{post}")] {
+        assert_eq!(get(&path).status(), 404, "{path}");
+    }
+}
+
+fn keep_local_then_share(ann: &Page, bob: &App, gateway: &str) {
+    follow(bob, &format!("ann@{gateway}"));
+    ann.open(gateway);
+    ann.write(".compose-here textarea", "among us");
+    ann.click("main [data-action=local-only]");
+    ann.click("main [data-action=poll]");
+    ann.write(".poll-fields > input:nth-of-type(1)", "green");
+    ann.write(".poll-fields > input:nth-of-type(2)", "black");
+    ann.check_accessibility("federation-composer");
+    ann.click("main [data-action=send]");
+    ann.wait_for_element("main article .visibility-mark.local");
+    // Deliveries keep their order, so the earlier post would be there by now.
+    ann.post("for all");
+    let has = |wanted: &str| home(bob).iter().any(|post| post == wanted);
+    until(true, || has("for all"));
+    assert!(!has("among us"));
+
+    let remote_posts = "document.querySelectorAll('main article[data-author^=\"bob@\"]').length";
+    ann.follow_link("/everybody");
+    ann.wait_for_element("main[data-place='/everybody'] .visibility-mark.local");
+    assert_eq!(ann.ask(&format!("return {remote_posts}")), 0);
+    ann.follow_link("/everybody?from=all");
+    ann.wait_until(&format!("{remote_posts} === 1"));
+    ann.check_accessibility("federation-timeline");
+
+    ann.choose("main article:has(.visibility-mark.local)", "globe");
+    ann.click("dialog [data-action=confirm]");
+    ann.wait_until("!document.querySelector('.visibility-mark.local')");
+    until(true, || has("among us"));
+    let shared = list(bob, "timelines/home").into_iter().find(|post| post["poll"].is_object()).unwrap();
+    assert_eq!(shared["poll"]["options"][1]["title"], "black");
+}
+
+fn write_message(ann: &Page, cat: &App) {
+    ann.follow_link("/conversations");
+    ann.click("[data-action=new-message]");
+    ann.write("[name=recipient]", &format!("@{}\n", handle(cat)));
+    ann.write(".chat + .compose textarea", "psst\n");
+    until(["@cat psst"], || {
+        texts(&Vec::from_iter(list(cat, "conversations").iter().map(|one| one["last_status"].clone())))
+    });
+    ann.follow_link("/");
+    ann.write(".compose-here textarea", "@cat@127.");
+    ann.wait_until(&format!("document.querySelector('.options')?.innerText.includes('@{}')", handle(cat)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_user_finds_follows_and_answers_a_user_of_another_site() {
+    let Some(driver) = Driver::start() else { return };
+    let (here, there) = tokio::join!(site(""), site(""));
+    tokio::task::block_in_place(|| {
+        let (gateway, bob, cat) = (here.gateway(), user(&there, "bob"), user(&there, "cat"));
+        let ann = Page::sign_up(&driver, &gateway, "ann", PASSWORD);
+        check_size(&ann, "Home on a site that federates");
+        ann.click("[data-action=close-welcome]");
+        ann.click("[data-action=accept-offer]");
+        ann.wait_for_element("main[data-place='/admin/site']");
+        find_and_follow(&ann, &bob);
+        let post = read_and_reply(&ann, &bob, &gateway);
+        check_markup(&ann);
+        check_crawlers(&bob, &gateway, &post);
+        keep_local_then_share(&ann, &bob, &gateway);
+        write_message(&ann, &cat);
+    });
+}
