@@ -3,8 +3,10 @@
 use std::os::unix::fs::PermissionsExt;
 use std::process::Stdio;
 
+use gaggle::client::v2::{self, Action};
 use gaggle::client::{ClientError, Identity};
 use gaggle::error::ErrorCode;
+use gaggle::time::Hlc;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::io::AsyncReadExt;
@@ -287,6 +289,9 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     cluster.gaggle(&["post", "before", "--json", "--via", "lenss3", "--ack", "all"]).await.json();
     cluster.gaggle(&["post", "kept", "--json", "--via", "lenss3", "--ack", "all"]).await.json();
+    let bob = v2::Client::from(Person::login_at(&cluster, "bob", "lenss3").await.client);
+    let mark_read = async |home| bob.perform(Action::MarkRead { home: Some(Hlc(home)), notifications: None }).await;
+    mark_read(1).await.unwrap();
 
     let ballast = cluster.fill_disk("lenss3", 48 << 20);
     let is_full = |status: &Status| status.alarms.iter().any(|alarm| alarm.contains("lenss3 is full"));
@@ -294,6 +299,10 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     let refusal = cluster.gaggle(&["post", "refused", "--json", "--via", "lenss3", "--timeout", "5"]).await;
     assert_eq!(refusal.status, Some(1), "{refusal:?}");
     assert!(refusal.err.contains(r#""error":"disk-full""#), "{refusal:?}");
+    // An unchanged marker needs no space.
+    mark_read(1).await.unwrap();
+    assert!(matches!(mark_read(2).await, Err(ClientError::Refused(error)) if error.code == ErrorCode::DiskFull));
+    bob.close().await;
 
     // Reads and deletes go on there, and writes at the other host, where new clients are sent and from which copies come.
     cluster.gaggle(&["delete", "last", "--json", "--via", "lenss3"]).await.json();

@@ -66,7 +66,19 @@ pub(super) async fn outcome_if_unchanged(client: &Client, id: &RequestId, action
         return None;
     }
     let plan = with_facts(client, |facts| commands::plan(facts, id, action)).await.ok()?;
-    plan.steps.is_empty().then_some(plan.outcome)
+    let is_unchanged = with_facts(client, |facts| are_stored(facts, &plan.steps)).await.ok()?;
+    is_unchanged.then_some(plan.outcome)
+}
+
+/// Whether every step writes a record with the value that it has.
+fn are_stored(facts: &mut dyn Facts, steps: &[Step]) -> Result<bool, Refusal> {
+    for step in steps {
+        let Operation::Record(record) = &step.op else { return Ok(false) };
+        if facts.record(record.collection, record.key.clone())? != record.value {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Changes a command to what has the same effect in an older cluster. Returns whether there is such a form.

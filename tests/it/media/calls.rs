@@ -99,12 +99,15 @@ async fn saving_unchanged_settings_needs_no_quota() {
     site.start().await;
     let ann = App::register(vec![site.gateway()], "ann");
     let marker = json!({"home": {"last_read_id": ann.post("first")["id"]}});
+    // Apps send the whole form, including the texts that are empty.
+    let form = json!({"display_name": "Ann", "note": "", "locked": true, "bot": true, "source": {"privacy": "public"}});
     let save = || {
         ann.call("POST", "/api/v1/markers", "", &marker);
-        assert_eq!(ann.call("PATCH", PROFILE, "", &json!({"locked": true, "bot": true}))["locked"], true);
+        assert_eq!(ann.call("PATCH", PROFILE, "", &form)["locked"], true);
     };
     save();
     let long = json!({"status": "🪿".repeat(500)}).to_string();
     assert!((0..1_000).any(|_| ann.ask("POST", STATUSES, &long).1["error"].to_string().contains("quota")));
     save();
+    assert_eq!(ann.ask("PATCH", PROFILE, &json!({"display_name": "Anna"}).to_string()).0, 429);
 }
