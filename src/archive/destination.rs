@@ -13,7 +13,7 @@ pub trait Destination: Sync {
     fn upload(&self, file: &Path) -> impl Future<Output = Result<Attachment, UploadError>> + Send;
 
     /// Makes a file the user's avatar or header.
-    fn set_picture(&self, picture: Picture, file: &Path) -> impl Future<Output = Result<(), String>> + Send;
+    fn set_picture(&self, picture: Picture, file: &Path) -> impl Future<Output = Result<(), UploadError>> + Send;
 
     /// Fetches the account with a handle, or the post at a URL, from another server. The error says why that failed.
     /// `None` means that the address is not another server's, or that the site does not federate.
@@ -43,13 +43,16 @@ impl Picture {
 }
 
 /// Why an upload failed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum UploadError {
     /// The file is at fault. Its post is imported without it.
+    #[error("{0}")]
     Rejected(String),
     /// A rate limit or an outage, which the import waits for.
+    #[error("{0}")]
     Later(String),
     /// The import must stop, because a repeated import cannot add a file to an existing post.
+    #[error("{0}")]
     Fatal(String),
 }
 

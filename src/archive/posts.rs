@@ -100,8 +100,9 @@ impl<D: Destination> Writer<'_, D> {
             } else if let Some(file) = self.extract(vec![path]).await? {
                 self.destination.set_picture(picture, file.path()).await.map(|()| profile::IMPORTED)
             } else {
-                Err(MISSING.to_owned())
+                Err(UploadError::Rejected(MISSING.to_owned()))
             };
+            // No error stops the import, because a repeated import adds a missing picture.
             let note = result.map_or_else(|reason| format!("{}: {reason}", profile::LEFT_OUT), str::to_owned);
             self.report.note(&note, picture.name());
         }

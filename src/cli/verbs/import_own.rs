@@ -77,27 +77,34 @@ struct ThroughGateway<'a> {
     uploader: OnceCell<Uploader<'a>>,
 }
 
+impl ThroughGateway<'_> {
+    /// Logs in at a gateway when the first file needs it.
+    async fn uploader(&self) -> Result<&Uploader<'_>, UploadError> {
+        let uploader = self.uploader.get_or_try_init(|| Uploader::open(self.session, &[])).await;
+        uploader.map_err(|failure| UploadError::Fatal(failure.message))
+    }
+}
+
+fn upload_error(Failure { kind, message, .. }: Failure, file: &Path) -> UploadError {
+    // The name of a temporary file means nothing to the user.
+    let message = message.trim_start_matches(&format!("{}: ", file.display())).to_owned();
+    if kind == Kind::Refused(ErrorCode::BadRequest) {
+        UploadError::unprocessable(message)
+    } else if kind == Kind::Unreachable {
+        UploadError::Later(message)
+    } else {
+        UploadError::Fatal(message)
+    }
+}
+
 impl Destination for ThroughGateway<'_> {
     async fn upload(&self, file: &Path) -> Result<Attachment, UploadError> {
-        let uploader = self.uploader.get_or_try_init(|| Uploader::open(self.session, &[])).await;
-        let uploader = uploader.map_err(|failure| UploadError::Fatal(failure.message))?;
-        uploader.attachment(file).await.map_err(|Failure { kind, message, .. }| {
-            // The name of a temporary file means nothing to the user.
-            let message = message.trim_start_matches(&format!("{}: ", file.display())).to_owned();
-            if kind == Kind::Refused(ErrorCode::BadRequest) {
-                UploadError::unprocessable(message)
-            } else if kind == Kind::Unreachable {
-                UploadError::Later(message)
-            } else {
-                UploadError::Fatal(message)
-            }
-        })
+        self.uploader().await?.attachment(file).await.map_err(|failure| upload_error(failure, file))
     }
 
-    async fn set_picture(&self, picture: Picture, file: &Path) -> Result<(), String> {
-        let reason = |failure: Failure| failure.message.trim_start_matches(&format!("{}: ", file.display())).to_owned();
-        let uploader = self.uploader.get_or_try_init(|| Uploader::open(self.session, &[])).await.map_err(reason)?;
-        uploader.profile_picture(picture.name(), file).await.map_err(reason)
+    async fn set_picture(&self, picture: Picture, file: &Path) -> Result<(), UploadError> {
+        let result = self.uploader().await?.profile_picture(picture.name(), file).await;
+        result.map_err(|failure| upload_error(failure, file))
     }
 
     fn progress(&self, report: &Report) {

@@ -118,28 +118,30 @@ impl InGateway {
     }
 }
 
+fn upload_error(error: ApiError) -> UploadError {
+    let message = error.message().to_owned();
+    match error.into_response().status().as_u16() {
+        413 | 422 => UploadError::unprocessable(message),
+        429 | 503 => UploadError::Later(message),
+        _ => UploadError::Fatal(message),
+    }
+}
+
 impl Destination for InGateway {
     async fn upload(&self, file: &Path) -> Result<Attachment, UploadError> {
-        self.store(file, Purpose::Attachment).await.map_err(|error| {
-            let message = error.message().to_owned();
-            match error.into_response().status().as_u16() {
-                413 | 422 => UploadError::unprocessable(message),
-                429 | 503 => UploadError::Later(message),
-                _ => UploadError::Fatal(message),
-            }
-        })
+        self.store(file, Purpose::Attachment).await.map_err(upload_error)
     }
 
-    async fn set_picture(&self, picture: Picture, file: &Path) -> Result<(), String> {
+    async fn set_picture(&self, picture: Picture, file: &Path) -> Result<(), UploadError> {
         let (purpose, collection) = match picture {
             Picture::Avatar => (Purpose::Avatar, Collection::Avatar),
             Picture::Header => (Purpose::Header, Collection::Header),
         };
-        let upload = self.store(file, purpose).await.map_err(|error| error.message().to_owned())?;
+        let upload = self.store(file, purpose).await.map_err(upload_error)?;
         let written = self.caller.client.write(Operation::set_own(collection, Value::of(&upload))).await;
         // Otherwise it expires in a day.
         let _ = self.caller.client.end_upload(upload.files.id).await;
-        written.map(drop).map_err(|error| error.to_string())
+        written.map(drop).map_err(|error| upload_error(error.into()))
     }
 
     async fn resolve(&self, address: &str) -> Option<Result<Object, String>> {
