@@ -15,6 +15,8 @@ pub(crate) struct ApiError {
     /// The OAuth error code, where the standard defines one.
     code: Option<&'static str>,
     message: String,
+    /// A stable name for an error that a client must tell from others with the same status.
+    reason: Option<&'static str>,
     /// The value of the `Retry-After` header, in seconds.
     retry_after: Option<u64>,
     /// The value of the `WWW-Authenticate` header, if it says more than that a bearer token is needed.
@@ -29,7 +31,7 @@ pub(crate) type ApiResult<T = Response> = Result<T, ApiError>;
 
 impl ApiError {
     pub(crate) fn new(status: StatusCode, message: impl Into<String>) -> Self {
-        Self { status, code: None, message: message.into(), retry_after: None, challenge: None }
+        Self { status, code: None, message: message.into(), reason: None, retry_after: None, challenge: None }
     }
 
     /// A parameter is missing or invalid.
@@ -99,6 +101,11 @@ impl ApiError {
     /// The same error for a client that used HTTP basic authentication.
     pub(crate) fn with_basic_challenge(self) -> Self {
         Self { challenge: self.is_unauthorized().then(|| "Basic realm=\"Gaggle\"".to_owned()), ..self }
+    }
+
+    /// The same error with the field `reason`, so that no client has to match its message.
+    pub(crate) fn with_reason(self, reason: &'static str) -> Self {
+        Self { reason: Some(reason), ..self }
     }
 
     /// The OAuth error code, if there is one.
@@ -186,10 +193,13 @@ impl From<ClientError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let body = match self.code {
+        let mut body = match self.code {
             Some(code) => json!({"error": code, "error_description": self.message}),
             None => json!({"error": self.message}),
         };
+        if let Some(reason) = self.reason {
+            body["reason"] = reason.into();
+        }
         let mut response = (self.status, [(header::CONTENT_TYPE, "application/json; charset=utf-8")], body.to_string())
             .into_response();
         if let Some(seconds) = self.retry_after {
@@ -207,6 +217,14 @@ impl IntoResponse for ApiError {
 mod tests {
     use super::*;
     use gaggle_base::error::Refusal;
+
+    #[tokio::test]
+    async fn only_an_error_with_a_reason_has_that_field() {
+        let body = async |error: ApiError| axum::body::to_bytes(error.into_response().into_body(), 100).await.unwrap();
+        let error = ApiError::unprocessable("No");
+        assert_eq!(body(error.clone()).await, r#"{"error":"No"}"#);
+        assert_eq!(body(error.with_reason("interrupted")).await, r#"{"error":"No","reason":"interrupted"}"#);
+    }
 
     /// The web UI retries a 503 forever, and the user's later actions would queue behind it.
     #[test]

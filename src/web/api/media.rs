@@ -166,9 +166,10 @@ async fn find(caller: &Caller, id: &str) -> ApiResult<Attachment> {
     let id = id.parse().map_err(|_| ApiError::not_found())?;
     let upload = uploads::find(caller, id).await?.ok_or_else(ApiError::not_found)?;
     match &upload.processing {
-        Some(state) if state.deadline < caller.client.time_in(Duration::ZERO).0 => {
-            Err(ApiError::unprocessable(state.failure.as_deref().unwrap_or(INTERRUPTED)))
-        }
+        Some(state) if state.deadline < caller.client.time_in(Duration::ZERO).0 => Err(match &state.failure {
+            Some(failure) => ApiError::unprocessable(failure),
+            None => ApiError::unprocessable(INTERRUPTED).with_reason("interrupted"),
+        }),
         Some(_) | None => Ok(upload),
     }
 }

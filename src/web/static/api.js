@@ -89,7 +89,7 @@ async function attempt(count, method, path, body, headers, until) {
     throw Object.assign(new Error(`status ${response.status}`), { wait: seconds * 1_000 });
   }
   const answer = await readAnswer(response, hear);
-  if (!response.ok) throw Object.assign(new Refusal(response.status, answer.error_description ?? answer.error ?? t("Something went wrong.")), { code: answer.error });
+  if (!response.ok) throw Object.assign(new Refusal(response.status, answer.error_description ?? answer.error ?? t("Something went wrong.")), { code: answer.error, reason: answer.reason });
   return { answer, next: nextPage(response.headers.get("Link")) };
 }
 

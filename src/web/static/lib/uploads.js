@@ -28,8 +28,8 @@ const PROCESSING = 60_000;
 const POLL = 1_000;
 /** Statuses after which the request is repeated. 0 is a network error. */
 const TEMPORARY = [0, 408, 429, 502, 503, 504];
-/** The error after the gateway that was processing a video has died. */
-const INTERRUPTED = /^Processing was interrupted/;
+/** The reason of the error after the gateway that was processing a video has died. */
+const INTERRUPTED = "interrupted";
 const STORE = "files";
 
 /** @type {Promise<IDBDatabase> | undefined} */
@@ -138,7 +138,7 @@ async function transfer(key, progress, until) {
     upload = await sendFile("POST", "/api/v2/media", ["file", file], { onProgress: (sent) => report({ sent }), until });
     for (let wait = 0; upload && !upload.url; wait = POLL) {
       await sleep(wait);
-      upload = await get(`/api/v1/media/${upload.id}`).catch((error) => (INTERRUPTED.test(error.message) ? undefined : Promise.reject(error)));
+      upload = await get(`/api/v1/media/${upload.id}`).catch((error) => (error.reason === INTERRUPTED ? undefined : Promise.reject(error)));
     }
     await stored((store) => store.put({ file, upload, at: Date.now() }, key));
   }

@@ -54,7 +54,7 @@ export function Poll({ status: { id, poll } }) {
   const [chosen, setChosen] = useState(/** @type {number[]} */ ([]));
   const [isBusy, setBusy] = useState(false);
   const [isPeeking, setPeeking] = useState(false);
-  const refresh = () => get(`/api/v1/statuses/${id}`).then(keepPost, () => {});
+  const refresh = () => get(`/api/v1/statuses/${id}`).then((status) => (keepPost(status), status), () => null);
   // After an edit, the same indexes may mean other options.
   useEffect(() => setChosen([]), [JSON.stringify([poll.multiple, poll.options.map(({ title }) => title)])]);
   useEffect(() => {
@@ -69,9 +69,9 @@ export function Poll({ status: { id, poll } }) {
     event.target.closest("article")?.focus({ preventScroll: true });
     setBusy(true);
     const error = await post(`/api/v1/polls/${poll.id}/votes`, { choices: chosen }).then(() => null, (error) => error);
+    const status = await refresh();
     // A retry of a vote that was stored is rejected, and that is no failure.
-    if (error && !error.message.includes("already voted")) notice.set(error.message);
-    await refresh();
+    if (error && !status?.poll?.own_votes?.length) notice.set(error.message);
     setBusy(false);
   };
   /** @param {number} index */
