@@ -1,6 +1,6 @@
 //! JSON responses.
 
-use axum::http::header;
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 
@@ -30,6 +30,11 @@ pub(crate) fn json_list(items: &[impl AsRef<[u8]>]) -> Response {
 /// The response `{}`.
 pub(crate) fn empty_object() -> Response {
     (JSON, "{}").into_response()
+}
+
+/// A layer for lists that earlier releases served to every client as `[]`: one that may not read them still gets that.
+pub(crate) async fn empty_if_denied(response: Response) -> Response {
+    if matches!(response.status(), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) { empty_list() } else { response }
 }
 
 /// The response `[]`.

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
+use axum::middleware::map_response;
 use axum::routing::{get, post, put};
 
 use crate::api::common::writes::toggle;
 use crate::entities::site;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
-use crate::response::{empty_list, empty_object, json};
+use crate::response::{empty_if_denied, empty_list, empty_object, json};
 use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 use gaggle_base::limits;
@@ -24,6 +25,7 @@ const EMOJI_BYTES_MAX: usize = 40;
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/announcements", get(list))
+        .route_layer(map_response(empty_if_denied))
         .route("/api/v1/announcements/{id}/dismiss", post(dismiss))
         .route("/api/v1/announcements/{id}/reactions/{name}", put(react).delete(unreact))
 }
@@ -53,13 +55,7 @@ async fn own_keys(caller: &Caller, collection: Collection) -> ApiResult<BTreeSet
     Ok(caller.client.own_records(collection).await?.into_iter().map(|(key, ..)| key).collect())
 }
 
-/// Announcements are for users. Other clients get an empty list, as in earlier releases.
-async fn list(caller: ApiResult<Caller>) -> ApiResult {
-    let caller = match caller {
-        Ok(caller) if caller.me().is_ok() => caller,
-        Err(error) if !error.rejects_token() => return Err(error),
-        Ok(_) | Err(_) => return Ok(empty_list()),
-    };
+async fn list(User(caller): User) -> ApiResult {
     let all = all(&caller).await?;
     if all.is_empty() {
         return Ok(empty_list());

@@ -1,8 +1,7 @@
 //! Trends, the timeline of a trending link, and the site's activity. They are empty while older processes remain.
 
-use axum::http::{StatusCode, Uri};
+use axum::http::Uri;
 use axum::middleware::map_response;
-use axum::response::Response;
 use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -13,7 +12,7 @@ use crate::entities::{dates, preview, tag};
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use crate::params::{Number, Params};
-use crate::response::{empty_list, json};
+use crate::response::{empty_if_denied, json};
 use crate::server::caller::Caller;
 use crate::server::state::Routes;
 use gaggle_base::build;
@@ -36,11 +35,6 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/trends/tags", get(tags))
         .route_layer(map_response(empty_if_denied))
         .route("/api/v1/timelines/link", get(link_timeline))
-}
-
-/// A client that may not read posts gets an empty list, as in earlier releases.
-async fn empty_if_denied(response: Response) -> Response {
-    if matches!(response.status(), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) { empty_list() } else { response }
 }
 
 #[derive(Deserialize)]
