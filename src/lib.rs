@@ -1,11 +1,10 @@
 //! Gaggle is a microblog that stays up when machines fail. This crate is its program and its client library.
 //!
 //! To write a bot or another client, start at [`client`]. It logs in, posts, reads timelines and streams, and hides
-//! failovers: every write takes effect once, and a stream has no gap. [`client::v2`] adds private posts, direct messages
-//! and locked accounts.
+//! failovers: every write takes effect once, and a stream has no gap.
 //!
 //! ```no_run
-//! use gaggle::client::{Client, ClientOptions, Identity};
+//! use gaggle::client::{ClientOptions, Identity, v2::Client};
 //!
 //! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
 //! let identity = Identity::load_or_make("bot.key".as_ref())?;

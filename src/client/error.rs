@@ -1,27 +1,27 @@
-//! Why a call failed, sorted by whose fault it is.
+//! The errors of the client's calls.
 
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{ProcessId, RequestId};
 
-/// Why a call failed. Each variant says whose fault it is and what to do.
+/// Why a call failed, and what to do about it.
 ///
-/// Only [`OutcomeUnknown`](Self::OutcomeUnknown) leaves open whether a write took effect; after any other error this call had none.
-/// An earlier call with the same id may have had one.
+/// Only [`OutcomeUnknown`](Self::OutcomeUnknown) leaves open whether a write took effect. After any other error this call
+/// had no effect, though an earlier call with the same id may have had one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
-    /// The caller: a value is not allowed, or the options name no usable server. Correct it.
+    /// An argument is invalid, or the options name no usable server.
     #[error("{0}")]
     Invalid(String),
     /// The cluster rejected the request. [`Refusal::code`] says why, and whether to retry.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// The network, or a cluster that is down: no server responded in time. Try again later.
+    /// No server responded in time, because the network or the cluster is down. Try again later.
     #[error("no process responded in time: {why}")]
     Unreachable {
         /// The last failure.
         why: String,
     },
-    /// The network: a write was sent and got no response in time. It may take effect, now or later. Repeat it with the same
+    /// A write was sent and got no response in time. It may take effect, now or later. Repeat it with the same
     /// id: it takes effect once, however often it is sent.
     #[error("no response to the request {id} in time: its outcome is unknown ({why})")]
     OutcomeUnknown {
@@ -42,7 +42,7 @@ pub enum ClientError {
     /// A server sent something that this version does not understand. Use the same version on both sides.
     #[error("the server's response is not understood: {0}")]
     Protocol(String),
-    /// This machine: no socket could be opened.
+    /// No UDP socket could be opened on this machine.
     #[error("{0}")]
     Socket(String),
     /// The client was closed before the response arrived.

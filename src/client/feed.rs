@@ -10,13 +10,14 @@ use crate::v2::{Stream, StreamEvent};
 use gaggle_base::id::VersionVector;
 use gaggle_engine::service::query::{FeedItem, LiveList};
 
-/// A stream of the changes to a list. Dropping it closes it.
+/// A stream of the changes to a timeline, in the version 1 protocol. Dropping it closes the stream.
 #[derive(Debug)]
 pub struct Feed(Stream);
 
 impl Client {
-    /// Opens the stream of a list from a cursor on. It has no deadline and survives every failover. Beyond
-    /// [`CLIENT_FEEDS_MAX`](gaggle_base::limits::CLIENT_FEEDS_MAX) streams, one waits until another is closed, with a notice.
+    /// Opens a stream that starts after a cursor. It has no deadline and survives every failover. Beyond
+    /// [`CLIENT_FEEDS_MAX`](gaggle_base::limits::CLIENT_FEEDS_MAX) streams, a new one waits until another is closed, and
+    /// [`Notice::FeedWaits`](crate::Notice::FeedWaits) reports that.
     pub async fn follow(&self, list: LiveList, since: VersionVector) -> Feed {
         Feed(self.unrestricted().subscribe(list.into(), since).await)
     }
@@ -26,14 +27,14 @@ impl Client {
         self.unrestricted().now().await
     }
 
-    /// What happens to the connection from now on.
+    /// Subscribes to changes of the connection, such as failovers.
     pub fn notices(&self) -> Notices {
         Notices { told: self.session.shared.notices.subscribe(), closed: self.session.cancel.clone() }
     }
 }
 
 impl Feed {
-    /// The next item, each once, in the order of arrival; `None` after the client was closed. Cancel-safe.
+    /// Waits for the next item. Returns `None` after the client was closed. It is cancel-safe.
     pub async fn next(&mut self) -> Option<Result<FeedItem, ClientError>> {
         loop {
             if let Some(item) = self.0.next().await?.map(StreamEvent::into_v1).transpose() {
@@ -42,7 +43,7 @@ impl Feed {
         }
     }
 
-    /// The position of the stream. Another stream of the list, or [`TimelineRequest::since`](crate::TimelineRequest::since),
+    /// The position of the stream. Another stream of the same kind, or [`TimelineRequest::since`](crate::TimelineRequest::since),
     /// continues from here.
     pub fn cursor(&self) -> &VersionVector {
         self.0.cursor()
@@ -57,7 +58,7 @@ pub struct Notices {
 }
 
 impl Notices {
-    /// The next notice; `None` after the client was closed. Cancel-safe.
+    /// Waits for the next notice. Returns `None` after the client was closed. It is cancel-safe.
     pub async fn next(&mut self) -> Option<Notice> {
         loop {
             let told = tokio::select! {

@@ -25,8 +25,10 @@ use gaggle_engine::wire::client::{RequestBody, Response};
 /// requests (probes, assignments, retried writes) always fit.
 const CALLS_MAX: usize = limits::CLIENT_REQUESTS_MAX - 128;
 
-/// A session with the cluster. Clones share it, and it ends with the last of them; [`Client::close`] ends it at once, and
-/// waits until the servers have been notified.
+/// A session with the cluster, in the version 1 protocol. New programs should use [`v2::Client`](crate::v2::Client).
+///
+/// Clones share the session, which ends when the last one is dropped. [`Client::close`] ends it at once, and waits until
+/// the servers have been notified.
 ///
 /// Calls may be concurrent; above a limit they wait. Sequential calls take effect in their order, and concurrent calls
 /// in any order.
@@ -101,7 +103,7 @@ impl Client {
         self.session.shared.now()
     }
 
-    /// The end of a span that starts now, by the clock of the host that responded last, because hosts check expiry.
+    /// The time after `span`, by the clock of the host that responded last. Use it for expiry times, which hosts check.
     pub fn time_in(&self, span: Duration) -> Wall {
         Wall(self.session.shared.host_time().0.saturating_add(micros(span)))
     }

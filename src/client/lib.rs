@@ -31,35 +31,91 @@
 //! # }
 //! ```
 //!
-//! # What you can rely on
+//! # Connecting
 //!
-//! - **A write takes effect once.** The client repeats it until it gets a response, at another server if need be, always with
-//!   the same idempotency key. Choose the key yourself with [`WriteRequest::id`], and a write takes effect once even if your
-//!   program is restarted in between.
-//! - **You see your own writes, and time never runs backwards,** whichever server responds. Pass the [`Client::token`] to the
-//!   next session, and this holds across sessions.
-//! - **Failovers are pauses, not errors.** When a process or a host dies, calls under way wait for the next server. A
-//!   [`v2::Stream`] continues without a gap or a duplicate. [`Client::notices`] reports it, if you want to know.
-//! - **Servers are authenticated.** The client accepts a server only if it proves the key that your options name.
+//! [`ClientOptions`] name the servers and the account. On a machine of the cluster, read the servers from its topology
+//! file. Elsewhere, pass each one's address and public key as a [`ServerAddr`]. One live server is enough, and the client
+//! accepts it only if it proves that key.
 //!
-//! # The types you need
+//! An [`Identity`] is the account's private key, so keep its file secret. [`login`](v2::Client::login) registers a name
+//! for it on the first run, and confirms the name on later ones. Clones of a client share one session, and tasks may
+//! call them concurrently.
 //!
-//! | type | what it is |
+//! # Writing
+//!
+//! [`v2::Client::write`] sends any [`v2::Operation`]: a post, a reply, an edit, a delete, a like or a change of the
+//! profile. The client repeats it at other servers until one responds, and it takes effect once. For that to hold across a
+//! restart of your program too, derive its [id](WriteRequest::id) from its cause.
+//!
+//! ```no_run
+//! use gaggle_client::v2::{Client, Collection, Operation, PostView, Value};
+//!
+//! async fn forecast(client: &Client, date: &str, text: &str) -> Result<(), Box<dyn std::error::Error>> {
+//!     // One post, however often the program runs on that date.
+//!     client.post(text).id(format!("forecast-{date}").parse()?).await?;
+//!     Ok(())
+//! }
+//!
+//! async fn thank(client: &Client, post: &PostView) -> Result<(), Box<dyn std::error::Error>> {
+//!     client.write(Operation::reply(post.post_id(), "Thank you!".parse()?)).await?;
+//!     client.write(Operation::set_post(Collection::Like, post.post_id(), Value::On)).await?;
+//!     Ok(())
+//! }
+//! ```
+//!
+//! The [`v2`] module shows private posts and direct messages. Pictures and video are uploaded through the HTTP API.
+//!
+//! # Reading and streaming
+//!
+//! [`v2::Client::timeline`] reads the home timeline, an account, a thread, a hashtag or a search. You always see your own
+//! writes, and never an older state than before, whichever server responds. Pass the [`Client::token`] to
+//! [`ClientOptions::token`], and this holds across sessions.
+//!
+//! Every page and every event has a *cursor*, which is valid at all hosts. A [`v2::Stream`] starts after a cursor, and has
+//! neither gaps nor duplicates. Store the cursor after you have handled an event, and a restart misses nothing:
+//!
+//! ```no_run
+//! use gaggle_client::VersionVector;
+//! use gaggle_client::v2::{Client, ClientError, NotificationKind, StreamEvent, StreamKind};
+//!
+//! # fn save(_: &VersionVector) {}
+//! async fn watch_mentions(client: &Client, saved: Option<VersionVector>) -> Result<(), ClientError> {
+//!     let since = match saved {
+//!         Some(cursor) => cursor,
+//!         None => client.now().await?,
+//!     };
+//!     let mut stream = client.subscribe(StreamKind::Notifications, since).await;
+//!     while let Some(event) = stream.next().await.transpose()? {
+//!         if let StreamEvent::Notification { notification, .. } = event
+//!             && notification.kind == NotificationKind::Mention
+//!         {
+//!             println!("{} mentioned you", notification.by);
+//!         }
+//!         // Cursors and session tokens implement serde's traits.
+//!         save(stream.cursor());
+//!     }
+//!     Ok(())
+//! }
+//! ```
+//!
+//! # Errors
+//!
+//! A failover is a pause, not an error: calls wait for the next server, for up to [`ClientOptions::timeout`], and streams
+//! without a limit. [`Client::notices`] reports it, if you want to log it.
+//!
+//! | error | what to do |
 //! |---|---|
-//! | [`ClientOptions`] | where to connect: a topology file, or addresses and keys ([`ServerAddr`]); and as whom |
-//! | [`Identity`] | an account's private key: generated, saved, loaded |
-//! | [`v2::Client`] | a session; tasks can share it |
-//! | [`WriteRequest`], [`v2::TimelineRequest`] | a write or a read: refine, then `await` |
-//! | [`v2::Stream`] | posts, edits, deletes and notifications as they come |
-//! | [`ClientError`] | whose fault it was, and what to do |
+//! | [`ClientError::Refused`] | Match on its [`ErrorCode`], never on its message. |
+//! | [`ClientError::Unreachable`] | Try again later. |
+//! | [`ClientError::OutcomeUnknown`] | Send the write again with the id in the error. |
+//! | [`ClientError::Invalid`] | Correct the argument or the options. |
 //!
-//! `examples/greeter.rs` is a complete bot. [`Client`] and [`Feed`] speak the first protocol, which has only public
-//! and unlisted posts. Items that this documentation hides belong to the server, and may change in any release.
+//! # The first protocol
 //!
-//! # Inside
+//! [`Client`], [`Feed`] and the other types for posts and queries on this page speak version 1, which has only public and
+//! unlisted posts. They keep working, but new programs should use [`v2`]. `examples/greeter.rs` is a complete bot.
 //!
-//! The session makes all decisions and does no I/O. The driver runs it on QUIC: it connects, reads and writes, and
-//! decides nothing. The session's tests are in `session/tests.rs`, those of the whole library in `tests.rs`.
+//! Items that this documentation hides belong to the server, and may change in any release.
 
 mod code;
 mod driver;
@@ -71,6 +127,7 @@ mod multiplex;
 mod options;
 mod password;
 mod read;
+// The session makes all decisions and does no I/O. The driver runs it on QUIC, and decides nothing.
 mod session;
 mod streams;
 #[cfg(test)]

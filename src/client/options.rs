@@ -34,7 +34,7 @@ pub enum Standby {
     Next,
 }
 
-/// What [`Client::connect`](crate::Client::connect) needs to know: the servers, and optionally everything else.
+/// The options of [`Client::connect`](crate::v2::Client::connect). Only the servers are required.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
     #[doc(hidden)]
@@ -98,7 +98,7 @@ impl ClientOptions {
         Ok(Self::new(servers).topology(path.to_owned()))
     }
 
-    /// The servers.
+    /// The servers that the client tries, in order.
     pub fn servers(&self) -> &[ServerAddr] {
         &self.servers
     }

@@ -9,9 +9,9 @@ use crate::error::ClientError;
 use gaggle_base::convert::text::BYTE_ORDER_MARK;
 use gaggle_base::id::{PostText, UserName};
 
-/// The fewest characters of a password.
+/// The minimum length of a password, in characters.
 pub const PASSWORD_CHARS_MIN: usize = 8;
-/// The most characters of a new password.
+/// The maximum length of a new password, in characters.
 pub const PASSWORD_CHARS_MAX: usize = 1_024;
 
 /// What may be stored for a typed password, the likeliest first: an earlier `gaggle password < FILE` kept the byte order mark.

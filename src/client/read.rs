@@ -17,18 +17,18 @@ use gaggle_engine::wire::client::{ClusterStatus, RequestBody, Response};
 /// The caller's account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
-    /// The name as it is shown: with a suffix if it is contested.
+    /// The name, with a suffix if another account claimed it first.
     pub name: String,
     /// The account's id.
     pub user: UserId,
 }
 
-/// Posts, and the cursor after them.
+/// A page of a timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TimelinePage {
     /// The posts, oldest first.
     pub posts: Vec<ShownPost>,
-    /// What comes after these posts: for [`TimelineRequest::since`] and [`Client::follow`].
+    /// The position after these posts, for [`TimelineRequest::since`] and [`Client::follow`].
     pub cursor: VersionVector,
 }
 
@@ -38,37 +38,37 @@ pub struct TimelinePage {
 pub struct TimelineRequest<'a>(v2::TimelineRequest, PhantomData<&'a Client>);
 
 impl TimelineRequest<'_> {
-    /// The posts of this account, followed or not.
+    /// Reads this account's posts, whether or not the caller follows it.
     pub fn of(self, author: impl Into<String>) -> Self {
         Self(self.0.of(author), self.1)
     }
 
-    /// Another list: a thread, a hashtag, the results of a search.
+    /// Reads another timeline, such as a thread, a hashtag or the results of a search.
     pub fn posts(self, posts: PostList) -> Self {
         Self(self.0.posts(posts.into()), self.1)
     }
 
-    /// At most so many posts, up to [`TIMELINE_POSTS_MAX`](gaggle_base::limits::TIMELINE_POSTS_MAX).
+    /// Sets the maximum number of posts, up to [`TIMELINE_POSTS_MAX`](gaggle_base::limits::TIMELINE_POSTS_MAX).
     pub fn limit(self, limit: u32) -> Self {
         Self(self.0.limit(limit), self.1)
     }
 
-    /// The first posts after this cursor, instead of the newest.
+    /// Reads the first posts after this cursor, instead of the newest.
     pub fn since(self, cursor: impl Into<Option<VersionVector>>) -> Self {
         Self(self.0.since(cursor), self.1)
     }
 
-    /// Only posts of this time and later.
+    /// Omits posts from before this time.
     pub fn not_before(self, time: impl Into<Option<Wall>>) -> Self {
         Self(self.0.not_before(time), self.1)
     }
 
-    /// Only posts before this time.
+    /// Omits posts from this time on.
     pub fn before(self, time: impl Into<Option<Wall>>) -> Self {
         Self(self.0.before(time), self.1)
     }
 
-    /// Only posts up to this cursor. The cursor of a post gives the posts up to that one.
+    /// Omits posts after this cursor. With a post's own cursor, that post is included.
     pub fn upto(self, cursor: impl Into<Option<VersionVector>>) -> Self {
         Self(self.0.upto(cursor), self.1)
     }
@@ -88,12 +88,12 @@ fn shown(posts: Vec<PostView>) -> Vec<ShownPost> {
 }
 
 impl Client {
-    /// Starts a read of a timeline.
+    /// Prepares a read of the home timeline. Refine the request, and then await it.
     pub fn timeline(&self) -> TimelineRequest<'_> {
         TimelineRequest(self.unrestricted().timeline(), PhantomData)
     }
 
-    /// One page of a list, the oldest post first.
+    /// Reads one page of a timeline, the oldest post first.
     pub async fn page(&self, of: PostList, page: PageOf, limit: u32) -> Result<Vec<ShownPost>, ClientError> {
         self.unrestricted().page(of.into(), page, limit).await.map(shown)
     }
@@ -112,7 +112,7 @@ impl Client {
         }
     }
 
-    /// The profile of this account, or the caller's.
+    /// Reads an account's profile, or the caller's for `None`.
     pub async fn profile(&self, name: Option<String>) -> Result<Profile, ClientError> {
         let take = |answer| if let Answer::People { people, .. } = answer { people.into_iter().next() } else { None };
         self.ask(Question::Profile(name), take).await
@@ -147,7 +147,7 @@ impl Client {
         self.ask(Question::Devices, take).await
     }
 
-    /// Everything that came after a cursor, where that ends, and whether there is more. Only for an operator.
+    /// Returns the entries after a cursor, the cursor after them, and whether there are more. Only for operators.
     pub async fn export(&self, after: ExportCursor) -> Result<(Vec<Exported>, ExportCursor, bool), ClientError> {
         let take = |answer| {
             let Answer::Exported { lines, cursor, more } = answer else { return None };
@@ -177,7 +177,7 @@ impl Client {
         self.call(RequestBody::Status, self.deadline(), take).await
     }
 
-    /// Moves a process's duties and clients away. Only for an operator.
+    /// Moves a process's duties and clients to other processes. Only for operators.
     pub async fn drain(&self, process: ProcessId) -> Result<(), ClientError> {
         let take = |response| matches!(response, Response::Draining).then_some(());
         self.call(RequestBody::Drain { process }, self.deadline(), take).await

@@ -30,7 +30,7 @@ impl Client {
         self.write(WriteOp::leave(name))
     }
 
-    /// Any write.
+    /// Prepares any write. It is sent when it is awaited.
     pub fn write(&self, op: WriteOp) -> WriteRequest<'_> {
         self.request(Scope::Unrestricted, Ok(op.into()))
     }

@@ -23,26 +23,26 @@ pub(crate) struct FeedKey(pub u64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct StreamId(pub u64);
 
-/// What happens to the connection, for people who want to know.
+/// A change of the connection, for a log or a status line. None needs an action from the program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Notice {
-    /// The server is silent or gone; another one is looked for.
+    /// The server has stopped responding, and the client is looking for another.
     Reconnecting,
-    /// Another process answers now.
+    /// Another process serves the client now.
     Moved {
-        /// Its host.
+        /// The host of the new server.
         host: HostId,
-        /// The process.
+        /// The new server.
         process: ProcessId,
     },
-    /// This person has seen entries that no host in reach holds.
+    /// The session has seen writes that no reachable host holds. It continues without them.
     Missing {
         /// The first and the last entry of each gap.
         gaps: Vec<(EntryId, EntryId)>,
     },
-    /// The server has no room for a feed, which is silent until it has.
+    /// A stream is waiting, because the client or the server is at its limit of open streams.
     FeedWaits {
-        /// What the server said.
+        /// A description of the limit.
         why: String,
     },
 }

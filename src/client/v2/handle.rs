@@ -61,12 +61,12 @@ impl handle::Client {
 }
 
 impl Client {
-    /// Connects to the cluster. It returns once a server has said where to go. It needs a tokio runtime.
+    /// Connects to the cluster, and returns once it has assigned a server. It needs a tokio runtime.
     pub async fn connect(options: ClientOptions) -> Result<Self, ClientError> {
         handle::Client::connect(options).await.map(Self::from)
     }
 
-    /// The same session, acting for another key that this program has authenticated. Only processes of the cluster may.
+    /// The same session, acting for another key that this program has authenticated. Only for processes of the cluster.
     #[must_use]
     pub fn on_behalf_of(&self, key: PublicKey) -> Self {
         Self { base: self.base.on_behalf_of(key), scope: self.scope }

@@ -22,13 +22,13 @@ use gaggle_engine::social::model::record::RecordKey;
 use gaggle_engine::social::model::response::{Conversation, Notification, PostView, QueryResponse};
 use gaggle_engine::wire::client::{RequestBody, Response};
 
-/// Posts, and the cursor after them.
+/// A page of a timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TimelinePage {
     /// The posts, oldest first.
     pub posts: Vec<PostView>,
-    /// What comes after these posts: for [`TimelineRequest::since`] and [`Client::subscribe`].
+    /// The position after these posts, for [`TimelineRequest::since`] and [`Client::subscribe`].
     pub cursor: VersionVector,
 }
 
@@ -46,43 +46,43 @@ pub struct TimelineRequest {
 }
 
 impl TimelineRequest {
-    /// The posts of this account, followed or not.
+    /// Reads this account's posts, whether or not the caller follows it.
     pub fn of(mut self, author: impl Into<String>) -> Self {
         self.posts = Timeline::By(author.into());
         self
     }
 
-    /// Another timeline: a thread, a hashtag or the results of a search.
+    /// Reads another timeline, such as a thread, a hashtag or the results of a search.
     pub fn posts(mut self, posts: Timeline) -> Self {
         self.posts = posts;
         self
     }
 
-    /// At most so many posts, up to [`limits::TIMELINE_POSTS_MAX`].
+    /// Sets the maximum number of posts, up to [`limits::TIMELINE_POSTS_MAX`].
     pub fn limit(mut self, limit: u32) -> Self {
         self.limit = limit.min(limits::TIMELINE_POSTS_MAX);
         self
     }
 
-    /// The first posts after this cursor, instead of the newest.
+    /// Reads the first posts after this cursor, instead of the newest.
     pub fn since(mut self, cursor: impl Into<Option<VersionVector>>) -> Self {
         self.since = cursor.into();
         self
     }
 
-    /// Only posts of this time and later.
+    /// Omits posts from before this time.
     pub fn not_before(mut self, time: impl Into<Option<Wall>>) -> Self {
         self.not_before = time.into();
         self
     }
 
-    /// Only posts before this time.
+    /// Omits posts from this time on.
     pub fn before(mut self, time: impl Into<Option<Wall>>) -> Self {
         self.before = time.into();
         self
     }
 
-    /// Only posts up to this cursor. The cursor of a post gives the posts up to that one.
+    /// Omits posts after this cursor. With a post's own cursor, that post is included.
     pub fn upto(mut self, cursor: impl Into<Option<VersionVector>>) -> Self {
         self.upto = cursor.into();
         self
@@ -169,7 +169,7 @@ impl IntoFuture for TimelineRequest {
 }
 
 impl Client {
-    /// Starts a read of a timeline.
+    /// Prepares a read of the home timeline. Refine the request, and then await it.
     pub fn timeline(&self) -> TimelineRequest {
         TimelineRequest {
             client: self.clone(),
@@ -182,7 +182,7 @@ impl Client {
         }
     }
 
-    /// One page of a timeline, the oldest post first.
+    /// Reads one page of a timeline, the oldest post first.
     pub async fn page(&self, of: Timeline, page: PageOf, limit: u32) -> Result<Vec<PostView>, ClientError> {
         let (before, after) = match page {
             PageOf::Newest { before } => (before.and_then(first_of), None),
@@ -231,7 +231,7 @@ impl Client {
         Ok(self.timeline().limit(1).await?.cursor)
     }
 
-    /// The profile of this account, or the caller's.
+    /// Reads an account's profile, or the caller's for `None`.
     pub async fn profile(&self, name: Option<String>) -> Result<Profile, ClientError> {
         let take = |response| {
             if let QueryResponse::Profiles { profiles, .. } = response { profiles.into_iter().next() } else { None }

@@ -27,8 +27,9 @@ pub struct Stream {
 }
 
 impl Client {
-    /// Opens a stream from a cursor on. It has no deadline and survives every failover. Beyond
-    /// [`CLIENT_FEEDS_MAX`](gaggle_base::limits::CLIENT_FEEDS_MAX) streams, one waits until another is closed, with a notice.
+    /// Opens a stream that starts after a cursor. It has no deadline and survives every failover. Beyond
+    /// [`CLIENT_FEEDS_MAX`](gaggle_base::limits::CLIENT_FEEDS_MAX) streams, a new one waits until another is closed, and
+    /// [`Notice::FeedWaits`](crate::Notice::FeedWaits) reports that.
     pub async fn subscribe(&self, kind: StreamKind, since: VersionVector) -> Stream {
         let (sender, batches) = mpsc::channel(BATCHES_MAX);
         let stop = CancellationToken::new();
@@ -41,7 +42,7 @@ impl Client {
 }
 
 impl Stream {
-    /// The next event, each once, in the order of arrival; `None` after the client was closed. Cancel-safe.
+    /// Waits for the next event. Returns `None` after the client was closed. It is cancel-safe.
     pub async fn next(&mut self) -> Option<Result<StreamEvent, ClientError>> {
         loop {
             if let Some(event) = self.ready.next() {

@@ -16,7 +16,7 @@ use gaggle_engine::wire::client::{RequestBody, Response, Written};
 /// A clock that is so many seconds behind the cluster's is wrong.
 const FAR_BEHIND: u64 = DAY.as_secs();
 
-/// A write that is sent when it is awaited.
+/// A write that is sent when it is awaited. It then returns the acknowledgement, a [`Written`].
 #[derive(Debug)]
 #[must_use = "nothing is written before this is awaited"]
 pub struct WriteRequest<'a> {
@@ -28,15 +28,19 @@ pub struct WriteRequest<'a> {
 }
 
 impl WriteRequest<'_> {
-    /// The idempotency key: writes with the same id take effect once, even if another client or a later run of the
-    /// program sends them. An id that you choose is remembered for ever. Without this, each write gets a new id, which can be
-    /// repeated for 7 days.
+    /// Sets the idempotency key: 1 to 64 printable ASCII characters without spaces.
+    ///
+    /// An account's writes with the same id take effect once, even if another client or a later run of the program sends
+    /// them. An id that you choose is remembered for ever. By default each write gets a new id, which is remembered for
+    /// 7 days. Using an id for a different write fails with [`ErrorCode::IdReused`].
     pub fn id(mut self, id: RequestId) -> Self {
         self.id = Some(id);
         self
     }
 
-    /// How many hosts must hold the write before it is acknowledged. The default is the topology's.
+    /// Sets how many hosts should hold the write before it is acknowledged. The default is the topology's.
+    ///
+    /// The write also succeeds if some of them are unreachable. [`Written::copies`] says how many hold it.
     pub fn ack(mut self, ack: impl Into<Option<AckLevel>>) -> Self {
         self.ack = ack.into();
         self
@@ -95,7 +99,7 @@ impl Client {
         self.write(Operation::unfollow(name))
     }
 
-    /// Any write.
+    /// Prepares any write. It is sent when it is awaited. [`Operation`] has a constructor for each kind.
     pub fn write(&self, op: Operation) -> WriteRequest<'_> {
         self.request(self.scope, Ok(op))
     }
