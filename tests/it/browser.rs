@@ -12,6 +12,7 @@ use ureq::Agent;
 
 use self::driver::Driver;
 use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::status::Host;
 use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Status, Ups};
 
@@ -244,14 +245,12 @@ async fn two_people_talk_in_their_browsers_while_processes_and_a_host_are_killed
     tokio::task::block_in_place(|| talk([&ann, &bob], "after the host", &mut posts));
 }
 
-/// Runs a test with a browser at a door of a cluster.
+/// Runs a test of the web UI that needs no failover, with the address of a gateway.
 async fn in_browser(test: impl FnOnce(&Driver, &str)) {
     let Some(driver) = Driver::start() else { return };
-    let cluster = Cluster::start(Ups::One).await;
-    // A post that two hosts have taken gets another address when they learn of each other.
-    cluster.wait("healthy", |status| status.is_healthy()).await;
-    let [door, ..] = cluster.doors();
-    tokio::task::block_in_place(|| test(&driver, &door));
+    let mut site = Single::prepare();
+    site.start().await;
+    tokio::task::block_in_place(|| test(&driver, &site.gateway()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
