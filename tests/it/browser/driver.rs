@@ -1,9 +1,18 @@
 //! Runs chromedriver.
 
 use std::io::{BufRead, BufReader};
+use std::num::NonZero;
 use std::process::{Child, Command, Stdio};
+use std::sync::LazyLock;
 
 use gaggle_testkit::processes::skip;
+use tokio::runtime::Handle;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::task::block_in_place;
+
+/// One browser test per core. Unlike the other tests they keep a core busy, and a starved page times its requests out.
+static CORES: LazyLock<Semaphore> =
+    LazyLock::new(|| Semaphore::new(std::thread::available_parallelism().map_or(1, NonZero::get)));
 
 /// A running chromedriver. Dropping it ends it; each browser ends with its `Page`.
 pub(super) struct Driver {
@@ -11,11 +20,13 @@ pub(super) struct Driver {
     pub(super) address: String,
     /// For the files that browsers leave behind.
     _folder: tempfile::TempDir,
+    _core: SemaphorePermit<'static>,
 }
 
 impl Driver {
-    /// None if it is not installed: then the test is skipped.
+    /// Waits for a free core. Returns `None` if chromedriver is not installed: then the test is skipped.
     pub(super) fn start() -> Option<Self> {
+        let core = block_in_place(|| Handle::current().block_on(CORES.acquire())).unwrap();
         let (mut command, folder) = (Command::new("chromedriver"), tempfile::tempdir().unwrap());
         command.env("TMPDIR", folder.path());
         let Ok(mut child) = command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {
@@ -28,7 +39,7 @@ impl Driver {
             port.trim_end_matches('.').parse::<u16>().ok()
         });
         let port = port.take(1).next().expect("a chromedriver that starts");
-        Some(Self { child, address: format!("http://127.0.0.1:{port}/session"), _folder: folder })
+        Some(Self { child, address: format!("http://127.0.0.1:{port}/session"), _folder: folder, _core: core })
     }
 }
 
