@@ -242,6 +242,8 @@ async fn an_open_dialog_says_what_went_wrong() {
         ann.ask(&format!("return fetch('/api/v1/statuses/{post}', {{ method: 'DELETE' }}).then(() => true)"));
         ann.click("dialog [data-action=send]");
         ann.wait_until("document.querySelector('dialog .notice')?.innerText.includes('not found')");
+        let takes_taps = "return getComputedStyle(document.querySelector('dialog .notice')).pointerEvents !== 'none'";
+        assert_eq!(ann.ask(takes_taps), false, "the notice may cover the dialog's buttons");
         ann.ask(
             "window.checks = 0;
             window.fetch = async (path) => {

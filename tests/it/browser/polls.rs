@@ -67,6 +67,8 @@ fn check_scheduled(bob: &Page) {
         bob.write("dialog textarea", text);
         bob.click("dialog [data-action=schedule]");
         bob.check_accessibility("schedule");
+        // The button moves when the notice of the previous post disappears.
+        bob.wait_until("!document.querySelector('.notice p')");
         bob.click("dialog [data-action=send]");
         bob.wait_until("!document.querySelector('dialog')");
     };
