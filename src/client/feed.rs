@@ -17,7 +17,7 @@ pub struct Feed(Stream);
 impl Client {
     /// Opens a stream that starts after a cursor. It has no deadline and survives every failover. Beyond
     /// [`CLIENT_FEEDS_MAX`](gaggle_base::limits::CLIENT_FEEDS_MAX) streams, a new one waits until another is closed, and
-    /// [`Notice::FeedWaits`](crate::Notice::FeedWaits) reports that.
+    /// [`Notice::FeedWaits`] reports that.
     pub async fn follow(&self, list: LiveList, since: VersionVector) -> Feed {
         Feed(self.unrestricted().subscribe(list.into(), since).await)
     }
