@@ -46,7 +46,9 @@ impl DialQueues {
         let mut queues = self.lock();
         let queue = queues.entry(addr).or_default();
         change(queue);
-        queue.waiting.retain(|attempt| !attempt.is_closed());
+        // Only at the ends, because a scan would make a storm cost the square of its size.
+        while queue.waiting.pop_front_if(|attempt| attempt.is_closed()).is_some() {}
+        while queue.waiting.pop_back_if(|attempt| attempt.is_closed()).is_some() {}
         let next = if queue.running < RUNNING_MAX { queue.waiting.pop_back() } else { None };
         queue.running += usize::from(next.is_some());
         if queue.running == 0 {

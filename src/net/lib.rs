@@ -23,6 +23,7 @@ mod memory;
 pub mod places;
 mod pulses;
 mod random;
+mod receive_first;
 mod resolve;
 mod severable;
 mod socket;

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, Runtime, ServerConfig, TokioRuntime};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
+use crate::receive_first::ReceiveFirst;
 use gaggle_base::limits;
 
 /// Why an endpoint cannot be opened.
@@ -75,7 +76,10 @@ pub(crate) fn endpoint(
     server: Option<ServerConfig>,
 ) -> Result<Endpoint, BindError> {
     let addr = socket.local_addr().unwrap_or(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
-    Endpoint::new_with_abstract_socket(config, server, socket, Arc::new(TokioRuntime))
+    // Anybody can flood a server, whose heartbeats must not wait for that.
+    let runtime: Arc<dyn Runtime> =
+        if server.is_some() { Arc::new(TokioRuntime) } else { Arc::new(ReceiveFirst::default()) };
+    Endpoint::new_with_abstract_socket(config, server, socket, runtime)
         .map_err(|source| BindError::Refused { addr, source })
 }
 
