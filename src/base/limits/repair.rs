@@ -22,7 +22,7 @@ pub const EXCLUSION_LEAF_MAX: usize = 16;
 pub const HOST_ORIGINS_MAX: usize = 8;
 /// Half of what a token holds. With so many origins, a host returns to any of its own that all peers confirm.
 pub const CROWDED_ORIGINS: usize = 128;
-/// With so many origins, a host continues a retired one without confirmation. The rest are for empty disks.
+/// With so many origins, a host continues a retired one without confirmation. The rest are for new hosts.
 pub const EXHAUSTED_ORIGINS: usize = 192;
 /// A new primary keeps the logs of retired origins this long: jobs and streams from before a restart still read them.
 pub const RETIRED_LOG_KEPT: Duration = Duration::from_secs(600);

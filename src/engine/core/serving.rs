@@ -319,7 +319,7 @@ impl Serving {
                 leadership.wanted.merge(vector);
             }
             leadership.primary.on_held(host, vector, out);
-            self.resume_confirmed_origin(out);
+            self.resume_retired_origin(out);
         }
     }
 
@@ -348,7 +348,7 @@ impl Serving {
             self.primary_mut().into_iter().for_each(|primary| primary.hand_back(&refusal, out));
             self.begin_incarnation(out);
         }
-        self.resume_confirmed_origin(out);
+        self.resume_retired_origin(out);
         self.note_incarnation();
     }
 

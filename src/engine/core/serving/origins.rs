@@ -65,8 +65,22 @@ impl Serving {
         self.taken_lanes().any(has_to_leave) && self.free_lane() != origin.lane()
     }
 
-    /// Exchanges an origin without entries for a retired one that all peers have confirmed, if vectors are long.
-    pub(super) fn resume_confirmed_origin(&mut self, out: &mut Outputs) {
+    /// Exchanges an origin without entries for a retired one, if vectors are long.
+    pub(super) fn resume_retired_origin(&mut self, out: &mut Outputs) {
+        self.resume_confirmed_origin(out);
+        // An empty store draws a new origin, and learns only from its refill that none is left.
+        let Some((current, Seq::ZERO)) = self.current_origin() else { return };
+        if self.is_exhausted() && !self.retired_origins(current.lane()).is_empty() {
+            self.begin_incarnation(out);
+        }
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.primary().is_some_and(|primary| primary.store_state().vector.len() >= limits::EXHAUSTED_ORIGINS)
+    }
+
+    /// Prefers a retired origin that all peers have confirmed.
+    fn resume_confirmed_origin(&mut self, out: &mut Outputs) {
         let Some((current, length)) = self.current_origin() else { return };
         // A damaged store may have entries that no peer knows of, which are salvaged later.
         let is_over = length > Seq::ZERO || self.is_refilling;
@@ -103,13 +117,10 @@ impl Serving {
     pub(super) fn begin_incarnation(&mut self, out: &mut Outputs) {
         let current = self.current_origin().filter(|_| !self.has_wrong_lane());
         let lane = current.map_or_else(|| self.free_lane(), |(origin, _)| origin.lane());
-        let retired = self.retired_origins(lane);
+        let retired = if self.is_exhausted() { self.retired_origins(lane) } else { Vec::new() };
         let State::Leading(leadership) = &mut self.state else { return };
         let own = leadership.primary.store_state();
-        // The alternative is to reject writes. At random, a collision needs a lost state that drew the same one.
-        let origin = if own.vector.len() >= limits::EXHAUSTED_ORIGINS && !retired.is_empty() {
-            retired[to_usize(self.incarnations.next_u32()) % retired.len()]
-        } else {
+        let origin = if retired.is_empty() {
             loop {
                 // A machine that is reverted with its memory draws the same again.
                 let origin = Origin::new(self.settings.host, lane, self.incarnations.next_u32());
@@ -117,6 +128,9 @@ impl Serving {
                     break origin;
                 }
             }
+        } else {
+            // The alternative is to reject writes. At random, a collision needs a lost state that drew the same one.
+            retired[to_usize(self.incarnations.next_u32()) % retired.len()]
         };
         tracing::info!(%origin, "started a new log for this host");
         leadership.primary.begin(origin, out);

@@ -158,6 +158,24 @@ fn any_number_of_lost_disks_leaves_a_bounded_vector() {
     assert_eq!(vector.len(), limits::CROWDED_ORIGINS);
 }
 
+#[test]
+fn refills_that_no_peer_confirms_leave_a_bounded_vector() {
+    for is_refilling in [false, true] {
+        let mut vector = VersionVector::new();
+        for seed in 0..300 {
+            let (mut rig, mut out) = (started(seed), Outputs::new());
+            rig.serving.is_refilling = is_refilling;
+            rig.leads(store_state(1, None));
+            let fresh = begun(&rig.timeout(1_000)).unwrap();
+            let refilled = StoreState { vector: vector.clone(), ..store_state(1, Some(fresh)) };
+            rig.serving.on_persisted(at(1_001), committed(Vec::new(), refilled), &mut out);
+            let next = begun(&out).unwrap_or(fresh);
+            vector.raise(next, vector.get(next).next());
+        }
+        assert_eq!(vector.len(), limits::EXHAUSTED_ORIGINS);
+    }
+}
+
 /// A virtual machine was put back, with its memory, to an earlier moment. Other hosts seemed to have copies of what it then wrote.
 #[test]
 fn a_host_that_was_put_back_while_it_served_begins_a_new_incarnation() {
