@@ -11,7 +11,7 @@ use uuid::Uuid;
 use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry, EntryError};
-use crate::replica::fork::Gained;
+use crate::replica::fork::{Gained, Prerequisite};
 use crate::replica::log::EntryBatch;
 use crate::replica::log_digest::RunningSums;
 use crate::replica::meta::{Cursor, Meta, StoreState};
@@ -164,7 +164,7 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Applies another host's entries, and skips those that are held. Stops at the first entry with a missing
     /// dependency, and returns that dependency.
-    pub(crate) fn apply_batch(&mut self, batch: &EntryBatch) -> Result<Option<EntryId>, String> {
+    pub(crate) fn apply_batch(&mut self, batch: &EntryBatch, gained: &mut Gained) -> Result<Option<EntryId>, String> {
         let held = self.meta.vector.get(batch.origin);
         if batch.from == Seq::ZERO {
             return Err(format!("the batch {batch:?} begins at no entry"));
@@ -191,6 +191,9 @@ impl<'a, P: Payload> Commit<'a, P> {
             let missing = entry.after.iter().find(|(origin, seq)| *seq > self.meta.vector.get(*origin));
             if let Some((origin, seq)) = missing.filter(|(origin, _)| *origin != batch.origin) {
                 return Ok(Some(EntryId { origin, seq }));
+            }
+            if entry.payload.is_prerequisite() {
+                gained.prerequisites.push(Prerequisite::new::<P>(&self.rows, entry.user, &entry.request));
             }
             self.append(&entry, bytes);
             let proved = self.proved.entry(batch.origin).or_default();

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::replica::digest::Digested;
 use crate::replica::entry::Entry;
+use crate::replica::keys::Timestamp;
 use crate::replica::meta::Meta;
 use crate::replica::payload::{Carrier, Payload};
 use crate::replica::requests::RequestRow;
@@ -38,13 +39,31 @@ impl Missed {
     }
 }
 
-/// What a replica has gained from a chunk.
+/// A [prerequisite](Payload::is_prerequisite) that has arrived from another host.
+#[derive(Debug)]
+pub(crate) struct Prerequisite {
+    pub(crate) user: UserId,
+    pub(crate) request: RequestId,
+    /// The timestamp that it had here until then, if another entry had carried it.
+    pub(crate) known_at: Option<Timestamp>,
+}
+
+impl Prerequisite {
+    /// Call this before the request is merged.
+    pub(super) fn new<P: Payload>(rows: &dyn Rows, user: UserId, request: &RequestId) -> Self {
+        let known_at = RequestRow::<P>::get(rows, user, request).and_then(|row| Some(row.entries.first()?.timestamp()));
+        Self { user, request: request.clone(), known_at }
+    }
+}
+
+/// What a replica has gained from a chunk or a batch.
 #[derive(Debug, Default)]
 pub(crate) struct Gained {
     /// The requests that have gained an entry or their payload. A [move](super::collision) does not count.
     pub(crate) requests: u64,
     /// In the order of their timestamps.
     pub(crate) missed: Vec<Missed>,
+    pub(crate) prerequisites: Vec<Prerequisite>,
     /// Of each origin, the last gained entry that the log does not have.
     pub(super) unlogged: VersionVector,
 }
@@ -61,10 +80,12 @@ pub(super) fn merge<P: Payload>(
         row.unwrap_or_else(|| RequestRow::of_revisions(Vec::new()))
     };
     let chunk = snapshot::decode_chunk::<P>(bytes)?;
-    let requests = chunk.requests_with(is_watched);
+    let requests = chunk.requests_with(|row| row.carriers().any(&is_watched));
+    let prerequisites = chunk.requests_with(|row| row.payload.as_ref().is_some_and(P::is_prerequisite));
+    let prerequisites = prerequisites.iter().map(|(user, id)| Prerequisite::new::<P>(rows, *user, id)).collect();
     let before: Vec<_> = requests.iter().map(|request| read(rows, request)).collect();
     chunk.merge(rows, meta);
-    let mut gained = Gained::default();
+    let mut gained = Gained { prerequisites, ..Gained::default() };
     for (request, old) in requests.iter().zip(before) {
         let new = read(rows, request);
         let is_added = |carrier: &&Carrier| old.carriers().all(|known| known != *carrier);

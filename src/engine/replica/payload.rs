@@ -52,6 +52,11 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
     /// The cluster version since which every process understands this payload.
     fn since(&self) -> u16;
 
+    /// Whether later effects may name this one, and be hidden from readers until it is stored.
+    fn is_prerequisite(&self) -> bool {
+        false
+    }
+
     /// The timestamp of its effect, if that is earlier than its entry's. No other effect of its kind may have it.
     fn backdated(&self) -> Option<Hlc>;
     /// The kind of its effect.

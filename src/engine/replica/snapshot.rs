@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, HLC_MAX};
 use crate::replica::meta::{self, Cursor, Meta};
-use crate::replica::payload::{Action, Carrier, Lifetime, Payload};
+use crate::replica::payload::{Action, Lifetime, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{keys, merge};
@@ -160,9 +160,9 @@ impl<P: Payload> ChunkRows<P> {
         }
     }
 
-    /// The requests that have such a carrier.
-    pub(super) fn requests_with(&self, is_wanted: impl Fn(&Carrier) -> bool) -> Vec<(UserId, RequestId)> {
-        let wanted = self.requests.iter().filter(|known| known.row.carriers().any(&is_wanted));
+    /// The requests that have such a row.
+    pub(super) fn requests_with(&self, is_wanted: impl Fn(&RequestRow<P>) -> bool) -> Vec<(UserId, RequestId)> {
+        let wanted = self.requests.iter().filter(|known| is_wanted(&known.row));
         wanted.map(|known| (known.user, known.request.clone())).collect()
     }
 }

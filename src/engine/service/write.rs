@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::replica::commit::{Commit, Fenced, Finished};
+use crate::replica::fork::Gained;
 use crate::replica::log::EntryBatch;
 use crate::replica::meta::{self, StoreState, WriterMark};
 use crate::replica::rows::{Limited, Rows, RowsMut};
@@ -21,9 +22,9 @@ use crate::social::context::{AdmissionRules, Source, bad_request};
 use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Scope;
-use crate::social::repair_notices;
 use crate::social::tables::derived;
 use crate::social::tables::search_state::SearchState;
+use crate::social::{repair_notices, revealed_posts};
 use crate::wire::v1::write::{Entry, WriteOp};
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -183,21 +184,24 @@ impl Writer<'_> {
             Write::Request(request) => return WriteOutcome::Request(self.request(&request.clone().into())),
             Write::Operation(request) => return WriteOutcome::Request(self.request(request)),
             Write::Command(request) => return WriteOutcome::Command(self.command(request)),
-            Write::Batch(batch) => match commit.apply_batch(batch) {
-                Ok(Some(missing)) => return WriteOutcome::Waits { on: missing },
-                result => result.map(drop),
-            },
-            Write::Snapshot(part) => {
-                let gained = commit.apply_part(part).map_err(|error| error.to_string());
-                gained.map(|gained| repair_notices::create(commit, &gained.missed))
+            Write::Batch(batch) => {
+                return self.receive(|commit, gained| {
+                    let missing = commit.apply_batch(batch, gained)?;
+                    Ok(missing.map_or(WriteOutcome::Done, |on| WriteOutcome::Waits { on }))
+                });
             }
-            Write::Repair(chunk) => match commit.repair(chunk) {
-                Ok(gained) => {
-                    repair_notices::create(commit, &gained.missed);
-                    return WriteOutcome::Repaired(gained.requests);
-                }
-                Err(error) => Err(error.to_string()),
-            },
+            Write::Snapshot(part) => {
+                return self.receive(|commit, gained| {
+                    *gained = commit.apply_part(part).map_err(|error| error.to_string())?;
+                    Ok(WriteOutcome::Done)
+                });
+            }
+            Write::Repair(chunk) => {
+                return self.receive(|commit, gained| {
+                    *gained = commit.repair(chunk).map_err(|error| error.to_string())?;
+                    Ok(WriteOutcome::Repaired(gained.requests))
+                });
+            }
             Write::TruncateFork(upto) => {
                 commit.truncate_fork(upto);
                 Ok(())
@@ -229,6 +233,19 @@ impl Writer<'_> {
             }
         };
         result.map_or_else(WriteOutcome::Refused, |()| WriteOutcome::Done)
+    }
+
+    /// Merges what another host has sent, and logs notices of the writes that cursors have missed without it.
+    fn receive(
+        &mut self,
+        merge: impl FnOnce(&mut Commit<'_, Payload>, &mut Gained) -> Result<WriteOutcome, String>,
+    ) -> WriteOutcome {
+        let (held, mut gained) = (self.commit.meta().vector.clone(), Gained::default());
+        let outcome = merge(&mut self.commit, &mut gained).unwrap_or_else(WriteOutcome::Refused);
+        let mut revealed = revealed_posts::by_prerequisites(&self.commit.rows, &held, &gained.prerequisites);
+        revealed.retain(|write| !gained.missed.contains(write));
+        repair_notices::create(&mut self.commit, &[gained.missed, revealed].concat());
+        outcome
     }
 
     fn request(&mut self, request: &OperationRequest) -> AdmissionResult {

@@ -40,6 +40,7 @@ pub mod query;
 pub mod records;
 pub(crate) mod repair_notices;
 mod reports;
+pub(crate) mod revealed_posts;
 mod roles;
 mod scheduled;
 pub mod search;

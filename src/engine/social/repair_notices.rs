@@ -10,25 +10,19 @@ use crate::replica::commit::Commit;
 use crate::replica::entry;
 use crate::replica::fork::Missed;
 use crate::replica::log::{self, LogReader};
-use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
 use crate::social::model::collection::Collection;
-use crate::social::model::exclusion::ExclusionNode;
-use crate::social::model::payload::{Entry, Kind, Payload};
+use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
-use crate::social::tables::topic::Topic;
+use crate::social::tables::records;
 use crate::social::tables::view::View;
-use crate::social::tables::{lists, records};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, UserId, VersionVector};
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
-/// Logs a notice of each write, except of notices, and of each post that was hidden for the lack of one.
+/// Logs a notice of each write, except of notices.
 pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
-    let mut revealed = revealed_by(View::new(&commit.rows, &commit.meta().vector), missed);
-    revealed.retain(|post| !missed.contains(post));
-    for missed in missed.iter().chain(&revealed) {
+    for missed in missed {
         if missed.entry(&commit.rows).is_none_or(|entry| decode(&entry.payload).is_some()) {
             continue;
         }
@@ -43,33 +37,6 @@ pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
             tracing::warn!(error, "cannot log the notice of a repaired write");
         }
     }
-}
-
-/// The restricted posts that readers may have passed while these writes were missing from their exclusions.
-fn revealed_by(view: View<'_>, missed: &[Missed]) -> Vec<Missed> {
-    let mut authors = BTreeMap::new();
-    for entry in missed.iter().filter_map(|missed| missed.entry::<Payload>(view.rows)) {
-        let Payload::Record(Record { collection, key, value }) = &entry.payload else { continue };
-        let author = match (collection, key, value) {
-            (Collection::Exclusions, _, _) => value.get::<ExclusionNode>().map(|node| node.author),
-            (Collection::Locked, _, Value::On) => Some(entry.user),
-            (Collection::Follow, RecordKey::Account(author), Value::Off) => {
-                view.is_on(entry.user, Collection::Follow, key).then_some(*author)
-            }
-            (_, _, _) => None,
-        };
-        if let Some(author) = author {
-            authors.entry(author).or_insert(entry.timestamp());
-        }
-    }
-    let later = |(author, at)| lists::newest_after(view, Topic::By(author), Some(at), limits::FEED_LATE_POSTS_MAX);
-    let items = authors.into_iter().flat_map(later).filter(|item| item.kind == Kind::Post && !item.subject.is_empty());
-    let posts = items.filter_map(|item| {
-        let request = item.cause(view.rows)?.request;
-        let carrier = RequestRow::<Payload>::get(view.rows, item.user, &request)?.entries.into_iter().next()?;
-        Some(Missed { user: item.user, request, carrier })
-    });
-    posts.collect()
 }
 
 /// The first notice of each repaired write between a cursor and the end of a view, by the write's timestamp and account.

@@ -97,6 +97,10 @@ impl Branch {
 
     fn compact_after_a_year(&mut self) {
         self.wall.0 += 365 * micros(limits::DAY);
+        self.compact();
+    }
+
+    fn compact(&mut self) {
         let mut outcome = WriteOutcome::Compacting(CompactionStep::first(self.wall, self.held()));
         while let WriteOutcome::Compacting(step) = outcome {
             outcome = self.write(Write::Compact(step));

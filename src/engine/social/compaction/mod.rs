@@ -1,8 +1,9 @@
 //! Compaction: finds the overwritten writes of records, and removes them with [cutoffs](crate::replica::cutoff).
 //!
 //! A pass scans the table of records in bounded steps. It then scans this host's log, and truncates it after each secret
-//! that was removed. `core::compaction` decides when.
+//! that was removed. Last, it scans the posts for [lost nodes](lost_nodes) of exclusions. `core::compaction` decides when.
 
+mod lost_nodes;
 mod plan;
 pub(crate) mod removed;
 mod streamed;
@@ -36,6 +37,7 @@ pub struct CompactionStep {
 enum Position {
     Records(Vec<u8>),
     Log(Vec<u8>),
+    Posts(Vec<u8>),
 }
 
 impl CompactionStep {
@@ -54,7 +56,11 @@ impl CompactionStep {
         }
         let position = match &self.position {
             Position::Records(from) => self.compact(commit, from).map_or(Position::Log(Vec::new()), Position::Records),
-            Position::Log(from) => Position::Log(self.erase_from_log(commit, from)?),
+            Position::Log(from) => match self.erase_from_log(commit, from) {
+                Some(next) => Position::Log(next),
+                None => Position::Posts(lost_nodes::rebuild(commit, &[])?),
+            },
+            Position::Posts(from) => Position::Posts(lost_nodes::rebuild(commit, from)?),
         };
         Some(Self { position, ..self.clone() })
     }

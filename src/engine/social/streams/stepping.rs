@@ -61,6 +61,10 @@ pub(super) fn walk_entries(
     }
     let calendar = Calendar::load(rows);
     walk.events.values_mut().flatten().for_each(|event| event.annotate(&calendar));
-    let step = |(slot, events)| StreamStep { feed: streams.all[&slot].feed, events: Ok(events) };
-    (walk.events.into_iter().map(step).collect(), walk.reached)
+    // A stream that ends loses this step, so its client resumes before it.
+    let errors = walk.viewers.errors();
+    walk.events.retain(|slot, _| !errors.contains_key(slot));
+    let events = walk.events.into_iter().map(|(slot, events)| (slot, Ok(events)));
+    let results = events.chain(errors.into_iter().map(|(slot, error)| (slot, Err(error))));
+    (results.map(|(slot, events)| StreamStep { feed: streams.all[&slot].feed, events }).collect(), walk.reached)
 }

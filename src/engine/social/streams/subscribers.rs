@@ -297,6 +297,12 @@ impl<'a> Viewers<'a> {
         };
         Rc::clone(self.used.borrow_mut().entry(slot).or_insert_with(new))
     }
+
+    /// The streams that must not pass the entries of this step yet, each with the reason.
+    pub(super) fn errors(&self) -> BTreeMap<Slot, Refusal> {
+        let used = self.used.borrow();
+        used.iter().filter_map(|(slot, viewer)| Some((*slot, viewer.check_nothing_skipped().err()?))).collect()
+    }
 }
 
 /// Those of these accounts whose toggle is on for a key. It scans the smaller side: the toggle's owners, or the accounts.

@@ -33,7 +33,7 @@ use gaggle_base::limits;
 /// The streams that are at one cursor, while they advance.
 pub(super) struct Walk<'a> {
     view: View<'a>,
-    viewers: Viewers<'a>,
+    pub(super) viewers: Viewers<'a>,
     subscribers: &'a Subscribers,
     /// The listeners of each author, looked up once.
     listeners: BTreeMap<UserId, Rc<[Listener]>>,

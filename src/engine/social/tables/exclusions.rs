@@ -1,17 +1,30 @@
 //! Which stored writes are [exclusions](crate::social::model::exclusion), and whether a host has those that a post names.
 
+use std::collections::BTreeSet;
+
 use crate::replica::cutoff::Scope;
 use crate::replica::keys;
+use crate::replica::payload::Carrier;
+use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::model::collection::Collection;
 use crate::social::model::exclusion::{self, Exclusion, ExclusionKind, ExclusionNode};
 use crate::social::model::payload::Payload;
+use crate::social::model::post::Post;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+
+/// Why a reader is in an audience.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Role {
+    /// The post is addressed to the reader, so only a block excludes them.
+    Recipient,
+    Follower,
+}
 
 impl Exclusion {
     /// The owner, collection and key of the record that it wrote.
@@ -79,29 +92,64 @@ pub(crate) fn lock(rows: &dyn Rows, author: UserId) -> Option<Exclusion> {
     first
 }
 
-/// Whether the host has every exclusion of a tree that concerns a reader.
-pub(crate) fn are_stored(rows: &dyn Rows, author: UserId, root: UserId, reader: UserId) -> bool {
+/// Whether the host has every exclusion of a tree that concerns a reader in this role.
+pub(crate) fn are_stored(rows: &dyn Rows, author: UserId, root: UserId, reader: UserId, role: Role) -> bool {
     let concerns_reader = |one: &Exclusion| match one.kind {
-        ExclusionKind::Unfollow | ExclusionKind::Block => true,
+        ExclusionKind::Block => true,
+        ExclusionKind::Unfollow => role == Role::Follower,
         ExclusionKind::Lock(at) => {
             Follows::new(View::of_all(rows)).requested_at(reader, author).is_some_and(|follow| follow.hlc >= at)
         }
     };
-    [reader, author].into_iter().all(|account| {
+    let has_all = |account| {
         let is_missing = |one: &Exclusion| one.account == account && !is_stored(rows, author, one);
         leaf(rows, root, account).is_some_and(|all| !all.iter().any(|one| is_missing(one) && concerns_reader(one)))
-    })
+    };
+    // The author's leaf has the lock.
+    has_all(reader) && (role == Role::Recipient || has_all(author))
 }
 
 /// The exclusions in the leaf for an account; `None` if a node on the way is missing.
-fn leaf(rows: &dyn Rows, mut hash: UserId, account: UserId) -> Option<Vec<Exclusion>> {
+pub(crate) fn leaf(rows: &dyn Rows, mut hash: UserId, account: UserId) -> Option<Vec<Exclusion>> {
     let mut path = exclusion::path(account).into_iter();
     loop {
-        let (_, row) = records::last(rows, operator_id(), Collection::Exclusions, &RecordKey::Id(hash))?;
-        let node: ExclusionNode = row.record.value.get()?;
+        let node = node(rows, hash)?;
         let Some(child) = path.next().and_then(|at| *node.children.get(at)?) else { return Some(node.exclusions) };
         hash = child;
     }
+}
+
+/// The node with a hash, if it is stored.
+pub(crate) fn node(rows: &dyn Rows, hash: UserId) -> Option<ExclusionNode> {
+    records::last(rows, operator_id(), Collection::Exclusions, &RecordKey::Id(hash))?.1.record.value.get()
+}
+
+/// The hashes of a root and of the children of each node that `find` returns.
+pub(crate) fn hashes(root: UserId, mut find: impl FnMut(UserId) -> Option<ExclusionNode>) -> BTreeSet<UserId> {
+    let (mut found, mut left) = (BTreeSet::new(), vec![root]);
+    while let Some(hash) = left.pop() {
+        if found.insert(hash) {
+            left.extend(find(hash).into_iter().flat_map(|node| node.children).flatten());
+        }
+    }
+    found
+}
+
+/// The roots that a post and its edits name, each with its entry.
+pub(crate) fn roots(post: &RequestRow<Payload>) -> impl Iterator<Item = (&Carrier, UserId)> {
+    let first = post.entries.first().zip(Post::audience_in(&post.subject).and_then(|audience| audience.exclusions));
+    first.into_iter().chain(post.revisions.iter().filter_map(|known| Some((&known.entry, known.change.exclusions?))))
+}
+
+/// Whether the arrival of a record can reveal a post to a reader for whom it was written. A block cannot: a post names
+/// it only while it is in force.
+pub(super) fn may_reveal_posts(Record { collection, value, .. }: &Record) -> bool {
+    matches!(
+        (collection, value),
+        (Collection::Exclusions | Collection::Cutoff, _)
+            | (Collection::Follow, Value::Off)
+            | (Collection::Locked, Value::On)
+    )
 }
 
 /// Whether the host has a write, or the cutoff that has removed it.

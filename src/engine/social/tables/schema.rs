@@ -11,7 +11,7 @@ use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::remote::is_remote_key;
 use crate::social::tables::search_state::SearchState;
-use crate::social::tables::{backdated, derived, files, item, jobs, names, posts, records, topic};
+use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, topic};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -74,6 +74,10 @@ impl payload::Payload for Payload {
 
     fn is_delete(change: &Change) -> bool {
         change.is_delete()
+    }
+
+    fn is_prerequisite(&self) -> bool {
+        matches!(self, Self::Record(record) if exclusions::may_reveal_posts(record))
     }
 
     fn revised(self, change: &Change) -> Self {

@@ -39,7 +39,11 @@ pub(crate) fn read(
     let (sources, filter) = plan(viewer, &query.of)?;
     let reader = &mut Reader::new(viewer, filter).with_cache(cache);
     Ok(match (&query.since, query.after) {
-        (Some(since), _) => page::after_cursor(reader, &sources, since, query),
+        (Some(since), _) => {
+            let page = page::after_cursor(reader, &sources, since, query);
+            viewer.check_nothing_skipped()?;
+            page
+        }
         (None, Some(after)) => page::first_after(reader, &sources, after, query.limit),
         (None, None) => page::newest(reader, &sources, query.before, query.limit),
     })

@@ -4,7 +4,7 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use super::preferences::Preferences;
-use crate::replica::rows;
+use crate::replica::{meta, rows};
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::personal::Annotations;
@@ -15,6 +15,7 @@ use crate::social::model::quote::QuotePolicy;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::response::{PostDetails, PostView};
 use crate::social::moderation::Hidden;
+use crate::social::tables::exclusions::Role;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
@@ -56,7 +57,7 @@ pub struct Viewer<'a> {
     has_restricted: OnceCell<bool>,
     follows: RefCell<BTreeMap<UserId, bool>>,
     /// Whether the host has what concerns the viewer in each tree of exclusions that was looked up.
-    trees: RefCell<BTreeMap<UserId, bool>>,
+    trees: RefCell<BTreeMap<(UserId, Role), bool>>,
     /// The toggles that the account has ever used. No other needs a lookup for each post.
     marks: OnceCell<Vec<(Collection, MayHave)>>,
 }
@@ -103,8 +104,16 @@ impl<'a> Viewer<'a> {
 
     /// Whether the host has the blocks, unfollows and locks that preceded a post, as far as they concern the viewer.
     fn has_exclusions(&self, author: UserId, audience: &Audience) -> bool {
-        let check = |root: &UserId| exclusions::are_stored(self.view.rows, author, *root, self.user);
-        audience.exclusions.is_none_or(|root| *self.trees.borrow_mut().entry(root).or_insert_with_key(check))
+        let role = if audience.recipients.contains(&self.user) { Role::Recipient } else { Role::Follower };
+        let check = |&(root, role): &_| exclusions::are_stored(self.view.rows, author, root, self.user, role);
+        audience.exclusions.is_none_or(|root| *self.trees.borrow_mut().entry((root, role)).or_insert_with_key(check))
+    }
+
+    /// Rejects a read that would move a cursor past a post whose exclusions an unfinished snapshot has yet to bring (P8).
+    pub(crate) fn check_nothing_skipped(&self) -> Result<(), Refusal> {
+        let is_waiting = self.trees.borrow().values().any(|is_stored| !is_stored) && meta::has_unheld(self.view.rows);
+        let error = || Refusal::new(ErrorCode::Behind, "this host is catching up: try another host, or again later");
+        if is_waiting { Err(error()) } else { Ok(()) }
     }
 
     /// Whether the viewer may know that a post with this audience exists.

@@ -1,5 +1,7 @@
 //! A restricted post reaches a host without the write that had narrowed its audience (P12).
 
+mod late;
+
 use super::*;
 use crate::service::repair::{Finding, RepairQuery, RepairRequest, Span};
 use crate::service::rows::{RowsMut, Table};
@@ -51,27 +53,35 @@ const ROUTES: [fn(&mut Branch, &Branch, &PostId); 4] = [
         let mut third = ours.clone();
         third.copy_log(theirs);
         third.write(Write::Truncate(third.held()));
-        let bytes = read_chunk(&third.rows, &[], usize::MAX).bytes;
-        ours.write(Write::Snapshot(Part { at: Vec::new(), bytes, next: None, vector: third.held() }));
+        ours.finish_snapshot(&third);
     },
     // The rows of a handover, or of a repair that was interrupted.
     |ours, theirs, post| {
         ours.pad_to(theirs);
-        // The keys of requests begin with their id and a zero.
-        let [from, to] = [0, 1].map(|end| [post.request.as_str().as_bytes(), &[end]].concat());
-        let query = RepairQuery::Fetch(Span { from, to });
-        let request = RepairRequest { id: 0, common: theirs.held(), query };
-        let Finding::Rows(chunk, _) = request.evaluate(&theirs.rows) else { panic!() };
-        ours.write(Write::Repair(chunk));
+        ours.write(Write::Repair(theirs.chunk_with(&post.request)));
     },
 ];
 
 impl Branch {
     fn copy_log(&mut self, other: &Self) {
-        let after = Vec::from_iter(self.held().iter());
+        let after = Vec::from_iter(other.held().iter().map(|(origin, _)| (origin, self.held().get(origin))));
         for batch in read_log(&other.rows, &after, usize::MAX).batches {
             assert_eq!(self.write(Write::Batch(batch)), WriteOutcome::Done);
         }
+    }
+
+    /// One request, as a chunk of a repair or of a snapshot.
+    fn chunk_with(&self, id: &RequestId) -> Vec<u8> {
+        // The keys of requests begin with their id and a zero.
+        let [from, to] = [0, 1].map(|end| [id.as_str().as_bytes(), &[end]].concat());
+        let request = RepairRequest { id: 0, common: self.held(), query: RepairQuery::Fetch(Span { from, to }) };
+        let Finding::Rows(chunk, _) = request.evaluate(&self.rows) else { panic!() };
+        chunk
+    }
+
+    fn finish_snapshot(&mut self, other: &Self) {
+        let bytes = read_chunk(&other.rows, &[], usize::MAX).bytes;
+        self.write(Write::Snapshot(Part { at: Vec::new(), bytes, next: None, vector: other.held() }));
     }
 
     fn merge_tables(&mut self, other: &Self) {

@@ -1,0 +1,88 @@
+//! Rebuilds the nodes of [exclusions](crate::social::model::exclusion) that a post names and this host lacks.
+//!
+//! A node is named by its hash. So a rebuilt one is written only if it is the lost one, and no audience can widen.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::replica::commit::Commit;
+use crate::replica::keys;
+use crate::replica::rows::{Limited, Rows, Table, Walk};
+use crate::social::model::exclusion::ExclusionNode;
+use crate::social::model::payload::Payload;
+use crate::social::model::post::PostId;
+use crate::social::model::record::operator_id;
+use crate::social::posts::exclusion_tree;
+use crate::social::tables::exclusions;
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::{repair_notices, revealed_posts};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// Checks the trees of the posts from a key on. Returns where to continue.
+pub(super) fn rebuild(commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<Vec<u8>> {
+    let (candidates, next) = candidates(&commit.rows, from);
+    let (mut whole, mut work) = (BTreeSet::new(), 0);
+    for (key, post) in candidates {
+        if work >= limits::COMPACTION_SCAN_ROWS {
+            return Some(key);
+        }
+        // This only counts: a post is always checked completely.
+        let rows = Limited::new(&commit.rows, usize::MAX);
+        let (rebuilt, mut stored) = (rebuild_for(&rows, &post, &mut whole), Vec::new());
+        work += usize::MAX - rows.left();
+        for (hash, node) in rebuilt {
+            let (request, record) = exclusion_tree::to_record(hash, &node);
+            match commit.create_own(operator_id(), request, Payload::Record(record)) {
+                Ok(()) => stored.push(hash),
+                Err(error) => tracing::warn!(error, "cannot store a rebuilt node of exclusions"),
+            }
+        }
+        let revealed = revealed_posts::by_rebuilt_nodes(&commit.rows, &commit.meta().vector, post.author, &stored);
+        repair_notices::create(commit, &revealed);
+    }
+    next
+}
+
+/// A post that names a tree, and the key of its row.
+type Candidate = (Vec<u8>, PostId);
+
+/// The candidates among the next rows, and where to continue.
+fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>) {
+    let (mut found, mut scanned, mut next) = (Vec::new(), 0, None);
+    if posts::restricted_count(rows) > 0 {
+        rows.ascend(Table::Posts, from, &[], &mut |key, row| {
+            if let Some(((_, author), row)) = keys::parse_listed(key).zip(PostRow::decode(row))
+                && row.extension.audience.is_some_and(|audience| audience.exclusions.is_some())
+            {
+                found.push((key.to_vec(), PostId { author, request: row.cause.request }));
+            }
+            scanned += 1;
+            next = (scanned == limits::COMPACTION_SCAN_ROWS).then(|| keys::after(key));
+            if next.is_some() { Walk::Stop } else { Walk::On }
+        });
+    }
+    (found, next)
+}
+
+/// The missing nodes of a post and its edits that can be rebuilt. `whole` has the roots that are known to lack none.
+fn rebuild_for(rows: &dyn Rows, post: &PostId, whole: &mut BTreeSet<UserId>) -> BTreeMap<UserId, ExclusionNode> {
+    let mut found = BTreeMap::new();
+    let Some((row, audience)) = posts::request(rows, post).zip(posts::audience(rows, post)) else { return found };
+    for (entry, root) in exclusions::roots(&row) {
+        if whole.contains(&root) {
+            continue;
+        }
+        let mut then = None;
+        exclusions::hashes(root, |hash| {
+            exclusions::node(rows, hash).or_else(|| {
+                let build =
+                    || BTreeMap::from_iter(exclusion_tree::as_of(rows, post.author, &audience, entry.timestamp()));
+                let node = then.get_or_insert_with(build).remove(&hash)?;
+                found.insert(hash, node.clone());
+                Some(node)
+            })
+        });
+        whole.extend(then.is_none().then_some(root));
+    }
+    found
+}
