@@ -98,7 +98,8 @@ fn shown_posts(typed: &OsStr) -> Vec<CompletionCandidate> {
 }
 
 fn people(typed: &OsStr) -> Vec<CompletionCandidate> {
-    let text = typed.to_string_lossy().into_owned();
+    // Accounts are indexed without their domain.
+    let text = typed.to_string_lossy().split('@').next().unwrap_or_default().to_owned();
     let found = ask(async |session| Ok(session.client().search_accounts(text, String::new()).await?.0));
     let shown = |one: Profile| (one.name, Some(escape(&one.display_name)).filter(|name| !name.is_empty()));
     matching(typed, found.into_iter().map(shown))

@@ -9,6 +9,7 @@ use crate::attachments;
 use crate::embeds;
 use crate::escape::{escape, escape_lines, json_line};
 use crate::failure::{Failure, Kind};
+use crate::remote_posts;
 use crate::short_id::short_id;
 use crate::when::{self, Reading};
 use crate::wrap::{columns, painted_rows};
@@ -291,7 +292,9 @@ impl Output {
         let [to, by] = [to, by].map(Option::unwrap_or_default);
         let text = self.text(post);
         let counts = self.counts(details);
-        format!("{time}  {id}  {author}{to}{by}{}: {text}{counts}", self.audience(details))
+        let url = remote_posts::url(post).map(|url| format!("  {}", self.paint(Paint::Dim, &escape(url))));
+        let url = url.unwrap_or_default();
+        format!("{time}  {id}  {author}{to}{by}{}: {text}{counts}{url}", self.audience(details))
     }
 
     /// The mark of a post that is not public. It goes before the colon, where the text cannot imitate it.
@@ -324,7 +327,7 @@ impl Output {
         text.truncate(end.unwrap_or(text.len()));
         let what = match post.warning() {
             Some(_) => "content warning",
-            None if end.is_some() => "long post",
+            None if end.is_some() || remote_posts::whole_text(post).is_some() => "long post",
             None => return text,
         };
         let more = format!("[{what}: open with '{}thread {}']", prefix(), short_id(post.id.as_str()));
@@ -436,7 +439,7 @@ pub(crate) fn post_json(post: &PostView) -> Value {
     with_audience_and_warning(value, post)
 }
 
-/// Adds the visibility of a post, its recipients if it is restricted, and its content warning and attachments if it has any.
+/// Adds the visibility of a post, its recipients if it is restricted, and its content warning, attachments and URI if it has any.
 pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Value {
     value["visibility"] = json!(post.visibility().name());
     if post.visibility().is_restricted() {
@@ -445,9 +448,8 @@ pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Va
     if let Some(warning) = post.warning() {
         value["warning"] = json!(warning);
     }
-    if !post.attachments().is_empty() {
-        value["attachments"] = attachments::json(post);
-    }
+    attachments::add_json(&mut value, post);
+    remote_posts::add_json(&mut value, post);
     embeds::add_json(&mut value, post);
     value
 }

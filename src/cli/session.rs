@@ -3,7 +3,9 @@
 
 mod commands;
 mod find;
+pub(crate) mod gateway;
 mod mentions;
+mod remote;
 mod renamed;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -67,6 +69,10 @@ struct Inner {
     cluster: String,
     /// The base URLs of its gateways.
     gateways: Vec<String>,
+    /// Whether the settings on this machine turn federation on. A copied file may be out of date.
+    is_set_to_federate: bool,
+    /// Held while a post's mentions are fetched. It is fair, so later posts keep their order.
+    post_turn: tokio::sync::Mutex<()>,
     /// Whether the person knows that the token cannot be saved.
     warned: AtomicBool,
     /// Whether the person is told at the next write whose profile it is.
@@ -252,6 +258,8 @@ impl Session {
             output: context.output,
             cluster: target.shown(),
             gateways: target.gateways(),
+            is_set_to_federate: target.file.as_ref().is_some_and(|file| file.settings.federation.is_some()),
+            post_turn: tokio::sync::Mutex::new(()),
             warned: AtomicBool::new(false),
             tells_source: AtomicBool::new(false),
             has_post_failed: AtomicBool::new(false),
@@ -318,30 +326,31 @@ impl Session {
         self.0.client.new_request_id()
     }
 
-    /// Writes, and saves the token before anybody sees the answer.
+    /// Fetches the remote accounts that a write names, writes, and saves the token before the response is printed.
     pub(crate) async fn write(
         &self,
-        id: RequestId,
-        op: Operation,
-        ack: Option<AckLevel>,
-    ) -> Result<Acknowledged, Failure> {
-        self.write_with(Retry::ById, id, op, ack).await
-    }
-
-    /// Writes for a command that has no `--id`, because it may as well be run twice.
-    pub(crate) async fn write_anew(&self, op: Operation, ack: Option<AckLevel>) -> Result<Acknowledged, Failure> {
-        self.write_with(Retry::Anew, self.new_id(), op, ack).await
-    }
-
-    /// Either of them.
-    pub(crate) async fn write_with(
-        &self,
-        retry: Retry,
         id: RequestId,
         mut op: Operation,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
         self.shorten_names(&mut op);
+        self.fetch_accounts(&op).await?;
+        self.write_with(Retry::ById, id, op, ack).await
+    }
+
+    /// Writes for a command that has no `--id`, because it may as well be run twice.
+    pub(crate) async fn write_anew(&self, mut op: Operation, ack: Option<AckLevel>) -> Result<Acknowledged, Failure> {
+        self.shorten_names(&mut op);
+        self.write_with(Retry::Anew, self.new_id(), op, ack).await
+    }
+
+    async fn write_with(
+        &self,
+        retry: Retry,
+        id: RequestId,
+        op: Operation,
+        ack: Option<AckLevel>,
+    ) -> Result<Acknowledged, Failure> {
         // Nobody asked for the marker of what was read.
         if !matches!(&op, Operation::Record(record) if record.collection == Collection::ConversationRead) {
             self.name_account();

@@ -28,11 +28,12 @@ pub(crate) fn is_made_up(id: &str) -> bool {
     ending(id) != id
 }
 
-/// The last characters of an id that was made up, here or by the web; all of any other word.
+/// The last characters of an id that was made up, here, for an app or for a remote post; all of any other word.
 fn ending(id: &str) -> &str {
     let is_new = || id.parse::<RequestId>().is_ok_and(|id| id.uuid().is_some());
-    let is_imported_or_of_app = || Uuid::try_parse(id.strip_prefix("app-").unwrap_or(id)).is_ok();
-    if is_new() || is_imported_or_of_app() { &id[id.len() - SHORT_ID_CHARS..] } else { id }
+    let is_derived =
+        || Uuid::try_parse(id.strip_prefix("app-").or_else(|| id.strip_prefix("ap-")).unwrap_or(id)).is_ok();
+    if is_new() || is_derived() { &id[id.len() - SHORT_ID_CHARS..] } else { id }
 }
 
 /// A message that names posts as people were shown them.

@@ -15,6 +15,7 @@ pub mod drill;
 pub mod error;
 pub mod events;
 pub mod export;
+pub mod federation;
 mod file_alarms;
 pub mod hosts;
 pub mod import;

@@ -8,6 +8,7 @@ use tokio::task::spawn_blocking;
 use crate::backups::{self, Destination, Encryption};
 use crate::clock::now;
 use crate::error::Error;
+use crate::federation;
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits::DISK_RESERVE;
@@ -52,7 +53,8 @@ pub async fn current(file: &TopologyFile) -> Result<Layers, Error> {
     if let Ok(layers) = online.await { Ok(layers) } else { read(file, None).await }
 }
 
-async fn read(file: &TopologyFile, client: Option<&Client>) -> Result<Layers, Error> {
+/// This machine's file and copy, with whatever newer the client's cluster has.
+pub async fn read(file: &TopologyFile, client: Option<&Client>) -> Result<Layers, Error> {
     let mut layers = Layers::read(&file.path).map_err(|error| Error::failed(format!("{}: {error}", file.shown())))?;
     if let Some(client) = client {
         layers.copy.merge(records::fetch(client).await?);
@@ -102,7 +104,34 @@ impl<'a> Proposal<'a> {
         }
         found.dedup();
         found.extend(self.bucket_problem().await?);
+        found.extend(self.abandoned_url().await?);
         Ok(found)
+    }
+
+    /// What other servers will see, if the change turns federation on.
+    pub async fn disclosure(&self) -> Result<Option<String>, Error> {
+        let (None, Some(after)) = (&self.before.settings.federation, &self.after.settings.federation) else {
+            return Ok(None);
+        };
+        Ok(Some(federation::disclosure(self.pinned_url().await?.as_ref().unwrap_or(&after.url))))
+    }
+
+    /// The URL by which other servers know the site. Without the cluster's record, it is that of the present settings.
+    async fn pinned_url(&self) -> Result<Option<String>, Error> {
+        match self.client {
+            Some(client) => federation::pinned_url(client).await,
+            None => Ok(self.before.settings.federation.as_ref().map(|federation| federation.url.clone())),
+        }
+    }
+
+    async fn abandoned_url(&self) -> Result<Option<String>, Error> {
+        let url = &self.after.topology.web.url;
+        if *url == self.before.topology.web.url {
+            return Ok(None);
+        }
+        Ok(self.pinned_url().await?.filter(|pinned| Some(pinned) != url.as_ref()).map(|pinned| {
+            format!("other servers know this site as {pinned} for good, and cannot reach it at another web.url")
+        }))
     }
 
     /// Measures the first readable store on this machine.

@@ -36,6 +36,10 @@ impl Session {
     /// The post that a person means: `last`, an id, the end of one, NAME/ID, or a link. Posts that the person was shown come first.
     pub(crate) async fn find_post(&self, text: &str) -> Result<PostId, Failure> {
         let text = text.trim();
+        // The URLs of other servers can look like this site's.
+        if let Some(post) = self.remote_post(text).await? {
+            return Ok(post);
+        }
         if let Some(post) = posts::id_of_link(text) {
             return Ok(post);
         }

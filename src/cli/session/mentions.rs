@@ -4,18 +4,27 @@ use super::Session;
 use gaggle_base::id::PostText;
 use gaggle_client::text::shorten_local_mentions;
 use gaggle_client::v2::{Operation, RecordKey};
+use gaggle_federation::discovery::Handle;
 
 impl Session {
-    /// An account's name without the domain, if that is this site's.
+    /// An account's name as the cluster spells it: without the domain if that is this site's, and otherwise in lowercase.
     pub(crate) fn local_name(&self, name: &str) -> String {
         let local = name.trim_start_matches('@').split_once('@').filter(|(_, domain)| self.is_local(domain));
-        local.map_or(name, |(name, _)| name).to_owned()
+        match local {
+            Some((name, _)) => name.to_owned(),
+            None => Handle::parse(name).map_or_else(|| name.to_owned(), |handle| handle.to_string()),
+        }
+    }
+
+    /// A text without this site's domain in its mentions.
+    pub(crate) fn local_text(&self, text: &str) -> String {
+        shorten_local_mentions(text, |domain| self.is_local(domain))
     }
 
     /// Shortens the mentions in a post or edit, or the name of the account that a write concerns.
     pub(super) fn shorten_names(&self, op: &mut Operation) {
         let shorten = |text: &mut PostText| {
-            if let Ok(short) = PostText::stored(shorten_local_mentions(text.as_str(), |domain| self.is_local(domain))) {
+            if let Ok(short) = PostText::stored(self.local_text(text.as_str())) {
                 *text = short;
             }
         };
@@ -33,7 +42,7 @@ impl Session {
     }
 
     /// Whether a domain is that of a gateway, with or without its port.
-    fn is_local(&self, domain: &str) -> bool {
+    pub(super) fn is_local(&self, domain: &str) -> bool {
         let names = || self.gateways().iter().filter_map(|base| Some(base.split_once("://")?.1));
         let without_port = names().filter_map(|name| Some(name.rsplit_once(':')?.0));
         names().chain(without_port).any(|name| name.eq_ignore_ascii_case(domain))

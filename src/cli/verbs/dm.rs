@@ -16,7 +16,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_client::PageOf;
-use gaggle_client::text::Syntax;
+use gaggle_client::text::{Syntax, remote_mentions};
 use gaggle_client::v2::{Conversation, ConversationId, Operation, Timeline};
 
 /// Send or read direct messages
@@ -25,7 +25,7 @@ use gaggle_client::v2::{Conversation, ConversationId, Operation, Timeline};
     after_help = "Direct messages are not end-to-end encrypted: operators can read them.\n\nExamples:\n  gaggle dm bob 'Lunch at noon?'\n  gaggle dm bob    # show the conversation and mark it as read\n  gaggle dm        # list your conversations"
 )]
 pub(crate) struct Dm {
-    /// A user name, or several separated by commas; omit it to list your conversations
+    /// A user name or a name@domain, or several separated by commas; omit it to list your conversations
     name: Option<String>,
     /// The message; omit it to show the conversation
     #[arg(allow_hyphen_values = true)]
@@ -58,18 +58,20 @@ fn recipients(list: &str) -> Result<Vec<String>, Failure> {
     Ok(names)
 }
 
-/// The first user whom the text mentions and who is not among `to`.
-fn other_mention<'a>(text: &'a str, to: &[String]) -> Option<&'a str> {
-    Syntax::SecondWithHyphens
-        .mentions(text)
-        .find(|name| !to.iter().any(|recipient| recipient.eq_ignore_ascii_case(name)))
+/// The names and handles that the text mentions and that are not among `to`.
+fn other_mentions<'a>(text: &'a str, to: &[String]) -> Vec<&'a str> {
+    let handles = remote_mentions(text).into_iter().map(|handle| &text[handle.start + 1..handle.end]);
+    let all = Syntax::SecondWithHyphens.mentions(text).chain(handles);
+    all.filter(|name| !to.iter().any(|recipient| recipient.eq_ignore_ascii_case(name))).collect()
 }
 
 async fn send(session: &Session, id: RequestId, to: Vec<String>, text: &str) -> Result<(), Failure> {
     // The cluster delivers a direct message to every user that it mentions, which surprises those who write about somebody.
-    if let Some(name) = other_mention(text, &to) {
-        return Err(Failure::usage(format!("not sent: @{name} is mentioned, and would receive the message too"))
-            .hint(format!("remove the @, or send it to {},{name}", to.join(","))));
+    for name in other_mentions(&session.local_text(text), &to) {
+        if session.may_reach(name).await? {
+            return Err(Failure::usage(format!("not sent: @{name} is mentioned, and would receive the message too"))
+                .hint(format!("remove the @, or send it to {},{name}", to.join(","))));
+        }
     }
     let answer = session.write(id.clone(), Operation::direct(to, post_text(text)?), None).await?;
     post::print(session.output(), "sent", &id, &answer)
@@ -79,7 +81,7 @@ async fn show(session: &Session, names: Vec<String>, count: u32) -> Result<(), F
     let (client, output) = (session.client(), session.output());
     let mut participants = vec![client.who_am_i().await?.user];
     for name in &names {
-        participants.push(client.profile(Some(name.clone())).await?.user);
+        participants.push(client.profile(Some(session.account_name(name).await?)).await?.user);
     }
     let id = ConversationId::of(participants);
     let messages = session.timeline(Timeline::Conversation(id), count, None).await?.posts;
@@ -152,8 +154,8 @@ mod tests {
     #[test]
     fn a_mention_must_not_add_a_recipient_unnoticed() {
         let to = recipients("ann,@Bob").unwrap();
-        assert_eq!(other_mention("@ann and @bob, mail carl@example.org", &to), None);
-        assert_eq!(other_mention("@ann, do not tell @carl", &to), Some("carl"));
+        assert!(other_mentions("@ann and @bob, mail carl@example.org", &to).is_empty());
+        assert_eq!(other_mentions("@ann, do not tell @carl or @bob@example.org", &to), ["carl", "bob@example.org"]);
         assert!(recipients("ann,").is_err());
     }
 }

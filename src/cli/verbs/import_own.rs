@@ -10,7 +10,7 @@ use crate::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::output::Output;
 use crate::session::Session;
-use crate::upload::Uploader;
+use crate::session::gateway::Uploader;
 use gaggle_archive::{self as archive, Destination, Error, ListKind, Options, Picture, Report, UploadError};
 use gaggle_base::convert::text::Lines;
 use gaggle_base::error::ErrorCode;

@@ -17,6 +17,7 @@ use crate::verbs::device::new_code;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{Web, origin};
 use gaggle_client::hosts::Machine;
+use gaggle_ops::federation::disclosure;
 use gaggle_ops::hosts::address::normalized;
 use gaggle_ops::hosts::init::NewMachine;
 use gaggle_ops::hosts::restore::{Changes, Restored};
@@ -37,6 +38,7 @@ const DNS_PORT: u16 = 53;
 #[command(
     after_help = "An https URL gets a certificate from Let's Encrypt, whose terms you thereby accept.\n\nExamples:\n  gaggle init ourclub --url https://social.example --address 192.0.2.1\n  gaggle init --token TOKEN --address 192.0.2.2\n  gaggle init --restore /mnt/backups --identity backup.key --address 192.0.2.1"
 )]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Init {
     /// The new cluster's permanent name
     #[arg(required_unless_present_any = ["token", "restore"], conflicts_with = "token")]
@@ -56,6 +58,9 @@ pub(crate) struct Init {
     /// Practise the restore: send no e-mail, push messages or alerts, and make no backups. A --url on loopback implies it
     #[arg(long, requires = "restore", conflicts_with = "floating_address")]
     drill: bool,
+    /// Exchange posts with Mastodon and other ActivityPub servers; the URL then becomes permanent
+    #[arg(long, conflicts_with_all = ["token", "restore"])]
+    federate: bool,
     #[command(flatten)]
     source: SourceOptions,
 }
@@ -157,6 +162,7 @@ impl Verb for Init {
             https,
             floating_address,
             dns_port: dns.then(|| dns_port.unwrap_or(DNS_PORT)),
+            federates: self.federate,
         });
         if let Some(from) = &self.restore {
             // Root's key and credentials are read before it acts as another user.
@@ -280,6 +286,9 @@ fn report(context: &Context, file: &TopologyFile, host: HostId, setup: Setup<'_>
         "invite": invite,
         "url": link.unwrap_or(url),
     });
+    if let (Setup::Founded(_), Some(federation)) = (setup, &settings.federation) {
+        context.output.notice("federation", &disclosure(&federation.url));
+    }
     if let Setup::Restored(Restored { id, warnings, .. }) = setup {
         warnings.iter().for_each(|warning| context.output.notice("restore", warning));
         lines.insert(0, format!("restored the backup {id}"));

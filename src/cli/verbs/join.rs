@@ -14,9 +14,12 @@ use gaggle_client::v2::{Collection, FollowState, Operation, RecordKey, Value};
 
 /// Follow a user or hashtag; your timeline shows their posts from now on
 #[derive(Debug, Args)]
-#[command(visible_alias = "follow", after_help = "Examples:\n  gaggle join bob\n  gaggle join '#gaggle'")]
+#[command(
+    visible_alias = "follow",
+    after_help = "Examples:\n  gaggle join bob\n  gaggle join bob@example.org\n  gaggle join '#gaggle'"
+)]
 pub(crate) struct Join {
-    /// A user name or a '#hashtag'
+    /// A user name, a name@domain or a '#hashtag'
     name: String,
     #[command(flatten)]
     request: RequestOptions,
@@ -29,6 +32,7 @@ impl PersonVerb for Join {
         let requested = is_requested(session, name).await;
         let text = match requested {
             Some(false) => format!("following {}", escape(name)),
+            Some(true) if name.contains('@') => format!("sent a follow request to {} on another server", escape(name)),
             Some(true) => format!("sent a follow request to {}, whose account is locked", escape(name)),
             None => format!("following {}, subject to approval if the account is locked", escape(name)),
         };

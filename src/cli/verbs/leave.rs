@@ -13,7 +13,7 @@ use gaggle_client::v2::Value;
 #[derive(Debug, Args)]
 #[command(visible_alias = "unfollow", after_help = "Example:\n  gaggle leave bob")]
 pub(crate) struct Leave {
-    /// A user name or a '#hashtag'
+    /// A user name, a name@domain or a '#hashtag'
     name: String,
     #[command(flatten)]
     request: RequestOptions,

@@ -22,6 +22,7 @@ mod drill;
 mod edit;
 mod events;
 mod export;
+mod federation;
 mod followers;
 mod host;
 mod import;
@@ -218,8 +219,12 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Move media, renew the certificate",
-                entries: &[entry::<media::Media>("media"), entry::<cert::Cert>("cert")],
+                summary: "Manage media, HTTPS, other servers",
+                entries: &[
+                    entry::<media::Media>("media"),
+                    entry::<cert::Cert>("cert"),
+                    entry::<federation::Federation>("federation"),
+                ],
             },
         ],
     },

@@ -19,10 +19,10 @@ use crate::input::{self, Line, post_text, post_texts};
 use crate::options::{RequestOptions, ack_level, visibility};
 use crate::output::{Output, read_or_not, rfc3339};
 use crate::runner::{PersonVerb, Verb, as_person};
+use crate::session::gateway::Uploader;
 use crate::session::{Acknowledged, Session};
 use crate::short_id::short_id;
 use crate::tasks::print_aside;
-use crate::upload::Uploader;
 use gaggle_base::build;
 use gaggle_base::convert::text::BYTE_ORDER_MARK;
 use gaggle_base::id::{Language, RequestId};
@@ -70,7 +70,7 @@ pub(super) struct Audience {
     pub(super) visibility: Option<Visibility>,
 }
 
-// `--warning` and `--language`.
+// `--warning`, `--language` and `--local-only`.
 #[derive(Debug, Args)]
 pub(super) struct Labels {
     /// Content warning; readers see it instead of the text until they open the post
@@ -79,6 +79,23 @@ pub(super) struct Labels {
     /// The language of the post, such as de or pt-BR
     #[arg(long, value_name = "CODE")]
     language: Option<Language>,
+    #[command(flatten)]
+    reach: Reach,
+}
+
+// `--local-only`.
+#[derive(Debug, Args)]
+struct Reach {
+    /// Keep the post on this site, even if the site federates
+    #[arg(long)]
+    local_only: bool,
+}
+
+impl Reach {
+    /// A post with this text.
+    fn post(&self, text: gaggle_base::id::PostText) -> NewPost {
+        build!(NewPost { local_only: self.local_only.then_some(true), ..NewPost::new(text) })
+    }
 }
 
 impl Labels {
@@ -91,7 +108,7 @@ impl Labels {
         let (text, warning) = post_texts(text, self.warning.as_deref().unwrap_or_default(), attachments)?;
         let presentation = Presentation { warning, language: self.language.clone(), ..Presentation::default() };
         let presentation = Some(presentation).filter(|presentation| *presentation != Presentation::default());
-        Ok(build!(NewPost { presentation: presentation.map(Box::new), ..NewPost::new(text) }))
+        Ok(build!(NewPost { presentation: presentation.map(Box::new), ..self.reach.post(text) }))
     }
 }
 
@@ -104,12 +121,14 @@ pub(crate) struct PostText {
     #[command(flatten)]
     audience: Audience,
     #[command(flatten)]
+    reach: Reach,
+    #[command(flatten)]
     request: RequestOptions,
 }
 
 impl PersonVerb for PostText {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let post = build!(NewPost { visibility: self.audience.visibility, ..NewPost::new(post_text(&self.text)?) });
+        let post = build!(NewPost { visibility: self.audience.visibility, ..self.reach.post(post_text(&self.text)?) });
         post_one(session, self.request.id(session.client()), Operation::Post(post), None).await
     }
 }

@@ -13,10 +13,11 @@ use crate::options::visibility;
 use crate::output::{Output, Paint, count_text, rfc3339, seconds_text};
 use crate::runner::PersonVerb;
 use crate::session::Session;
-use crate::upload::Uploader;
+use crate::session::gateway::Uploader;
 use crate::when::Reading;
 use gaggle_base::limits;
 use gaggle_client::v2::{Action, Collection, Operation, Profile, Timeline, Value, Visibility};
+use gaggle_federation::html;
 
 /// Show or edit a profile, or delete your account
 #[derive(Debug, Args)]
@@ -25,7 +26,7 @@ use gaggle_client::v2::{Action, Collection, Operation, Profile, Timeline, Value,
 )]
 #[expect(clippy::struct_excessive_bools, reason = "flags of the command line")]
 pub(crate) struct ShowProfile {
-    /// A user name; default: your own
+    /// A user name or a name@domain; default: your own
     name: Option<String>,
     /// Set your display name (up to 50 characters; '' clears it)
     #[arg(long, value_name = "TEXT", conflicts_with = "name")]
@@ -55,7 +56,11 @@ pub(crate) struct ShowProfile {
 
 impl PersonVerb for ShowProfile {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let mut profile = session.client().profile(self.name.map(|name| session.local_name(&name))).await?;
+        let name = match &self.name {
+            Some(name) => Some(session.account_name(name).await?),
+            None => None,
+        };
+        let mut profile = session.client().profile(name).await?;
         if let Some(name) = self.delete {
             return delete(session, &profile.name, &name).await;
         }
@@ -127,7 +132,9 @@ async fn delete(session: &Session, own: &str, named: &str) -> Result<(), Failure
 
 /// Prints a profile.
 pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
-    let Profile { name, display_name, about, posts, following, followers, locked, .. } = profile;
+    let Profile { name, display_name, posts, following, followers, locked, remote, .. } = profile;
+    // The plain text of a remote bio is only its start.
+    let about = remote.as_ref().map_or_else(|| profile.about.clone(), |remote| html::to_text(&remote.note));
     let mut value = json!({
         "name": name,
         "display_name": display_name,
@@ -151,13 +158,18 @@ pub(super) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
     }
     let lock = if *locked { " [locked]" } else { "" };
     let also = if display_name.is_empty() { String::new() } else { format!(" ({})", escape(display_name)) };
-    let about = if about.is_empty() { String::new() } else { format!("\n    {}", escape_lines(about)) };
+    let about = if about.is_empty() { String::new() } else { format!("\n    {}", escape_lines(&about)) };
     let name = output.paint(Paint::Name, &escape(name));
     let [posts, following, followers] = [*posts, *following, *followers].map(count_text);
-    let counts = format!(
-        "posts: {posts}, following: {following}, followers: {followers}{own}, registered {}",
-        seconds_text(profile.created_at())
-    );
+    let counts = format!("posts: {posts}, following: {following}, followers: {followers}{own}");
+    let counts = match remote {
+        Some(remote) => {
+            let url = remote.url.as_ref().unwrap_or(&remote.uri);
+            (value["uri"], value["url"]) = (json!(remote.uri), json!(url));
+            format!("{}; known here: {counts}", escape(url))
+        }
+        None => format!("{counts}, registered {}", seconds_text(profile.created_at())),
+    };
     if output.is_json() {
         output.print(value, "")
     } else {

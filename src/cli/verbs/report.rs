@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 use serde_json::json;
 
-use crate::failure::Failure;
+use crate::failure::{Failure, Retry};
 use crate::options::RequestOptions;
 use crate::runner::PersonVerb;
 use crate::session::Session;
@@ -11,7 +11,7 @@ use crate::short_id::short_id;
 use gaggle_base::{convert, limits};
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::admin_model::{self, Classification};
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
 
 /// Report a post to the moderators; they can then read it, even if it is private
 #[derive(Debug, Args)]
@@ -25,6 +25,9 @@ pub(crate) struct Report {
     /// The kind of problem; a violation breaks the site's rules
     #[arg(long, value_name = "KIND", value_enum, default_value_t = Category::Other)]
     category: Category,
+    /// Also send the report to the server of a remote post, without your name
+    #[arg(long)]
+    forward: bool,
     #[command(flatten)]
     request: RequestOptions,
 }
@@ -59,8 +62,18 @@ impl PersonVerb for Report {
             return Err(Failure::usage("the comment is too long").hint("shorten it"));
         }
         // The key follows from the request id, so that a retry is the same report.
-        let op = Operation::set(Collection::Report, RecordKey::Id(key_of(id.as_str())), value);
-        let (written, post) = (session.write(id, op, None).await?, post.request.as_str());
+        let key = RecordKey::Id(key_of(id.as_str()));
+        let op = Operation::set(Collection::Report, key.clone(), value);
+        let written = if self.forward {
+            if session.client().profile(Some(format!("~{}", post.author))).await?.remote.is_none() {
+                return Err(Failure::usage("this post is not from another server").hint("leave out --forward"));
+            }
+            let ops = vec![op, Operation::set(Collection::ForwardedReport, key, Value::On)];
+            session.change(Retry::ById, id, Action::Write(ops), None).await?
+        } else {
+            session.write(id, op, None).await?
+        };
+        let post = post.request.as_str();
         written.print(session.output(), json!({"id": post}), &format!("reported {}", short_id(post)))
     }
 }

@@ -2,14 +2,16 @@
 
 use clap::Args;
 
-use crate::failure::Failure;
+use crate::failure::{Failure, Kind};
 use crate::runner::PersonVerb;
 use crate::session::Session;
-use crate::verbs::profile;
+use crate::verbs::{profile, thread};
 use crate::when::Reading;
 use gaggle_base::convert::to_usize;
+use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_client::v2::{Timeline, is_operator};
+use gaggle_federation::discovery::Handle;
 
 /// Search for posts or users, newest posts first
 ///
@@ -18,10 +20,10 @@ use gaggle_client::v2::{Timeline, is_operator};
 /// after: with a date. A hyphen excludes a word or an operator.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # the exact phrase\n  gaggle search '#geese'       # posts with this hashtag\n  gaggle search @an            # users\n  gaggle search from:bob has:media after:2026-05-31\n  gaggle search -- geese -wild -is:reply"
+    after_help = "Examples:\n  gaggle search wild geese\n  gaggle search 'wild geese'   # the exact phrase\n  gaggle search '#geese'       # posts with this hashtag\n  gaggle search @an            # users\n  gaggle search @bob@example.org\n  gaggle search from:bob has:media after:2026-05-31\n  gaggle search -- geese -wild -is:reply"
 )]
 pub(crate) struct Search {
-    /// Words and operators, one '#hashtag', or '@' followed by the start of a name
+    /// Words and operators, one '#hashtag', '@' followed by the start of a name, or the @name@domain or post URL of another server
     #[arg(required = true, value_name = "WORD")]
     words: Vec<String>,
     /// Maximum number of results
@@ -48,7 +50,16 @@ impl PersonVerb for Search {
         }
         let one_word = !words.contains(char::is_whitespace);
         if let Some(name) = words.strip_prefix('@').filter(|_| one_word) {
-            return people(session, &session.local_name(name), to_usize(self.count)).await;
+            let name = session.local_name(name);
+            return match Handle::parse(&name) {
+                Some(_) => remote_user(session, &name, to_usize(self.count)).await,
+                None => people(session, &name, to_usize(self.count)).await,
+            };
+        }
+        // A URL that cannot be fetched may still appear in posts.
+        let not_fetched = |failure: &Failure| session.output().notice("not-fetched", &failure.message);
+        if one_word && let Ok(Some(post)) = session.remote_post(&words).await.inspect_err(not_fetched) {
+            return thread::show_whole(session, session.timeline(Timeline::One(post), 1, None).await?.posts);
         }
         let mut posts = session.timeline(Timeline::searched(&words), self.count, None).await?.posts;
         posts.reverse();
@@ -56,6 +67,15 @@ impl PersonVerb for Search {
             session.output().notice("nothing-found", "no matching posts");
         }
         session.show_list(&posts, Reading::Now)
+    }
+}
+
+/// Shows the account with a handle. If there is none, display names may contain the text.
+async fn remote_user(session: &Session, handle: &str, count: usize) -> Result<(), Failure> {
+    match session.account_name(handle).await {
+        Ok(name) => profile::print(session.output(), &session.client().profile(Some(name)).await?),
+        Err(failure) if failure.kind == Kind::Refused(ErrorCode::UnknownUser) => people(session, handle, count).await,
+        Err(failure) => Err(failure),
     }
 }
 

@@ -96,7 +96,7 @@ impl OfPost {
 /// The arguments of a switch about a person.
 #[derive(Debug, Args)]
 struct OfPerson {
-    /// A user name
+    /// A user name or a name@domain
     name: String,
     #[command(flatten)]
     undo: Undo,
@@ -220,9 +220,8 @@ impl PersonVerb for Block {
             return self.arguments.set(session, Collection::Block, "blocked").await;
         }
         let id = self.arguments.request.id(session.client());
-        let blocked =
-            session.change(Retry::ById, id, Action::Block(session.local_name(&self.arguments.name)), None).await;
-        blocked?.print_person(session.output(), "blocked")
+        let action = Action::Block(session.account_name(&self.arguments.name).await?);
+        session.change(Retry::ById, id, action, None).await?.print_person(session.output(), "blocked")
     }
 }
 

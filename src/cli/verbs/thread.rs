@@ -3,11 +3,12 @@
 use clap::Args;
 
 use crate::failure::Failure;
+use crate::remote_posts::whole_text;
 use crate::runner::PersonVerb;
 use crate::session::Session;
 use crate::when::Reading;
 use gaggle_base::limits;
-use gaggle_client::v2::Timeline;
+use gaggle_client::v2::{PostView, Timeline};
 
 /// Show a post's thread: its parents and replies, oldest first
 #[derive(Debug, Args)]
@@ -20,8 +21,17 @@ pub(crate) struct Thread {
 impl PersonVerb for Thread {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let thread = Timeline::Thread(session.find_post(&self.post).await?);
-        let posts = session.timeline(thread, limits::ANSWER_POSTS_MAX, None).await?.posts;
-        session.keep_ids(&posts);
-        session.output().opened().posts(&posts, Reading::Now)
+        show_whole(session, session.timeline(thread, limits::ANSWER_POSTS_MAX, None).await?.posts)
     }
+}
+
+/// Prints posts in full, even those that are long or have a content warning.
+pub(super) fn show_whole(session: &Session, mut posts: Vec<PostView>) -> Result<(), Failure> {
+    session.keep_ids(&posts);
+    for post in &mut posts {
+        if let Some(text) = whole_text(post) {
+            post.text = text;
+        }
+    }
+    session.output().opened().posts(&posts, Reading::Now)
 }

@@ -70,7 +70,6 @@ struct List {
 impl From<List> for StreamKind {
     fn from(list: List) -> Self {
         match list {
-            List { user: Some(name), .. } => Self::By(name),
             List { all: true, .. } => Self::Public,
             List { bookmarks: true, .. } => Self::Marked(Collection::Bookmark),
             List { direct: true, .. } => Self::Direct,
@@ -81,9 +80,10 @@ impl From<List> for StreamKind {
 
 impl PersonVerb for ShowTimeline {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let list = match self.list.title.clone() {
-            Some(title) => StreamKind::List(super::lists::find(session, &title).await?),
-            None => StreamKind::from(List { user: self.list.user.map(|name| session.local_name(&name)), ..self.list }),
+        let list = match (&self.list.title, &self.list.user) {
+            (Some(title), _) => StreamKind::List(super::lists::find(session, title).await?),
+            (_, Some(name)) => StreamKind::By(session.account_name(name).await?),
+            (None, None) => StreamKind::from(self.list),
         };
         let posts = list.posts().unwrap_or(Timeline::Home);
         let period = period(self.since.as_deref(), self.until.as_deref(), &Zoned::now())?;

@@ -1,8 +1,10 @@
-//! Diagnoses this machine and its connection to the cluster: [`keys`], [`ports`], [`storage`] and the [`cluster`] itself.
+//! Diagnoses this machine and its connection to the cluster: [`keys`], [`ports`], [`storage`], the [`cluster`] itself
+//! and [`federation`].
 //!
 //! Each problem is reported once, by the check that is closest to its cause, with the command that fixes it.
 
 mod cluster;
+mod federation;
 mod finding;
 mod keys;
 mod ports;
@@ -41,6 +43,7 @@ pub async fn diagnose(file: &TopologyFile) -> Vec<Finding> {
     }
     let identities = file.identities().into_iter().filter(|(host, _)| is_local(*host));
     findings.extend(cluster::check(file, &stopped, identities.map(|(_, identity)| identity).collect()).await);
+    findings.extend(federation::check(file).await);
     for gateway in file.topology.processes() {
         prefer_own_report(&mut findings, gateway.id);
     }

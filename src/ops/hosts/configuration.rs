@@ -30,6 +30,8 @@ pub struct NewCluster {
     pub floating_address: Option<IpAddr>,
     /// The port of the cluster's DNS service, if it has one.
     pub dns_port: Option<u16>,
+    /// Whether it exchanges posts with other servers.
+    pub federates: bool,
 }
 
 /// Who terminates TLS, and with which certificate.
@@ -97,6 +99,14 @@ impl Configuration {
             }
         }
         settings.extend(cluster.dns_port.map(|port| format!("\n[dns]\nport = {port}\n")));
+        if cluster.federates {
+            if !cluster.url.starts_with("https://") {
+                return Err(
+                    Error::invalid("federation needs an https URL").hint("change --url, or leave out --federate")
+                );
+            }
+            settings += "\n[federation]\nenabled = true\n";
+        }
         Ok(Self { settings: settings + "\n", acme_ca })
     }
 

@@ -344,7 +344,14 @@ mod tests {
         assert_eq!(secrets, [(PathBuf::from("certs/private/email.password_file"), "secret")]);
 
         let url = "https://new.example".to_owned();
-        let site = NewCluster { name: String::new(), url, https: Https::Proxy, floating_address: None, dns_port: None };
+        let site = NewCluster {
+            name: String::new(),
+            url,
+            https: Https::Proxy,
+            floating_address: None,
+            dns_port: None,
+            federates: false,
+        };
         let (found, _) = configuration(&inventory, Changes::new(Some(&site), None, None).unwrap(), "new").unwrap();
         let rest = "web.url = 'https://new.example'\nweb.behind_proxy = true";
         assert_eq!((table(&found.settings), found.acme_ca), (table(&[kept, rest].concat()), None));

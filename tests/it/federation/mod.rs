@@ -1,6 +1,7 @@
 //! Federation between sites on loopback.
 
 mod admin;
+mod command_line;
 mod everyday;
 mod media;
 mod moves;

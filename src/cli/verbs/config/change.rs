@@ -96,10 +96,14 @@ impl ChangeOptions {
         if !warnings.is_empty() {
             self.confirm(output, warnings.join("; ")).await?;
         }
+        let disclosure = proposal.disclosure().await?;
         output.progress("applying the change on every host");
         let pending = proposal.commit().await;
         output.progress("");
         let pending = pending?.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        if let Some(disclosure) = disclosure {
+            output.notice("federation", &disclosure);
+        }
         if !pending.is_empty() {
             let message = format!("saved, but not applied yet by {pending}: run `gaggle status` on their machines");
             output.notice("pending", &message);

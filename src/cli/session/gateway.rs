@@ -1,19 +1,20 @@
-//! Uploads files. Only gateways process and store them, so the command logs in at one over HTTP, with a single-use code,
-//! and logs out when it is done.
+//! Does what only a gateway can: it stores files, and fetches from other servers. The command logs in at one over HTTP,
+//! with a single-use code, and logs out when it is done.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, to_bytes};
+use axum::http::request::Builder;
 use axum::http::{Method, Request, StatusCode, header};
 use data_encoding::HEXLOWER;
 use futures_util::{StreamExt, stream};
 use serde_json::{Value as Json, json};
 use tokio_util::io::ReaderStream;
 
+use super::Session;
 use crate::escape::escape;
 use crate::failure::{Failure, Kind};
-use crate::session::Session;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::{Attachment, MediaId, Operation};
@@ -29,10 +30,14 @@ const UPLOAD_WAIT: Duration = Duration::from_secs(3_600);
 /// How often each gateway is tried, and the pause between two rounds.
 const ROUNDS: usize = 3;
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
-/// How often an upload's record is looked up at the session's host, which may get it after the gateway's.
-const LOOKUPS: usize = 50;
-const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
-const RESPONSE_BYTES_MAX: usize = 64 << 10;
+/// How often something that a gateway has stored is looked up at the session's host, which may get it later.
+pub(super) const LOOKUPS: usize = 50;
+pub(super) const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
+/// How long a gateway may take to fetch from another server, and to say whether the site federates.
+const FETCH_WAIT: Duration = Duration::from_secs(20);
+const PROBE_WAIT: Duration = Duration::from_secs(12);
+/// A response may hold a long remote post.
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 /// The body of a request.
 enum Content<'a> {
@@ -97,6 +102,22 @@ impl<'a> Uploader<'a> {
         .map(drop)
     }
 
+    /// Makes the site fetch a handle or a URL. Returns the results of the search, or why it has failed.
+    pub(super) async fn resolve(&self, text: &str) -> Result<Json, String> {
+        let query: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
+        let mut last = String::new();
+        for base in self.session.gateways() {
+            let request = Request::get(format!("{base}/api/v2/search?resolve=true&limit=1&q={query}"));
+            let request = request.header(header::AUTHORIZATION, format!("Bearer {}", self.token));
+            match get(&self.http, request, FETCH_WAIT).await {
+                Ok((StatusCode::OK, found)) => return Ok(found),
+                Ok((status, body)) => last = body["error"].as_str().unwrap_or(status.as_str()).to_owned(),
+                Err(error) => last = format!("{base}: {error}"),
+            }
+        }
+        Err(last)
+    }
+
     /// Revokes the token, and passes the result of the work on.
     pub(crate) async fn close<T>(self, result: Result<T, Failure>) -> Result<T, Failure> {
         // Waiting for every host also lets this session see what the gateway wrote. The token was never stored, so it
@@ -119,7 +140,7 @@ impl<'a> Uploader<'a> {
                     _ => request.header(header::AUTHORIZATION, format!("Bearer {}", self.token)),
                 };
                 let request = with_content(request, content).await?;
-                let response = tokio::time::timeout(wait, self.send(request)).await;
+                let response = tokio::time::timeout(wait, send(&self.http, request)).await;
                 let (status, body) = match response.unwrap_or_else(|_| Err("timed out".to_owned())) {
                     Ok(response) => response,
                     Err(error) => {
@@ -139,13 +160,30 @@ impl<'a> Uploader<'a> {
         }
         Err(Failure::new(Kind::Unreachable, format!("no gateway is available ({last})")).hint("see `gaggle status`"))
     }
+}
 
-    async fn send(&self, request: Request<Body>) -> Result<(StatusCode, Json), String> {
-        let cause = |error: &dyn std::error::Error| error.source().unwrap_or(error).to_string();
-        let (head, body) = self.http.request(request).await.map_err(|error| cause(&error))?.into_parts();
-        let bytes = to_bytes(Body::new(body), RESPONSE_BYTES_MAX).await.map_err(|error| cause(&error))?;
-        Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
+/// Whether the site federates, which it does if it has a server actor. `None` if no gateway says.
+pub(super) async fn federates(gateways: &[String]) -> Option<bool> {
+    let http = HttpClientBuilder::for_urls(gateways, CONNECT_WAIT).and_then(HttpClientBuilder::build).ok()?;
+    for base in gateways {
+        let response = get(&http, Request::get(format!("{base}/actor")), PROBE_WAIT).await;
+        if let Ok((StatusCode::OK | StatusCode::NOT_FOUND, actor)) = response {
+            return Some(actor["inbox"].is_string());
+        }
     }
+    None
+}
+
+async fn get(http: &HttpClient<Body>, request: Builder, wait: Duration) -> Result<(StatusCode, Json), String> {
+    let request = request.body(Body::empty()).map_err(|error| error.to_string())?;
+    tokio::time::timeout(wait, send(http, request)).await.unwrap_or_else(|_| Err("timed out".to_owned()))
+}
+
+async fn send(http: &HttpClient<Body>, request: Request<Body>) -> Result<(StatusCode, Json), String> {
+    let cause = |error: &dyn std::error::Error| error.source().unwrap_or(error).to_string();
+    let (head, body) = http.request(request).await.map_err(|error| cause(&error))?.into_parts();
+    let bytes = to_bytes(Body::new(body), RESPONSE_BYTES_MAX).await.map_err(|error| cause(&error))?;
+    Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
 }
 
 fn failed(error: impl std::fmt::Display) -> Failure {
@@ -178,7 +216,7 @@ async fn open_file(path: &Path) -> Result<(tokio::fs::File, u64), Failure> {
     Ok((tokio::fs::File::open(path).await.map_err(|error| unreadable(error.to_string()))?, metadata.len()))
 }
 
-async fn with_content(request: axum::http::request::Builder, content: &Content<'_>) -> Result<Request<Body>, Failure> {
+async fn with_content(request: Builder, content: &Content<'_>) -> Result<Request<Body>, Failure> {
     match content {
         Content::Empty => request.body(Body::empty()),
         Content::Json(json) => request.header(header::CONTENT_TYPE, "application/json").body(json.to_string().into()),
