@@ -1,5 +1,7 @@
 //! A user of one site meets a user of another.
 
+use std::path::Path;
+
 use serde_json::json;
 
 use super::first_day::check_size;
@@ -148,6 +150,15 @@ fn keep_local_then_share(ann: &Page, bob: &App, gateway: &str) {
     assert_eq!(shared["poll"]["options"][1]["title"], "black");
 }
 
+/// Nobody on Ann's site follows the author.
+fn find_post(ann: &Page, author: &App) {
+    let post = send(author, "statuses", json!({"status": "not delivered"}));
+    ann.follow_link("/search");
+    ann.wait_for("main [type=search]");
+    ann.search(&text(&post["url"]));
+    ann.wait_until("document.querySelector('[data-about=lookup] article')?.innerText.includes('not delivered')");
+}
+
 fn write_message(ann: &Page, cat: &App) {
     ann.follow_link("/conversations");
     ann.click("[data-action=new-message]");
@@ -159,6 +170,50 @@ fn write_message(ann: &Page, cat: &App) {
     ann.follow_link("/");
     ann.write(".compose-here textarea", "@cat@127.");
     ann.wait_until(&format!("document.querySelector('.options')?.innerText.includes('@{}')", handle(cat)));
+}
+
+fn administer(ann: &Page, bob: &App, folder: &Path) {
+    ann.follow_link("/admin");
+    ann.follow_link("/admin/federation");
+    ann.wait_for_element(&format!("[data-server='http://{}']", bob.doors[0]));
+    ann.click("[data-action=add-block]");
+    ann.write("dialog [name=domain]", "spam.example");
+    ann.click("[data-action=save-block]");
+    let file = folder.join("domains.csv");
+    for (list, domain) in [("blocks", "junk.example"), ("allows", "friends.example")] {
+        std::fs::write(&file, format!("#domain\n{domain}\n")).unwrap();
+        ann.wait_until("!document.querySelector('dialog')");
+        ann.write(&format!("[data-about={list}] [type=file]"), file.to_str().unwrap());
+        ann.click(&format!("[data-about={list}] [data-action=import-domains]"));
+        ann.wait_for_text(domain);
+    }
+    ann.wait_for_text("spam.example");
+    ann.ask("scrollTo(0, 0)");
+    ann.check_accessibility("federation-admin");
+    let export =
+        "return fetch(document.querySelector('[data-about=blocks] a[download]').href).then((file) => file.text())";
+    assert!(text(&ann.ask(export)).contains("\njunk.example,suspend,"));
+    ann.follow_link("/admin/config");
+    ann.write("[name='federation.reject_words']", "casino");
+    ann.click("[data-action=save-federation]");
+    ann.wait_for_text("Saved.");
+    ann.follow_link("/admin/accounts");
+    ann.write("[name=account]", &handle(bob));
+    ann.wait_for_element(&format!("[data-account='{}']", handle(bob)));
+}
+
+fn move_away(ann: &Page, cat: &App, gateway: &str) {
+    send(cat, "accounts/alias", json!({"also_known_as_uris": [format!("ann@{gateway}")]}));
+    ann.follow_link("/settings");
+    ann.write("[name=alias]", &format!("@{}\n", handle(cat)));
+    ann.wait_for("[data-action=remove-alias]");
+    ann.click("[data-action=move-account]");
+    ann.write("dialog [name=target]", &handle(cat));
+    ann.write("dialog [name=current_password]", &format!("{PASSWORD}\n"));
+    ann.wait_for("[data-action=cancel-move]");
+    ann.check_accessibility("federation-move");
+    ann.follow_link("/@ann");
+    ann.wait_for_element(&format!("[data-about=moved] a[href='/@{}']", handle(cat)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -178,5 +233,8 @@ async fn a_user_finds_follows_and_answers_a_user_of_another_site() {
         check_crawlers(&bob, &gateway, &post);
         keep_local_then_share(&ann, &bob, &gateway);
         write_message(&ann, &cat);
+        find_post(&ann, &cat);
+        administer(&ann, &bob, &here.path(""));
+        move_away(&ann, &cat, &gateway);
     });
 }
