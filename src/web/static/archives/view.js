@@ -1,6 +1,7 @@
 // The sections of Settings for moving in and out. They load with that page.
 
 import { html, useState } from "../vendor/preact-htm.js";
+import { federates } from "../lib/federation.js";
 import { gateway } from "../lib/gateways.js";
 import { account, pause, query, sleep } from "../api.js";
 import { t } from "../lib/i18n.js";
@@ -126,13 +127,15 @@ function Progress({ state: { sent, kind, total, imported = 0, existing = 0, skip
 
 export default function Archives() {
   const latest = useSignal(current);
+  const isFederating = useSignal(federates);
   const state = latest?.owner === account ? latest : null;
   const [name, setName] = useState("");
   const isArchive = /\.(zip|gz|tgz)$/i.test(name);
   return html`<section class="settings" data-about="import">
       <h2>${t("Import")}</h2>
       <p>
-        ${t("Bring your Mastodon or Twitter archive, or one of Mastodon's CSV lists. Posts keep their dates and notify nobody. An address in a list stands for the account with the same name here.")}
+        ${t("Bring your Mastodon or Twitter archive, or one of Mastodon's CSV lists. Posts keep their dates and notify nobody.")}
+        ${!isFederating && ` ${t("An address in a list stands for the account with the same name here.")}`}
       </p>
       <form class="form" onSubmit=${start}>
         <label>

@@ -33,6 +33,6 @@ export default {
   "Recipient of a test with the saved settings": "Destinataire d’un test avec les paramètres enregistrés",
   "Send a test e-mail": "Envoyer un e-mail de test",
   "Federate only with allowed domains": "Fédérer uniquement avec les domaines autorisés",
-  "Reject remote posts with these words (separated by commas)": "Refuser les messages distants contenant ces mots (séparés par des virgules)",
-  "Delete untouched remote posts after (such as 30d)": "Supprimer les messages distants sans interaction après (par exemple 30d)",
+  "Reject remote posts with these words (separated by commas)": "Refuser les publications distantes contenant ces mots (séparés par des virgules)",
+  "Delete untouched remote posts after (such as 30d)": "Supprimer les publications distantes sans interaction après (par exemple 30d)",
 };
