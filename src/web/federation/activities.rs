@@ -68,18 +68,17 @@ async fn dispatch(
         }
         Kind::Delete(object) => same_origin(object, &activity.actor).then(|| Received::Delete(object.to_string())),
         Kind::Follow(_) | Kind::Block(_) | Kind::Like(_) | Kind::Announce(_) => {
-            if let Some(object) = boosted(activity).filter(|_| sender.state.is_followed) {
-                unless_permanent(posts::find(fetcher, object).await)?;
-            }
-            toggle(site, activity).await?.map(|toggle| Received::Toggle(id_of(site, activity), toggle))
+            let toggle = toggle_with_fetch(fetcher, sender, activity).await?;
+            toggle.map(|toggle| Received::Toggle(id_of(site, activity), toggle))
         }
         Kind::Undo(object) => match (activity.trusted(object), object.id()) {
             (Some(Document::Activity(undone)), _) if matches!(undone.kind, Kind::Accept(_)) => {
                 let Kind::Accept(follow) = &undone.kind else { return Ok(()) };
                 follower(site, follow).map(Received::Reject)
             }
+            // The id suffices if the copy is incomplete, or names a post that is not stored yet.
             (Some(Document::Activity(undone)), _) => {
-                toggle(site, undone).await?.map(|toggle| Received::Undo(id_of(site, undone), Some(toggle)))
+                Some(Received::Undo(id_of(site, undone), toggle(site, undone).await?))
             }
             (_, id) => id.map(|id| Received::Undo(id.to_string(), None)),
         },
@@ -187,6 +186,20 @@ async fn toggle(site: &Site, activity: &Activity) -> ApiResult<Option<Toggle>> {
         (Kind::Announce(_), Some(Object::Post(post))) => Some(Toggle::Boost(post)),
         (_, _) => None,
     })
+}
+
+/// [`toggle`], after fetching the post that a followed account boosts. Pixelfed names that by the URL of its web page.
+async fn toggle_with_fetch(
+    fetcher: &mut Fetcher<'_>,
+    sender: &Remote,
+    activity: &Activity,
+) -> ApiResult<Option<Toggle>> {
+    if let Some(object) = boosted(activity).filter(|_| sender.state.is_followed)
+        && let Some(post) = unless_permanent(posts::find(fetcher, object).await)?
+    {
+        return Ok(Some(Toggle::Boost(post)));
+    }
+    toggle(fetcher.site, activity).await
 }
 
 /// The local account whose follow an `Accept` or a `Reject` names. The id of a follow starts with that account's URI.
