@@ -67,8 +67,12 @@ class Site:
     def wrk(self, workload: str, seconds: int) -> tuple[int, float]:
         """Returns the number of responses, and their rate."""
         tokens = ", ".join(f'"Bearer {token}"' for token in self.tokens)
+        lua = WRK_SCRIPT.format(tokens=tokens, run=time.time_ns(), request=REQUESTS[workload])
+        return self.run_script(lua, seconds)
+
+    def run_script(self, lua: str, seconds: int) -> tuple[int, float]:
         script = self.server.folder / "wrk.lua"
-        script.write_text(WRK_SCRIPT.format(tokens=tokens, run=time.time_ns(), request=REQUESTS[workload]))
+        script.write_text(lua)
         url = f"http://127.0.0.1:{self.server.port}"
         output = run("wrk", "-t1", f"-c{CLIENTS}", f"-d{seconds}s", "--timeout", "60s", "-s", script, url)
         found = re.search(r"(\d+) requests in.*Requests/sec:\s+([\d.]+)", output, re.DOTALL)
@@ -206,4 +210,5 @@ def main() -> None:
             compare(cluster, site, workload, others, options)
 
 
-main()
+if __name__ == "__main__":
+    main()

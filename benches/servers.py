@@ -164,13 +164,13 @@ def is_listening(port: int) -> bool:
 
 
 @contextmanager
-def start_cluster(binary: Path, folder: Path) -> Iterator[Cluster]:
+def start_cluster(binary: Path, folder: Path, more_settings: str = "") -> Iterator[Cluster]:
     text = (Path(__file__).parent.parent / "topology/lenss.toml").read_text()
     old = re.findall(r"127\.0\.0\.1:(\d+)", text)
     ports = dict(zip(old, free_ports(len(old)), strict=True))
     text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), text)
     (folder / "topology").mkdir()
-    (folder / "topology/lenss.toml").write_text(text + SETTINGS)
+    (folder / "topology/lenss.toml").write_text(text + SETTINGS + more_settings)
     command, env = [binary, "up", "--topology", "topology/lenss.toml"], environment(folder)
     with subprocess.Popen(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as up:
         try:
