@@ -499,6 +499,8 @@ pub const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
 pub const EMOJI_MAX: usize = 1_000;
 /// A record that holds a post or a version vector.
 pub const LARGE_RECORD_BYTES_MAX: usize = POST_BYTES_MAX;
+/// Bytes of one part of a remote post or profile, which is such a record.
+pub const REMOTE_PART_BYTES: usize = LARGE_RECORD_BYTES_MAX - 16;
 /// The scheduled posts of an account. More are rejected.
 pub const SCHEDULED_POSTS_MAX: usize = 300;
 /// The subscriptions of an account that get its pushes. Older ones get none.

@@ -2,10 +2,6 @@
 
 use std::time::Duration;
 
-use super::{DAY, POST_BYTES_MAX};
-
-/// Bytes of one part of a remote post or profile. A part is one record.
-pub const REMOTE_PART_BYTES: usize = POST_BYTES_MAX - 16;
 /// Parts of a remote post or profile: enough for the longest HTML that the sanitiser returns, and its attachments.
 pub const REMOTE_PARTS_MAX: usize = 32;
 /// Bytes of the plain text and content warning of a remote post, which search and the CLI use. The HTML is kept whole.
@@ -19,7 +15,7 @@ pub const OUTBOX_PAGE_MAX: usize = 128;
 /// Servers that the record of a delayed activity names. One that more servers lack is sent to all again after a takeover.
 pub const DELAYED_SERVERS_MAX: usize = 400;
 /// How long an activity is retried.
-pub const DELIVERY_AGE_MAX: Duration = DAY.saturating_mul(7);
+pub const DELIVERY_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// Accounts that one federation query visits. The caller continues after the last one.
 pub const FEDERATION_ACCOUNTS_SCANNED: usize = 1_000;
 /// Remote posts that one step of their expiry visits. All other writes wait meanwhile.

@@ -144,7 +144,7 @@ impl Server {
         let Some((at, stored)) = &self.stored else {
             return status.last_success.is_some() || status.last_error.is_some();
         };
-        let pause = STATUS_AFTER[usize::from(status.failing_since.is_none())];
+        let pause = STATUS_AFTER[usize::from(status.failing_since.is_none() && stored.last_error == status.last_error)];
         stored.failing_since != status.failing_since || (*stored != status && now >= after(*at, pause))
     }
 }

@@ -88,14 +88,19 @@ fn withdrawn_by<'a>(cx: Context<'a>, record: &Record) -> Option<Generations<'a>>
     (applies && (record.value != Value::Off || cx.wall < before.at)).then(|| Generations::of(cx, *key))
 }
 
+/// The post that a write of a record withdraws.
+pub(super) fn withdrawn_post(cx: Context<'_>, record: &Record) -> Option<PostId> {
+    withdrawn_by(cx, record).map(|generations| generations.post(generations.current()))
+}
+
 /// What a write of a record implies: the withdrawal, and for a move new writes of the attachments, which outlast the clean-up.
 pub(super) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
-    let Some(generations) = withdrawn_by(cx, record) else { return Vec::new() };
+    let Some(post) = withdrawn_post(cx, record) else { return Vec::new() };
     let media = record.value.get::<ScheduledPost>().into_iter().flat_map(|moved| moved.media).map(|id| {
         let (collection, key) = (Collection::ScheduledMedia, id.key());
         Record { value: cx.view().value(cx.user, collection, &key), collection, key }
     });
-    let withdrawal = Payload::revision(cx.user, generations.post(generations.current()).request, Change::default());
+    let withdrawal = Payload::revision(cx.user, post.request, Change::default());
     media.filter(|record| record.value != Value::Off).map(Payload::Record).chain([withdrawal]).collect()
 }
 

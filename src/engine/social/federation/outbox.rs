@@ -11,14 +11,18 @@ use crate::social::context::Context;
 use crate::social::model::admin::Report;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Activity, Outgoing, Toggle};
+use crate::social::model::job::ScheduledPost;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Post, PostId, Revision, Visibility};
 use crate::social::model::record::{Record, RecordKey, Value, key_of};
 use crate::social::model::remote::Migration;
+use crate::social::posts::federated;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::{names, records, remote};
+use crate::social::withdrawal;
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
 
 /// The collections that an actor document shows.
 const PROFILE: [Collection; 8] = [
@@ -47,6 +51,9 @@ pub(crate) fn activities(cx: Context<'_>, (owner, id): (UserId, &RequestId), pay
             };
             about(cx, owner, &before.revised(change), activity(id.clone()))
         })),
+        Payload::Record(record) if record.collection == Collection::ScheduledPost => {
+            Vec::from_iter(withdrawn(cx, record))
+        }
         // Federation may be off for a while. What other servers already have must still be corrected afterwards.
         Payload::Record(record)
             if is_sent(record.collection) && records::is_in_use(cx.rows, Collection::RemoteHandle) =>
@@ -93,11 +100,44 @@ fn about(cx: Context<'_>, author: UserId, post: &Post, activity: Activity) -> Op
         Some(audience) => audience.recipients.clone(),
         None => {
             let authors = post.reply_to.iter().chain(&post.extension.quote).map(|other| other.author);
-            authors.chain(federated.mentions.iter().copied()).collect()
+            let to = authors.chain(federated.mentions.iter().copied());
+            if let Activity::Update(id) | Activity::Delete(id) = &activity {
+                // Those who have marked it get this too, so it is needed even without followers.
+                let to = to.chain(ever_mentioned(cx.rows, id));
+                let has_readers = records::is_in_use(cx.rows, Collection::RemoteHandle);
+                return has_readers.then(|| Outgoing { to_followers: true, ..new(cx, author, activity.clone(), to) });
+            }
+            to.collect()
         }
     };
     let outgoing = new(cx, author, activity, to);
     if post.visibility() == Visibility::Direct { addressed(outgoing) } else { broadcast(cx, outgoing) }
+}
+
+/// The accounts that any stored version of a post mentions, up to the limit for one version.
+fn ever_mentioned(rows: &dyn Rows, post: &PostId) -> Vec<UserId> {
+    let Some(row) = posts::request(rows, post).map(|row| row.with_payload(rows, post.author)) else {
+        return Vec::new();
+    };
+    let edits = row.revisions.iter().filter_map(|known| known.change.federated.as_deref());
+    let versions = row.payload.iter().filter_map(Payload::federated).chain(edits);
+    let all: BTreeSet<UserId> = versions.flat_map(|version| version.mentions.iter().copied()).collect();
+    all.into_iter().take(limits::POST_TOPICS_MAX).collect()
+}
+
+/// The delete of a scheduled post that is cancelled or moved, in case an unreachable host publishes it all the same.
+fn withdrawn(cx: Context<'_>, record: &Record) -> Option<Outgoing> {
+    let id =
+        withdrawal::withdrawn_post(cx, record).filter(|_| cx.rules.is_cut_off && remote::is_federating(cx.rows))?;
+    let post = cx.view().value(cx.user, record.collection, &record.key).get::<ScheduledPost>()?.post;
+    let others = post.reply_to.iter().chain(&post.quote).map(|other| other.author);
+    let outgoing = new(cx, cx.user, Activity::Delete(id), others.chain(federated::mentioned(cx.rows, &post.text)));
+    match post.visibility {
+        _ if post.local_only == Some(true) => None,
+        // Without a visibility, it replies to a restricted post.
+        Some(Visibility::Direct) | None => addressed(outgoing),
+        Some(Visibility::Public | Visibility::Unlisted | Visibility::Private) => broadcast(cx, outgoing),
+    }
 }
 
 fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {

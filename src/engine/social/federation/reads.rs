@@ -162,9 +162,18 @@ fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<S
             && audience.as_ref().is_none_or(|(author, audience)| viewer.may_know(*author, audience.as_ref()))
             && !(is_blockable && viewer.is_blocked_by(actor))
     };
-    let addressed = outgoing.to.iter().copied().filter(|_| after.is_none());
+    let mut addressed = if after.is_none() { outgoing.to.clone() } else { Vec::new() };
+    // A boost spreads a post beyond its author's followers, and a mark shows that a server has it.
+    if let (Activity::Update(post) | Activity::Delete(post), None) = (&outgoing.activity, after) {
+        for collection in [Collection::Boost, Collection::Like, Collection::Vote] {
+            addressed.extend(some_of(Ids::owners_of(rows, collection, &RecordKey::Post(post.clone())), None).0);
+        }
+    }
     let inbox = |user: UserId| Some(remote::actor(rows, user).filter(|_| may_get(&user))?.inbox);
-    Page { items: addressed.chain(followers).filter_map(inbox).collect::<BTreeSet<_>>().into_iter().collect(), next }
+    Page {
+        items: addressed.into_iter().chain(followers).filter_map(inbox).collect::<BTreeSet<_>>().into_iter().collect(),
+        next,
+    }
 }
 
 /// The URLs of the files of a remote post or profile that is not hidden.

@@ -61,7 +61,7 @@ fn of_local(rows: &dyn Rows, text: &PostText) -> Box<Federated> {
 }
 
 /// The known remote accounts that a text mentions.
-pub(super) fn mentioned(rows: &dyn Rows, text: &PostText) -> BTreeSet<UserId> {
+pub(crate) fn mentioned(rows: &dyn Rows, text: &PostText) -> BTreeSet<UserId> {
     let handles = text::remote_mentions(text.as_str()).into_iter().take(limits::POST_TOPICS_MAX);
     handles.filter_map(|range| names::resolve_name(rows, &text.as_str()[range])).collect()
 }

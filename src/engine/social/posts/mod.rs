@@ -2,7 +2,7 @@
 
 pub(crate) mod backdate;
 pub(crate) mod exclusion_tree;
-mod federated;
+pub(crate) mod federated;
 pub(crate) mod history;
 pub(crate) mod links;
 pub(crate) mod polls;

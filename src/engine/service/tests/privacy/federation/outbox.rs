@@ -116,3 +116,28 @@ fn an_activity_is_not_listed_before_its_post_is_visible() {
     assert_eq!(request.evaluate(&host.rows), Ok(QueryResponse::Value(Value::of(&empty))));
     assert_eq!(host.outbox().len(), 1);
 }
+
+#[test]
+fn a_delete_also_reaches_whoever_has_boosted_the_post_or_was_once_mentioned() {
+    let mut host = connected();
+    let post = host.publish(BOB, new_post(Visibility::Public, "hello @fay@fay.example"));
+    host.receive(EVE, Received::Toggle(EVE.url("boost"), Toggle::Boost(post.clone())));
+    host.run(BOB, Operation::edit(post.clone(), text("hello")));
+    host.run(BOB, Operation::delete(post.clone()));
+    assert_eq!(host.drain().pop(), Some((Activity::Delete(post), inboxes(&[EVE, FAY]))));
+}
+
+#[test]
+fn a_scheduled_post_that_is_cancelled_in_a_partition_is_deleted_at_other_servers() {
+    use crate::social::model::job::{ScheduledPost, Task};
+    for is_cut_off in [false, true] {
+        let (mut host, key) = (connected(), UserId([7; 16]));
+        let post = new_post(Visibility::Public, "later");
+        let scheduled = ScheduledPost { at: Wall(NOW + DAY), post, media: Vec::new(), created: None, failure: None };
+        host.run(ANN, Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::of(&scheduled)));
+        host.rules.is_cut_off = is_cut_off;
+        host.run(ANN, Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off));
+        let published = PostId { author: user(ANN), request: Task::Publish(user(ANN), key).request_id() };
+        assert_eq!(host.drain(), Vec::from_iter(is_cut_off.then(|| (Activity::Delete(published), inboxes(&[EVE])))));
+    }
+}
