@@ -39,9 +39,11 @@ impl<'a> Fetcher<'a> {
             Document::Actor(actor) => &actor.id,
             Document::Object(note) => &note.id,
             // Nothing is stored from these alone.
-            Document::Activity(_) | Document::Collection(_) | Document::Unsupported(_) => return Ok(document),
+            Document::Activity(_) | Document::Unsupported(_) => return Ok(document),
+            // Its items are trusted as those of the server that was asked, so a redirect must not leave that server.
+            Document::Collection(_) if source.origin() == url.origin() => return Ok(document),
             Document::Key(_) | Document::Tombstone(_) if document.is_from(&source) => return Ok(document),
-            Document::Key(_) | Document::Tombstone(_) => return Err(foreign()),
+            Document::Collection(_) | Document::Key(_) | Document::Tombstone(_) => return Err(foreign()),
         };
         if *id == source {
             return Ok(document);

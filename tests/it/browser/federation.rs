@@ -35,6 +35,7 @@ fn find_and_follow(ann: &Page, bob: &App) {
     // This port closes each connection at once.
     let broken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let server = broken.local_addr().unwrap();
+    #[expect(clippy::disallowed_methods, reason = "the thread ends with the test process")]
     std::thread::spawn(move || broken.incoming().for_each(drop));
     ann.search(&format!("@bob@{server}"));
     ann.wait_for_text(&format!("{server} could not be reached"));
