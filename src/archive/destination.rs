@@ -7,6 +7,11 @@ use gaggle_base::error::Reason;
 use gaggle_client::v2::Attachment;
 use gaggle_client::v2::federation_model::Object;
 
+/// The errors of [`Destination::resolve`]. The report groups rows by their texts, so they name no server.
+pub const NOT_THERE: &str = "its server does not have it, or this site does not federate with that server";
+/// See [`NOT_THERE`].
+pub const UNREACHABLE: &str = "its server cannot be reached: import the file again later";
+
 /// Stores media files, and shows progress.
 pub trait Destination: Sync {
     /// Uploads a file as the user.
@@ -17,9 +22,7 @@ pub trait Destination: Sync {
 
     /// Fetches the account with a handle, or the post at a URL, from another server. The error says why that failed.
     /// `None` means that the address is not another server's, or that the site does not federate.
-    fn resolve(&self, _address: &str) -> impl Future<Output = Option<Result<Object, String>>> + Send {
-        async { None }
-    }
+    fn resolve(&self, address: &str) -> impl Future<Output = Option<Result<Object, String>>> + Send;
 
     /// Shows the state of the import. It is called for every post and row.
     fn progress(&self, report: &Report);

@@ -13,6 +13,7 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::text::remote_mentions;
+use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{
     Collection, NewPost, Operation, PostId, PostView, Query, RecordKey, Timeline, Value, Visibility,
 };
@@ -64,6 +65,37 @@ impl Session {
             return Ok(None);
         }
         let Some(found) = self.resolve(&[text.to_owned()]).await?.pop().transpose()? else { return Ok(None) };
+        self.wait_for_post(&found).await
+    }
+
+    /// Whether the site is known to federate.
+    pub(crate) async fn is_federating(&self) -> bool {
+        self.federates().await == Federates::Yes
+    }
+
+    /// Whether a text is a handle or a URL of another server.
+    pub(crate) fn is_remote(&self, address: &str) -> bool {
+        match http_url(address) {
+            Some(url) => !self.is_local(authority(&url)),
+            None => Handle::parse(address).is_some_and(|handle| !self.is_local(&handle.domain)),
+        }
+    }
+
+    /// Fetches the account with a handle or the post at a URL, with a login that the caller keeps for many of them.
+    pub(crate) async fn fetch_object(&self, login: &Uploader<'_>, address: &str) -> Result<Option<Object>, Failure> {
+        if http_url(address).is_some() {
+            let found = login.resolve(address).await.map_err(Failure::failed)?;
+            return Ok(self.wait_for_post(&found).await?.map(Object::Post));
+        }
+        let handle = self.local_name(address);
+        if !self.is_stored(&handle).await? {
+            self.wait_for_account(&handle, &login.resolve(&handle).await.map_err(Failure::failed)?).await?;
+        }
+        Ok(self.0.client.relationships(vec![handle]).await?.pop().map(|other| Object::Account(other.user)))
+    }
+
+    /// Waits until the session's host has the post that a gateway has found.
+    async fn wait_for_post(&self, found: &Json) -> Result<Option<PostId>, Failure> {
         let Some(at) = found["statuses"][0]["id"].as_str().and_then(|id| id.parse().ok()) else { return Ok(None) };
         for _ in 0..LOOKUPS {
             if let Some(post) = self.timeline(Timeline::At(Hlc(at)), 1, None).await?.posts.pop() {

@@ -15,6 +15,7 @@ use gaggle_archive::{self as archive, Destination, Error, ListKind, Options, Pic
 use gaggle_base::convert::text::Lines;
 use gaggle_base::error::ErrorCode;
 use gaggle_client::v2::Attachment;
+use gaggle_client::v2::federation_model::Object;
 
 /// The bytes of a line that are read to recognise a file.
 const LINE_BYTES_MAX: usize = 64 << 10;
@@ -40,7 +41,8 @@ pub(super) fn name_of(path: &Path) -> String {
 
 /// Imports a file, and prints the report, also after a failure.
 pub(super) async fn run(session: &Session, file: File, options: Options) -> Result<(), Failure> {
-    let (destination, mut report) = (ThroughGateway { session, uploader: OnceCell::new() }, Report::default());
+    let destination = ThroughGateway { session, uploader: OnceCell::new(), is_federating: OnceCell::new() };
+    let mut report = Report::default();
     session.output().progress("reading the file");
     let result = archive::import(session.client(), &destination, (file, options), &mut report).await;
     session.output().progress("");
@@ -71,10 +73,11 @@ fn print(output: Output, report: &Report) -> Result<(), Failure> {
     output.print(fields, &lines.join("\n"))
 }
 
-/// Logs in at a gateway for the first media file, so that a file without media needs none.
+/// Logs in at a gateway for the first media file or remote address, so that a file without them needs none.
 struct ThroughGateway<'a> {
     session: &'a Session,
     uploader: OnceCell<Uploader<'a>>,
+    is_federating: OnceCell<bool>,
 }
 
 impl ThroughGateway<'_> {
@@ -105,6 +108,21 @@ impl Destination for ThroughGateway<'_> {
     async fn set_picture(&self, picture: Picture, file: &Path) -> Result<(), UploadError> {
         let result = self.uploader().await?.profile_picture(picture.name(), file).await;
         result.map_err(|failure| upload_error(failure, file))
+    }
+
+    async fn resolve(&self, address: &str) -> Option<Result<Object, String>> {
+        let session = self.session;
+        if !session.is_remote(address) || !*self.is_federating.get_or_init(|| session.is_federating()).await {
+            return None;
+        }
+        let Ok(login) = self.uploader().await else { return Some(Err(archive::UNREACHABLE.to_owned())) };
+        Some(match session.fetch_object(login, address).await {
+            Ok(Some(object)) => Ok(object),
+            Ok(None) | Err(Failure { kind: Kind::Refused(ErrorCode::UnknownUser), .. }) => {
+                Err(archive::NOT_THERE.to_owned())
+            }
+            Err(_) => Err(archive::UNREACHABLE.to_owned()),
+        })
     }
 
     fn progress(&self, report: &Report) {

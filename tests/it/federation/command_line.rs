@@ -60,6 +60,7 @@ async fn users_and_operators_federate_on_the_command_line() {
     until_shown(&here, "federation status --json", "\"ready\":true").await;
     Box::pin(follow_and_read(&here, &there)).await;
     Box::pin(mention_and_report(&here, &there)).await;
+    Box::pin(import_lists(&here, &there)).await;
     Box::pin(block_and_allow(&here, &there)).await;
     Box::pin(diagnose_and_configure(&here)).await;
 }
@@ -147,6 +148,21 @@ async fn mention_and_report(here: &Single, there: &Single) {
     assert_eq!(json(here, "list").await["blocked"], json!([carl]));
     ok(here, &format!("unfollow {bob}")).await;
     until_shown(there, "list", "followers (0)").await;
+}
+
+/// A row for another server must never mean the local account with the same name.
+async fn import_lists(here: &Single, there: &Single) {
+    let (fay, gus) = (format!("fay@{}", there.gateway()), format!("gus@{}", there.gateway()));
+    for (site, name) in [(there, "fay"), (there, "bob"), (here, "fay"), (here, "gus"), (here, "ann")] {
+        ok(site, &format!("login {name}")).await;
+    }
+    std::fs::write(here.path("following_accounts.csv"), format!("Account address\n{fay}\n{gus}\n")).unwrap();
+    let report = json(here, "import following_accounts.csv").await;
+    assert_eq!([&report["imported"], &report["skipped"]], [1, 1], "{report}");
+    until_shown(here, "list", &format!("following (1): {fay}")).await;
+
+    std::fs::write(here.path("bookmarks.csv"), publish(there, "Keep_this").await).unwrap();
+    assert_eq!(json(here, "import bookmarks.csv").await["imported"], 1);
 }
 
 async fn block_and_allow(here: &Single, there: &Single) {

@@ -152,10 +152,9 @@ impl Destination for InGateway {
             return None;
         }
         let found = async { resolve::any(&Site::required(gateway).await?, address).await };
-        // The report groups rows by these texts, so they name no server.
         let reason = |error: ApiError| match error.is_client_error() {
-            true => "its server does not have it, or this site does not federate with that server".to_owned(),
-            false => "its server cannot be reached: import the file again later".to_owned(),
+            true => gaggle_archive::NOT_THERE.to_owned(),
+            false => gaggle_archive::UNREACHABLE.to_owned(),
         };
         Some(Box::pin(found).await.map_err(reason))
     }
