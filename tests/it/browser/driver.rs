@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 
 use gaggle_testkit::processes::skip;
-use tokio::runtime::Handle;
+use tokio::runtime::Builder;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::block_in_place;
 
@@ -26,7 +26,8 @@ pub(super) struct Driver {
 impl Driver {
     /// Waits for a free core. Returns `None` if chromedriver is not installed: then the test is skipped.
     pub(super) fn start() -> Option<Self> {
-        let core = block_in_place(|| Handle::current().block_on(CORES.acquire())).unwrap();
+        // Not every test has a runtime.
+        let core = block_in_place(|| Builder::new_current_thread().build().unwrap().block_on(CORES.acquire())).unwrap();
         let (mut command, folder) = (Command::new("chromedriver"), tempfile::tempdir().unwrap());
         command.env("TMPDIR", folder.path());
         let Ok(mut child) = command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {

@@ -1,18 +1,33 @@
 //! A user's request is one call and one transaction. An older primary gives the same results in several calls.
 
 use serde_json::{Value, json};
+use tokio::runtime::Handle;
+use tokio::task::block_in_place;
 
 use super::{samples, send_form, upload};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::processes::site::eventually;
 
 const STATUSES: &str = "/api/v1/statuses";
 const PROFILE: &str = "/api/v1/accounts/update_credentials";
 
 /// The calls that the gateway has sent for users, apart from the lookups of tokens and accounts, which it caches.
 fn calls(site: &Single) -> usize {
-    let log = std::fs::read_to_string(site.path("up.log")).unwrap();
+    const MARK: &str = "token cache miss";
+    let read = || std::fs::read_to_string(site.path("up.log")).unwrap();
+    // `up` copies the log late, so unknown tokens mark its end. One further mark may be on its way already.
+    let marks = read().matches(MARK).count() + 2;
+    for _ in 0..2 {
+        let stranger = App::at(vec![site.gateway()], "p.unknown");
+        assert_eq!(stranger.ask("GET", "/api/v1/accounts/verify_credentials", "").0, 401);
+    }
+    let marked = eventually("the end of the log", async || {
+        Some(read()).filter(|log| log.matches(MARK).count() >= marks).ok_or("it lags")
+    });
+    let log = block_in_place(|| Handle::current().block_on(marked));
+    let (log, _) = log.rsplit_once(MARK).unwrap();
     log.matches("for_user=true").count() - log.matches("cache miss").count()
 }
 
