@@ -3,6 +3,7 @@
 mod late;
 
 use super::*;
+use crate::replica::meta::Meta;
 use crate::service::repair::{Finding, RepairQuery, RepairRequest, Span};
 use crate::service::rows::{RowsMut, Table};
 use crate::social::model::record::Record;
@@ -108,16 +109,38 @@ fn fork_with_eve() -> (Branch, Branch) {
     (ours.clone(), Branch { wall, ..ours })
 }
 
+/// Each narrowing with each route.
+fn cases() -> impl Iterator<Item = (usize, usize)> {
+    (0..NARROWINGS.len()).flat_map(|narrowing| (0..ROUTES.len()).map(move |route| (narrowing, route)))
+}
+
+/// Both branches, a post of ours, the cursor after it, and their post of this cluster version, which has reached us without the narrowing.
+fn overtaken((narrowing, route): (usize, usize), version: u16) -> (Branch, Branch, PostId, VersionVector, PostId) {
+    let (mut ours, mut theirs) = fork_with_eve();
+    NARROWINGS[narrowing](&mut ours, &mut theirs);
+    let concurrent = ours.run(ANN, post(Visibility::Private, "concurrent"));
+    ours.pad_to(&theirs);
+    theirs.pad_to(&ours);
+    let before = Meta::load(&theirs.rows);
+    Meta { version, ..before.clone() }.save(&before, &mut theirs.rows);
+    let (cursor, secret) = (ours.held(), theirs.run(ANN, post(Visibility::Private, "secret")));
+    ROUTES[route](&mut ours, &theirs, &secret);
+    (ours, theirs, concurrent, cursor, secret)
+}
+
+#[test]
+fn every_case_catches_the_mutant_whose_posts_name_no_exclusions() {
+    for case in cases() {
+        // Before version 10, they named none.
+        let (ours, .., secret) = overtaken(case, limits::VERSION_9);
+        assert!(ours.shows(BOB, &secret), "{case:?}");
+    }
+}
+
 #[test]
 fn no_route_shows_a_post_before_the_write_that_excludes_its_reader() {
-    for case in (0..NARROWINGS.len()).flat_map(|narrowing| (0..ROUTES.len()).map(move |route| (narrowing, route))) {
-        let (mut ours, mut theirs) = fork_with_eve();
-        NARROWINGS[case.0](&mut ours, &mut theirs);
-        let concurrent = ours.run(ANN, post(Visibility::Private, "concurrent"));
-        ours.pad_to(&theirs);
-        theirs.pad_to(&ours);
-        let (cursor, secret) = (ours.held(), theirs.run(ANN, post(Visibility::Private, "secret")));
-        ROUTES[case.1](&mut ours, &theirs, &secret);
+    for case in cases() {
+        let (mut ours, theirs, concurrent, cursor, secret) = overtaken(case, limits::VERSION_10);
         // The rows alone decide, so neither a failover nor time changes this.
         ours.compact_after_a_year();
         assert!(ours.shows(ANN, &secret) && ours.shows(BOB, &concurrent), "{case:?}");
