@@ -10,6 +10,7 @@ use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::records::cluster::list;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 
 /// Whether a request is an enrolment by the holder of a token. Other callers are rejected as for any operators' record.
 pub(crate) fn is_enrolment(cx: Context<'_>, request: &Record<String>) -> bool {
@@ -35,7 +36,18 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     let mut roster = Roster::new(enrolled, list::<Removal>(cx.view()).into_iter().map(|stored| stored.key));
     roster.relocations.extend(list::<Relocation>(cx.view()).into_iter().map(|stored| stored.value));
     check(&roster, (cx.user, &grant), &member, cx.wall.0)?;
+    check_origins(&roster, &member, cx.held.len())?;
     Ok(record)
+}
+
+/// Rejects a new machine if its origin could make tokens too long. The site would then reject its own clients.
+pub(super) fn check_origins(roster: &Roster, member: &Member, origins: usize) -> Result<(), Refusal> {
+    if origins + limits::HOSTS_MAX < limits::TOKEN_ORIGINS_MAX || roster.enrolled.contains_key(&member.id()) {
+        return Ok(());
+    }
+    Err(bad_request(format!(
+        "this machine cannot be added: former hosts have left {origins} origins. Export the site into a new cluster"
+    )))
 }
 
 /// Decides whether a token lets a machine enrol at the time `now`. The same machine may repeat its enrolment.

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use super::enrolment::check;
+use super::enrolment::{check, check_origins};
 use super::{Grant, MARKER, Machine, Member, Roster, key_of, render, settings_of};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::topology::Topology;
@@ -86,6 +86,14 @@ fn a_token_that_is_used_on_both_sides_of_a_partition_admits_one_machine() {
     // The side that saw only one use removes the host. That also ends the other use.
     let membership = merged([&healed, &Roster::new([], [left.id(), token(1)])]).membership(founder());
     assert_eq!((membership.members, membership.conflicts), (vec![first], vec![]));
+}
+
+#[test]
+fn no_machine_is_added_once_tokens_have_space_for_only_the_present_hosts() {
+    let (old, new) = (member(0, 0, 1), member(1, 1, 2));
+    let roster = Roster::new([old.clone()], []);
+    let is_admitted = |member, origins| check_origins(&roster, member, origins).is_ok();
+    assert_eq!([is_admitted(&new, 239), is_admitted(&new, 240), is_admitted(&old, 240)], [true, false, true]);
 }
 
 #[test]
