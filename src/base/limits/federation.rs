@@ -18,5 +18,7 @@ pub const DELAYED_SERVERS_MAX: usize = 400;
 pub const DELIVERY_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// Accounts that one federation query visits. The caller continues after the last one.
 pub const FEDERATION_ACCOUNTS_SCANNED: usize = 1_000;
-/// Remote posts that one step of their expiry visits. All other writes wait meanwhile.
+/// Remote posts and activities that one step of their expiry visits. All other writes wait meanwhile.
 pub const REMOTE_POSTS_SCANNED: usize = 256;
+/// The newest writes of a remote account's like, boost, follow, block or vote that decide its value.
+pub const REMOTE_WRITES_SETTLED: usize = 64;

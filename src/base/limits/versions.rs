@@ -14,3 +14,5 @@ pub const VERSION_9: u16 = 9;
 pub const VERSION_10: u16 = 10;
 /// The wire and cluster version that adds federation.
 pub const VERSION_11: u16 = 11;
+/// The wire and cluster version that adds the erasure of expired remote posts.
+pub const VERSION_12: u16 = 12;

@@ -3,7 +3,7 @@
 //! A [`Commit`] lives inside one transaction of the store, and checks the epoch inside it (P6): a check before the
 //! transaction is not enough.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 
 use uuid::Uuid;
@@ -11,17 +11,18 @@ use uuid::Uuid;
 use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry, EntryError};
-use crate::replica::fork::{Gained, Prerequisite};
+use crate::replica::fork::{Conflict, Gained, Prerequisite};
 use crate::replica::log::EntryBatch;
 use crate::replica::log_digest::RunningSums;
 use crate::replica::meta::{Cursor, Meta, StoreState};
 use crate::replica::payload::Payload;
-use crate::replica::rows::{RowsMut, Table};
+use crate::replica::rows::{self, RowsMut, Table};
 use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::trim::{self, RetentionLimits};
-use crate::replica::{fork, keys, merge, sweep};
+use crate::replica::{erasure, fork, keys, merge, sweep};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
 /// A newer epoch was taken, so the caller is no longer the primary.
@@ -120,6 +121,11 @@ impl<'a, P: Payload> Commit<'a, P> {
         &self.meta
     }
 
+    /// Whether the rows are those of the held entries, and this host can write.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.meta.snapshot.is_none() && self.meta.vector.covers(&self.meta.unheld.vector) && self.meta.origin.is_some()
+    }
+
     /// The id of this host's next entry; `None` before its log has begun.
     pub(crate) fn next_id(&self) -> Option<EntryId> {
         self.meta.origin.map(|origin| EntryId { origin, seq: self.meta.vector.get(origin).next() })
@@ -195,6 +201,7 @@ impl<'a, P: Payload> Commit<'a, P> {
             if entry.payload.is_prerequisite() {
                 gained.prerequisites.push(Prerequisite::new::<P>(&self.rows, entry.user, &entry.request));
             }
+            gained.conflicts.extend(Conflict::of(entry.user, &entry.request, &entry.payload));
             self.append(&entry, bytes);
             let proved = self.proved.entry(batch.origin).or_default();
             proved.merge(&entry.after);
@@ -253,7 +260,27 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Raises the cluster version. It never falls.
     pub(crate) fn raise_version(&mut self, version: u16) {
+        // This is quick for a site that has not federated yet.
+        if self.meta.version < limits::VERSION_12 && version >= limits::VERSION_12 {
+            self.index_erasable();
+        }
         self.meta.version = self.meta.version.max(version);
+    }
+
+    /// Completes the index of erasable requests. This needs cluster version 12.
+    pub(crate) fn index_erasable(&mut self) {
+        erasure::complete_index::<P>(&mut self.rows);
+    }
+
+    /// [Erases](erasure) requests at every host.
+    pub(crate) fn erase(&mut self, requests: &BTreeSet<erasure::Request>) -> Result<(), String> {
+        for scope in erasure::sets_for::<P>(&self.rows, requests).into_iter().map(Scope::Entries) {
+            let hash = blake3::hash(&rows::encode(&scope));
+            let unique = std::array::from_fn(|index| hash.as_bytes()[index]);
+            let id = uuid::Builder::from_unix_timestamp_millis(self.wall.0 / 1_000, &unique);
+            self.create_cutoff(&scope, id.into_uuid())?;
+        }
+        Ok(())
     }
 
     /// Creates a trim entry if one is due.

@@ -6,6 +6,8 @@
 //! The id decides, because all entries that carry a request agree on it. Their timestamps differ, and so a retry that a
 //! distant host accepted could pass a cutoff by timestamp and undo a later write (P2).
 //!
+//! A cutoff of [entries](super::erasure) names them itself. Its id only decides between equal ones.
+//!
 //! Which cutoffs are harmless is decided by the host that creates them, and is no part of the merge. The tests are in
 //! `service/tests/compaction`.
 
@@ -13,7 +15,7 @@ use uuid::Uuid;
 
 use crate::replica::forgotten::each_forgotten;
 pub use crate::replica::payload::Scope;
-use crate::replica::payload::{Cause, Payload};
+use crate::replica::payload::{Cause, EntrySet, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Walk};
 use crate::replica::{keys, request_age};
@@ -23,7 +25,11 @@ use gaggle_base::time::Hlc;
 impl Scope {
     /// The user in whose name its cutoffs are written. The hash is keyed, so no account has this id.
     pub(crate) fn owner(&self) -> UserId {
-        let hash = blake3::keyed_hash(b"gaggle: the owner of its cutoffs", &rows::encode(self));
+        let name = match self {
+            Self::Entries(set) => rows::encode(&(u8::MAX, set.origin, set.block)),
+            Self::Writes(..) | Self::Forgettable => rows::encode(self),
+        };
+        let hash = blake3::keyed_hash(b"gaggle: the owner of its cutoffs", &name);
         UserId(std::array::from_fn(|index| hash.as_bytes()[index]))
     }
 
@@ -53,9 +59,16 @@ pub(super) fn is_void<P: Payload>(
         return true;
     }
     match row.payload.as_ref().and_then(P::cutoff_scope) {
+        Some(Scope::Entries(set)) => {
+            set.stored::<P>(rows).iter().any(|(other, stored)| replaces((other, stored), (id, &set)))
+        }
         Some(scope) => id.uuid().is_none_or(|id| Some(id) < scope.cutoff::<P>(rows)),
         None => row.kind == P::OVERWRITING && Scope::Writes(user, row.subject.clone()).has_passed::<P>(rows, id),
     }
+}
+
+fn replaces((id, set): (&RequestId, &EntrySet), (other_id, other): (&RequestId, &EntrySet)) -> bool {
+    set.covers(other) && (!other.covers(set) || id > other_id)
 }
 
 /// The highest trim that does not forget an id.
@@ -67,8 +80,14 @@ pub(super) fn last_trim_keeping(id: &RequestId) -> Option<Hlc> {
 pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &RequestId) -> Vec<(UserId, RequestId)> {
     let (owner, bound, mut found) = (scope.owner(), cutoff.uuid(), Vec::new());
     let is_reached = |id: &RequestId| id.uuid().is_some_and(|id| Some(id) <= bound);
-    each_write::<P>(rows, &owner.0, |id| found.extend((id.uuid() < bound).then_some((owner, id))));
+    if !matches!(scope, Scope::Entries(_)) {
+        each_write::<P>(rows, &owner.0, |id| found.extend((id.uuid() < bound).then_some((owner, id))));
+    }
     match scope {
+        Scope::Entries(set) => {
+            let replaced = set.stored::<P>(rows).into_iter().filter(|(id, old)| replaces((cutoff, set), (id, old)));
+            found.extend(replaced.map(|(id, _)| (owner, id)));
+        }
         Scope::Writes(user, subject) => each_write::<P>(rows, &[&user.0[..], subject].concat(), |id| {
             found.extend(is_reached(&id).then_some((*user, id)));
         }),

@@ -56,6 +56,20 @@ impl Prerequisite {
     }
 }
 
+/// A write that [may conflict](Payload::may_conflict) with concurrent ones.
+#[derive(Debug)]
+pub(crate) struct Conflict {
+    pub(crate) user: UserId,
+    pub(crate) request: RequestId,
+    pub(crate) subject: Vec<u8>,
+}
+
+impl Conflict {
+    pub(crate) fn of<P: Payload>(user: UserId, request: &RequestId, payload: &P) -> Option<Self> {
+        payload.may_conflict(request).then(|| Self { user, request: request.clone(), subject: payload.subject() })
+    }
+}
+
 /// What a replica has gained from a chunk or a batch.
 #[derive(Debug, Default)]
 pub(crate) struct Gained {
@@ -64,6 +78,7 @@ pub(crate) struct Gained {
     /// In the order of their timestamps.
     pub(crate) missed: Vec<Missed>,
     pub(crate) prerequisites: Vec<Prerequisite>,
+    pub(crate) conflicts: Vec<Conflict>,
     /// Of each origin, the last gained entry that the log does not have.
     pub(super) unlogged: VersionVector,
 }
@@ -84,8 +99,9 @@ pub(super) fn merge<P: Payload>(
     let prerequisites = chunk.requests_with(|row| row.payload.as_ref().is_some_and(P::is_prerequisite));
     let prerequisites = prerequisites.iter().map(|(user, id)| Prerequisite::new::<P>(rows, *user, id)).collect();
     let before: Vec<_> = requests.iter().map(|request| read(rows, request)).collect();
+    let conflicts = chunk.payloads().filter_map(|(user, id, payload)| Conflict::of(user, id, payload)).collect();
     chunk.merge(rows, meta);
-    let mut gained = Gained { prerequisites, ..Gained::default() };
+    let mut gained = Gained { prerequisites, conflicts, ..Gained::default() };
     for (request, old) in requests.iter().zip(before) {
         let new = read(rows, request);
         let is_added = |carrier: &&Carrier| old.carriers().all(|known| known != *carrier);

@@ -9,10 +9,10 @@ use crate::replica::cutoff::{self, Scope};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry};
 use crate::replica::forgotten::each_forgotten;
-use crate::replica::payload::{Action, Cause, Effect, KnownRevision, Payload};
+use crate::replica::payload::{Action, Cause, Effect, EntrySet, KnownRevision, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::replica::{collision, keys, request_age};
+use crate::replica::{collision, erasure, keys, request_age};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
@@ -45,12 +45,14 @@ pub(crate) fn merge<P: Payload>(
     id: &RequestId,
     other: RequestRow<P>,
 ) {
+    let Some(other) = erasure::remainder(rows, id, other) else { return };
     let lifetime = other.lifetime();
     if (other.is_forgettable() && request_age::forgotten(id, trim)) || cutoff::is_void(rows, trim, (user, id), &other) {
         return;
     }
-    if let Some(scope) = other.payload.as_ref().and_then(P::cutoff_scope) {
-        for (user, id) in cutoff::voided_by::<P>(rows, &scope, id) {
+    let scope = other.payload.as_ref().and_then(P::cutoff_scope);
+    if let Some(scope) = &scope {
+        for (user, id) in cutoff::voided_by::<P>(rows, scope, id) {
             RequestRow::<P>::get(rows, user, &id).into_iter().for_each(|row| remove(rows, user, &id, &row));
         }
     }
@@ -69,6 +71,20 @@ pub(crate) fn merge<P: Payload>(
     collision::avoid(rows, user, id, &mut new);
     if old.as_ref() != Some(&new) {
         replace(rows, user, id, old.as_ref(), new);
+    }
+    if let Some(Scope::Entries(set)) = scope {
+        erase::<P>(rows, trim, &set);
+    }
+}
+
+/// Removes the entries that a newly stored set names.
+fn erase<P: Payload>(rows: &mut Digested<'_>, trim: Hlc, set: &EntrySet) {
+    erasure::complete_index::<P>(rows);
+    for (user, id) in set.requests(rows) {
+        if let Some(row) = RequestRow::<P>::get(rows, user, &id).map(|row| row.with_payload(rows, user)) {
+            remove(rows, user, &id, &row);
+            merge(rows, trim, user, &id, row);
+        }
     }
 }
 
@@ -92,6 +108,7 @@ fn replace<P: Payload>(
         new.payload = None;
     }
     P::index_request(rows, (user, id), old.map(RequestRow::known).unwrap_or_default(), new.known());
+    erasure::index(rows, (user, id), old, Some(&new));
     let (key, value) = (keys::request(user, id), rows::encode(&new));
     match old {
         Some(old) if *old == new => {}
@@ -106,6 +123,7 @@ pub(crate) fn remove<P: Payload>(rows: &mut Digested<'_>, user: UserId, id: &Req
         set_effect::<P>(rows, &effect, None);
     }
     P::index_request(rows, (user, id), row.known(), Default::default());
+    erasure::index(rows, (user, id), Some(row), None);
     rows.delete(Table::Requests, &keys::request(user, id));
 }
 

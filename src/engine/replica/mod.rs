@@ -11,6 +11,7 @@ pub mod cutoff;
 pub(crate) mod dependencies;
 pub(crate) mod digest;
 pub mod entry;
+pub(crate) mod erasure;
 mod forgotten;
 pub(crate) mod fork;
 pub mod keys;

@@ -57,6 +57,21 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
         false
     }
 
+    /// Whether a host that receives this write must check its record against concurrent writes.
+    fn may_conflict(&self, _id: &RequestId) -> bool {
+        false
+    }
+
+    /// Whether the entries of a request with this id, kind and subject can be [erased](super::erasure).
+    fn is_erasable(_id: &RequestId, _kind: Self::Kind, _subject: &[u8]) -> bool {
+        false
+    }
+
+    /// Whether these rows may have such a request.
+    fn may_have_erasable(_rows: &dyn Rows) -> bool {
+        false
+    }
+
     /// The timestamp of its effect, if that is earlier than its entry's. No other effect of its kind may have it.
     fn backdated(&self) -> Option<Hlc>;
     /// The kind of its effect.
@@ -104,6 +119,21 @@ pub enum Scope {
     Writes(UserId, #[serde(with = "serde_bytes")] Vec<u8>),
     /// The requests that trims forget. A trim cannot stop within one millisecond of ids, however many there are.
     Forgettable,
+    /// The [erasable](Payload::is_erasable) requests' entries in this set, whatever their ids.
+    Entries(EntrySet),
+}
+
+/// Some entries of one block of a log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct EntrySet {
+    pub(crate) origin: Origin,
+    pub(crate) block: u64,
+    /// No later entry is in the set: a machine that is reverted afterwards may use the same sequence numbers again.
+    pub(crate) newest: Hlc,
+    /// One bit for each entry of the block, the lowest first.
+    #[serde(with = "serde_bytes")]
+    pub(crate) bits: Vec<u8>,
 }
 
 /// How long the row of a request is kept, from the shortest to the longest.

@@ -142,10 +142,19 @@ impl<P: Payload> RequestRow<P> {
     }
 
     /// The row as it would be with only the entries that this vector holds.
-    pub(crate) fn held_in(mut self, rows: &dyn Rows, vector: &VersionVector) -> Result<Option<Self>, Unknown> {
+    pub(crate) fn held_in(self, rows: &dyn Rows, vector: &VersionVector) -> Result<Option<Self>, Unknown> {
+        self.retained(rows, |entry| vector.holds(entry.id()))
+    }
+
+    /// The row as it would be with only these entries.
+    pub(crate) fn retained(
+        mut self,
+        rows: &dyn Rows,
+        is_kept: impl Fn(&Carrier) -> bool,
+    ) -> Result<Option<Self>, Unknown> {
         let before = self.entries.first().map(|first| first.content);
-        self.entries.retain(|entry| vector.holds(entry.id()));
-        self.revisions.retain(|revision| vector.holds(revision.entry.id()));
+        self.entries.retain(&is_kept);
+        self.revisions.retain(|revision| is_kept(&revision.entry));
         let Some(first) = self.entries.first() else {
             return Ok((!self.revisions.is_empty()).then(|| Self::of_revisions(self.revisions)));
         };

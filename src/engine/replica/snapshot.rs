@@ -160,6 +160,11 @@ impl<P: Payload> ChunkRows<P> {
         }
     }
 
+    /// The requests that have a payload.
+    pub(super) fn payloads(&self) -> impl Iterator<Item = (UserId, &RequestId, &P)> {
+        self.requests.iter().filter_map(|known| Some((known.user, &known.request, known.row.payload.as_ref()?)))
+    }
+
     /// The requests that have such a row.
     pub(super) fn requests_with(&self, is_wanted: impl Fn(&RequestRow<P>) -> bool) -> Vec<(UserId, RequestId)> {
         let wanted = self.requests.iter().filter(|known| is_wanted(&known.row));

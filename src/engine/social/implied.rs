@@ -19,6 +19,7 @@ use crate::social::uploads::redraft;
 use crate::social::{evidence, graph, withdrawal};
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
 
 /// What the primary writes along with a request.
 pub(crate) struct Implied {
@@ -57,28 +58,35 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         (_, _) => return Vec::new(),
     };
     let implied = |(index, payload): (usize, Payload)| {
-        let request = timed_id(cx, key_of(rows::encode(&(next, index))));
+        let request = timed_id(cx.wall, key_of(rows::encode(&(next, index))));
         let fixed = withdrawal::REQUEST.parse().ok().filter(|_| matches!(payload, Payload::Revision(_)));
         Implied { owner, request: fixed.unwrap_or(request), payload }
     };
     payloads.into_iter().enumerate().map(implied).collect()
 }
 
-/// A UUIDv7 with the time of the commit.
-fn timed_id(cx: Context<'_>, UserId([unique @ .., _, _, _, _, _, _]): UserId) -> RequestId {
-    uuid::Builder::from_unix_timestamp_millis(cx.wall.0 / 1_000, &unique).into_uuid().into()
+/// A UUIDv7 with this time.
+pub(super) fn timed_id(now: Wall, UserId([unique @ .., _, _, _, _, _, _]): UserId) -> RequestId {
+    uuid::Builder::from_unix_timestamp_millis(now.0 / 1_000, &unique).into_uuid().into()
 }
 
-/// The records of the outbox for an entry. Their keys start with its timestamp, so that they are sent in order.
+/// The records of the outbox for an entry.
 pub(super) fn activities(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
-    let implied = |(index, outgoing): (u32, Outgoing)| {
-        let mut key = key_of(rows::encode(&entry.id));
-        key.0[..8].copy_from_slice(&entry.hlc.0.to_be_bytes());
-        key.0[8..12].copy_from_slice(&index.to_be_bytes());
-        let record = Record { collection: Collection::Outbox, key: RecordKey::Id(key), value: Value::of(&outgoing) };
-        Implied { owner: operator_id(), request: timed_id(cx, key_of(key.0)), payload: Payload::Record(record) }
-    };
-    (0..).zip(outbox::activities(cx, (entry.user, &entry.request), &entry.payload)).map(implied).collect()
+    let all = (0..).zip(outbox::activities(cx, (entry.user, &entry.request), &entry.payload));
+    all.map(|(index, outgoing)| outbox_record((entry.id, entry.hlc), index, &outgoing)).collect()
+}
+
+/// The record of one of an entry's activities. Its key starts with the entry's timestamp, so that they are sent in order.
+pub(super) fn outbox_record((entry, at): (EntryId, Hlc), index: u32, outgoing: &Outgoing) -> Implied {
+    let mut key = key_of(rows::encode(&entry));
+    key.0[..8].copy_from_slice(&at.0.to_be_bytes());
+    key.0[8..12].copy_from_slice(&index.to_be_bytes());
+    let record = Record { collection: Collection::Outbox, key: RecordKey::Id(key), value: Value::of(outgoing) };
+    Implied {
+        owner: operator_id(),
+        request: timed_id(outgoing.written, key_of(key.0)),
+        payload: Payload::Record(record),
+    }
 }
 
 /// Ties a restricted post or edit to its author's exclusions. Returns the records that this needs.

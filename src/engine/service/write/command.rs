@@ -4,16 +4,20 @@
 //! they do between requests. If one is rejected, the commit returns to its savepoint.
 
 use super::Writer;
+use crate::replica::fork::Conflict;
+use crate::replica::requests::RequestRow;
 use crate::social::admission::Accepted;
 use crate::social::commands;
 use crate::social::commands::inbox::{self, Sender};
 use crate::social::commands::plan::Plan;
 use crate::social::commands::stored::{CommandRequest, Performed, StoredFacts};
+use crate::social::federation::settle;
 use crate::social::model::command::Action;
+use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::record::operator_id;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::UserId;
+use gaggle_base::id::{EntryId, Seq, UserId};
 use gaggle_base::limits;
 
 impl Writer<'_> {
@@ -22,9 +26,8 @@ impl Writer<'_> {
         let mut plan = if let Action::Receive(received) = &*request.command.0 {
             let StoredFacts { view, now, .. } = self.facts(user);
             inbox::plan(Sender { view, user, now, is_cut_off: request.rules.is_cut_off }, &request.id, received)?
-        } else if let Action::ExpireRemote(from, before) = *request.command.0 {
-            // A user of an unreachable host may have touched any post.
-            return self.expire_remote(&request.id, from, if request.rules.is_cut_off { from } else { before });
+        } else if let Action::ExpireRemote(_, before) = *request.command.0 {
+            return self.expire_remote(before, &request.rules);
         } else {
             commands::plan(&mut self.facts(user), &request.id, &request.command.0)?
         };
@@ -34,7 +37,10 @@ impl Writer<'_> {
         let (entries, lookups) = (self.commit.meta().entries(), self.lookups);
         // A single step is rejected before it writes.
         let savepoint = (plan.steps.len() > 1).then(|| self.commit.savepoint());
-        let result = self.steps(request, user, &mut plan);
+        let mut result = self.steps(request, user, &mut plan);
+        if let (Action::Receive(_), Ok(Some(accepted))) = (&*request.command.0, &mut result) {
+            self.settle(user, &plan, accepted);
+        }
         let created = self.commit.meta().entries() - entries;
         match savepoint {
             Some(savepoint) if result.is_err() => {
@@ -70,6 +76,20 @@ impl Writer<'_> {
         }
         let latest = all.iter().max_by_key(|accepted| accepted.hlc).map(|accepted| accepted.entry);
         Ok(all.into_iter().next().zip(latest).map(|(first, entry)| Accepted { entry, ..first }))
+    }
+
+    /// Corrects the record that a received activity concerns. The acknowledgement covers the correction.
+    fn settle(&mut self, user: UserId, plan: &Plan, accepted: &mut Accepted) {
+        let conflicts = Vec::from_iter(plan.steps.iter().filter_map(|step| {
+            let row =
+                RequestRow::<Payload>::get(&self.commit.rows, user, &step.id).filter(|row| row.kind == Kind::Record)?;
+            Conflict::of(user, &step.id, &row.with_payload(&self.commit.rows, user).payload?)
+        }));
+        let before = self.commit.next_id();
+        settle::after(&mut self.commit, &conflicts);
+        if let Some(next) = self.commit.next_id().filter(|next| Some(*next) != before) {
+            accepted.entry = EntryId { seq: Seq(next.seq.0 - 1), ..next };
+        }
     }
 
     fn facts(&self, user: UserId) -> StoredFacts<'_> {

@@ -1,40 +1,36 @@
-//! Deletes the remote posts that have expired. These writes pass no admission, because their authors may be suspended.
+//! Erases what other servers have sent, once it has expired. This passes no admission, because its authors may be suspended.
 
 use super::Writer;
-use crate::replica::payload::Payload as _;
-use crate::social::commands::plan::derive;
+use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::commands::stored::Performed;
-use crate::social::context::bad_request;
-use crate::social::federation::expiry;
-use crate::social::model::collection::Collection;
+use crate::social::context::{AdmissionRules, bad_request};
+use crate::social::federation::expiry::Expiry;
 use crate::social::model::command::Outcome;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::Change;
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::tables::posts::{self, PostRow};
-use crate::social::tables::remote;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
-use gaggle_base::id::RequestId;
+use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
+/// The key in Meta of the entry at which this host's pass continues.
+const POSITION: &[u8] = b"expiry position";
+
 impl Writer<'_> {
-    /// One step of the command with this id, among the posts in `from..before`.
-    pub(super) fn expire_remote(&mut self, id: &RequestId, from: Hlc, before: Hlc) -> Result<Performed, Refusal> {
-        let commit = &mut self.commit;
-        let (expired, next) = expiry::step(View::new(&commit.rows, &commit.meta().vector), from, before);
-        let request: RequestId = expiry::REQUEST.parse().map_err(|_| bad_request("an invalid request id"))?;
-        let (entries, mut outcome) = (commit.meta().entries(), Outcome { next, ..Outcome::default() });
-        for post in expired {
-            let parts = remote::parts_of(&commit.rows, &post);
-            let parent = posts::find(&commit.rows, &post).and_then(|(_, row)| PostRow::decode(&row)?.reply_to);
-            let delete = Payload::revision(post.author, post.request, Change { parent, ..Change::default() });
-            commit.create_own(post.author, request.clone(), delete).map_err(bad_request)?;
-            for key in parts {
-                let part = Record { collection: Collection::RemotePart, key: RecordKey::Id(key), value: Value::Off };
-                commit.create_own(post.author, derive(id, &key.0), Payload::Record(part)).map_err(bad_request)?;
+    /// One step of a pass over what arrived before a time. It does nothing while a host is unreachable, because a user
+    /// there may have touched any post.
+    pub(super) fn expire_remote(&mut self, before: Hlc, rules: &AdmissionRules) -> Result<Performed, Refusal> {
+        let (commit, mut outcome) = (&mut self.commit, Outcome::default());
+        let entries = commit.meta().entries();
+        if !rules.is_cut_off && commit.is_whole() && commit.meta().version >= limits::VERSION_12 {
+            commit.index_erasable();
+            let from = commit.rows.get(Table::Meta, POSITION).and_then(|row| rows::decode(&row));
+            let view = View::new(&commit.rows, &commit.meta().vector);
+            let (expired, next) = Expiry::new(view, before.wall(), commit.wall).step(from);
+            commit.erase(&expired).map_err(bad_request)?;
+            match next {
+                Some(next) => commit.rows.put(Table::Meta, POSITION, &rows::encode(&next)),
+                None => commit.rows.delete(Table::Meta, POSITION),
             }
-            outcome.deleted += 1;
+            outcome.next = next.map(|_| before);
         }
         Ok(Performed { accepted: None, created: commit.meta().entries() - entries, outcome: Box::new(outcome) })
     }

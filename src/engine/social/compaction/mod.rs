@@ -50,8 +50,7 @@ impl CompactionStep {
     pub(crate) fn perform(&self, commit: &mut Commit<'_, Payload>) -> Option<Self> {
         let meta = commit.meta();
         // During a snapshot, a record's history may have gaps.
-        let is_whole = meta.snapshot.is_none() && meta.unheld.vector.is_empty() && meta.vector.covers(&self.stable);
-        if !is_whole || meta.version < limits::VERSION_10 || meta.origin.is_none() {
+        if !commit.is_whole() || !meta.vector.covers(&self.stable) || meta.version < limits::VERSION_10 {
             return None;
         }
         let position = match &self.position {

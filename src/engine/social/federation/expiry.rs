@@ -1,33 +1,174 @@
-//! The retention of remote posts. Their servers keep them, so only those that concern a local user must stay.
+//! The retention of what other servers send. They keep their posts, so only those that concern a local user must stay.
+//!
+//! A pass visits the [erasable](crate::replica::erasure) requests in the order of each log, and so by their arrival.
 
+use std::collections::BTreeSet;
+
+use crate::replica::erasure::{self, Request};
+use crate::replica::keys::Timestamp;
+use crate::replica::payload::Carrier;
+use crate::replica::request_age;
+use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Walk};
+use crate::social::model::activity_id::{self, Purpose};
+use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
+use crate::social::model::payload::Payload;
 use crate::social::model::post::PostId;
-use crate::social::model::record::RecordKey;
+use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::lists::{Merged, Source};
-use crate::social::tables::posts::PostRow;
+use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{names, records};
-use gaggle_base::id::UserId;
+use crate::social::tables::{names, records, remote};
+use gaggle_base::id::{EntryId, RequestId, Seq, UserId};
 use gaggle_base::limits;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 
-/// The request id of these deletes. Unlike a deleted post, an expired one can be stored again.
-pub(crate) const REQUEST: &str = "remote-expired";
+/// The request id of the deletes with which version 11 expired posts. Such a post is stored again under a new id, which
+/// follows from that delete. So those stay.
+pub(crate) const OLD_EXPIRY: &str = "remote-expired";
 
-/// The posts that expire among the next ones in `from..before`, and where to continue.
-pub(crate) fn step(view: View<'_>, from: Hlc, before: Hlc) -> (Vec<PostId>, Option<Hlc>) {
-    let all = Merged::rising(view, &[Source::all(Topic::Remote)], from);
-    let mut items = all.take_while(|item| item.timestamp.hlc < before);
-    let expired = items.by_ref().take(limits::REMOTE_POSTS_SCANNED).filter_map(|item| {
-        let row = item.row(view.rows)?;
-        let row = PostRow::decode(&row)?;
-        let id = PostId { author: item.user, request: row.cause.request.clone() };
-        let is_new = row.extension.federated.as_ref().and_then(|one| one.fetched) >= Some(before.wall());
-        (!is_new && !concerns_local_account(view.rows, &row) && !is_touched(view, &id)).then_some(id)
-    });
-    (expired.collect(), items.next().map(|item| item.timestamp.hlc))
+/// Decides what is no longer needed.
+pub(crate) struct Expiry<'a> {
+    view: View<'a>,
+    calendar: Calendar,
+    /// What arrived earlier is old.
+    before: Wall,
+    /// A delete or an undo stays until here, while its server may still retry what it undoes.
+    retried_since: Wall,
+}
+
+impl<'a> Expiry<'a> {
+    pub(crate) fn new(view: View<'a>, before: Wall, now: Wall) -> Self {
+        Self { view, calendar: Calendar::load(view.rows), before, retried_since: before.min(request_age::horizon(now)) }
+    }
+
+    /// What expires among the next requests, and where to continue.
+    pub(crate) fn step(&self, mut from: Option<EntryId>) -> (BTreeSet<Request>, Option<EntryId>) {
+        let (rows, mut expired) = (self.view.rows, BTreeSet::new());
+        for _ in 0..limits::REMOTE_POSTS_SCANNED {
+            let Some((entry, requests)) = erasure::next(rows, from) else { return (expired, None) };
+            let mut is_new = true;
+            for (user, id) in requests {
+                let row = RequestRow::<Payload>::get(rows, user, &id);
+                let is_recent = |one: &Carrier| one.id() == entry && !self.is_before(one.hlc, self.before);
+                is_new &= row.iter().flat_map(RequestRow::carriers).any(is_recent);
+                if let Some(row) = row.filter(|_| names::is_remote(rows, user)) {
+                    expired.extend(self.expiring_with(user, id, row));
+                }
+            }
+            // After a new entry, the rest of its log is newer still.
+            from = Some(EntryId { seq: if is_new { Seq(u64::MAX) } else { entry.seq.next() }, ..entry });
+        }
+        (expired, from)
+    }
+
+    fn is_before(&self, at: Hlc, limit: Wall) -> bool {
+        self.calendar.date(at) < limit
+    }
+
+    /// The requests that go together with this one, or none if it stays.
+    fn expiring_with(&self, user: UserId, id: RequestId, row: RequestRow<Payload>) -> Vec<Request> {
+        let (rows, post) = (self.view.rows, PostId { author: user, request: id.clone() });
+        let (ids, limit) = match row.with_payload(rows, user).payload {
+            Some(Payload::Record(record)) => self.of_record(user, id, &record),
+            Some(_) | None => self.of_post(&post),
+        };
+        let is_old = |id: &RequestId| {
+            let row = RequestRow::<Payload>::get(rows, user, id);
+            row.is_some_and(|row| row.carriers().all(|entry| self.is_before(entry.hlc, limit)))
+        };
+        if ids.iter().all(is_old) { ids.into_iter().map(|id| (user, id)).collect() } else { Vec::new() }
+    }
+
+    /// A post and its parts, and the time before which all must be written.
+    fn of_post(&self, post: &PostId) -> (Vec<RequestId>, Wall) {
+        let (rows, stays) = (self.view.rows, (Vec::new(), self.before));
+        let Some((_, row)) = posts::find(rows, post) else {
+            let is_plain =
+                |row: RequestRow<Payload>| row.revisions.iter().all(|one| one.request.as_str() != OLD_EXPIRY);
+            let expires = posts::request(rows, post).is_some_and(is_plain) && !self.has_replies(post);
+            return if expires { (vec![post.request.clone()], self.retried_since) } else { stays };
+        };
+        let is_needed = |row: PostRow<'_>| {
+            row.extension.federated.as_ref().and_then(|one| one.fetched) >= Some(self.before)
+                || concerns_local_account(rows, &row)
+        };
+        if PostRow::decode(&row).is_none_or(is_needed) || self.has_replies(post) || self.is_touched(post) {
+            return stays;
+        }
+        let parts = remote::parts_of(rows, post).into_iter();
+        let parts = parts.flat_map(|key| write_ids(rows, post.author, Collection::RemotePart, &RecordKey::Id(key)));
+        (parts.chain([post.request.clone()]).collect(), self.before)
+    }
+
+    /// The same for a write of a record.
+    fn of_record(
+        &self,
+        user: UserId,
+        id: RequestId,
+        Record { collection, key, .. }: &Record,
+    ) -> (Vec<RequestId>, Wall) {
+        let (rows, stays) = (self.view.rows, (Vec::new(), self.before));
+        let Some((_, last)) = records::last(rows, user, *collection, key) else { return stays };
+        match (collection, key) {
+            (_, RecordKey::Post(post)) if is_gone(rows, post) => (vec![id], self.before),
+            (Collection::RemoteTally, _) if last.cause.request != id => (vec![id], self.before),
+            (Collection::Like | Collection::Boost, _) if last.record.value == Value::Off => {
+                (write_ids(rows, user, *collection, key), self.retried_since)
+            }
+            (Collection::FollowActivity, _) if is_lone_marker(rows, user, &id) => (vec![id], self.retried_since),
+            (_, _) => stays,
+        }
+    }
+
+    /// Whether a thread needs the post to stay connected. So threads expire from their leaves.
+    fn has_replies(&self, post: &PostId) -> bool {
+        let replies = [Topic::RepliesTo(post.clone()), Topic::DeletedReplies(post.clone())].map(Source::all);
+        Merged::new(self.view, &replies, None).next().is_some()
+    }
+
+    /// Whether its author has pinned a post, anybody has boosted it lately, or a local account has marked it, voted in it
+    /// or quoted it. A post that moderators have removed stays too, so that they can restore it.
+    fn is_touched(&self, post: &PostId) -> bool {
+        use Collection::{Bookmark, Boost, Like, Pin, Remove, Vote};
+        let (rows, key) = (self.view.rows, RecordKey::Post(post.clone()));
+        let is_local = |user: UserId| !names::is_remote(rows, user);
+        let is_marked = |collection| {
+            let is_new = |(at, _): (Timestamp, _)| !self.is_before(at.hlc, self.before);
+            let mut found = false;
+            records::each_owner(rows, collection, &key, &mut |owner| {
+                found = collection == Pin
+                    || is_local(owner)
+                    || (collection == Boost && records::last(rows, owner, Boost, &key).is_some_and(is_new));
+                if found { Walk::Stop } else { Walk::On }
+            });
+            found
+        };
+        [Like, Bookmark, Boost, Vote, Pin, Remove].into_iter().any(is_marked)
+            || Merged::new(self.view, &[Source::all(Topic::QuotesOf(post.clone()))], None)
+                .any(|item| is_local(item.user))
+    }
+}
+
+fn write_ids(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey) -> Vec<RequestId> {
+    let writes = records::newest_writes(rows, owner, &key.subject(collection), usize::MAX);
+    writes.into_iter().map(|(_, row)| row.cause.request).collect()
+}
+
+/// Whether a post is deleted or has expired. A local post whose request is missing may be damage that a repair will mend.
+fn is_gone(rows: &dyn Rows, post: &PostId) -> bool {
+    posts::find(rows, post).is_none() && (names::is_remote(rows, post.author) || posts::request(rows, post).is_some())
+}
+
+/// Whether no toggle has a write that this marker undoes or explains.
+fn is_lone_marker(rows: &dyn Rows, user: UserId, id: &RequestId) -> bool {
+    let is_toggle = |purpose: Purpose| {
+        let row = activity_id::parse(id).and_then(|(_, key)| RequestRow::<Payload>::get(rows, user, &purpose.id(key)));
+        row.is_some_and(|row| row.subject.first() != Some(&(Collection::FollowActivity as u8)))
+    };
+    !is_toggle(Purpose::Activity) && !is_toggle(Purpose::Undo)
 }
 
 /// Whether a post mentions, addresses, replies to or quotes a local account.
@@ -35,23 +176,4 @@ fn concerns_local_account(rows: &dyn Rows, post: &PostRow<'_>) -> bool {
     let authors = post.reply_to.iter().chain(&post.extension.quote).map(|other| &other.author);
     let mentions = post.extension.federated.iter().flat_map(|federated| &federated.mentions);
     authors.chain(mentions).any(|user| !names::is_remote(rows, *user))
-}
-
-/// Whether its author has pinned a post, or a local account has marked it, voted in it, replied to it or quoted it.
-/// A post that moderators have removed stays too: it would be fetched again under a new id, and be visible.
-fn is_touched(view: View<'_>, post: &PostId) -> bool {
-    use Collection::{Bookmark, Boost, Like, Pin, Remove, Vote};
-    let (rows, key) = (view.rows, RecordKey::Post(post.clone()));
-    let is_local = |user: UserId| !names::is_remote(rows, user);
-    let is_marked = |collection| {
-        let mut found = false;
-        records::each_owner(rows, collection, &key, &mut |owner| {
-            found = collection == Pin || is_local(owner);
-            if found { Walk::Stop } else { Walk::On }
-        });
-        found
-    };
-    let referring = [Topic::RepliesTo(post.clone()), Topic::QuotesOf(post.clone())].map(Source::all);
-    [Like, Bookmark, Boost, Vote, Pin, Remove].into_iter().any(is_marked)
-        || Merged::new(view, &referring, None).any(|item| is_local(item.user))
 }

@@ -396,7 +396,7 @@ collections! {
     RemotePart: Id, large::<minicbor::bytes::ByteVec>(), Owner(FEW), Local, ("store", "stored"), limits::VERSION_11;
     /// The results of a remote poll.
     RemoteTally: OwnPost, typed::<remote::RemoteTally>(), Owner(ANY), Local, ("count", "counted"), limits::VERSION_11;
-    /// The URI of a remote account's latest request to follow a local one.
+    /// The URI of a remote account's latest request to follow a local one. Under its own id, it has markers of activities.
     FollowActivity: Account, typed::<String>(), Owner(ANY), Local, ("follow", "followed"), limits::VERSION_11;
 }
 
@@ -499,6 +499,11 @@ impl Collection {
     /// Whether only remote accounts write it.
     pub(crate) fn is_for_remote_accounts(self) -> bool {
         (Self::RemoteActor..=Self::FollowActivity).contains(&self)
+    }
+
+    /// Whether a remote account's activities, and their undos, decide the values of its records.
+    pub(crate) fn is_set_by_activities(self) -> bool {
+        matches!(self, Self::Follow | Self::Block | Self::Like | Self::Boost | Self::Vote)
     }
 
     /// Whether it holds the cutoffs of compaction.

@@ -71,8 +71,8 @@ pub enum Action {
     /// Stores an activity of the remote account that a gateway acts for. Since cluster version 11.
     #[n(240)]
     Receive(#[n(0)] Received),
-    /// Deletes some of the remote posts from one timestamp up to another that no local user has touched. Only for
-    /// operators. Since cluster version 11.
+    /// Erases some of the remote posts before the second timestamp that no local user has touched. Only for operators.
+    /// The first timestamp is the last outcome's `next`. Only primaries of version 11 read it: later ones store their position.
     #[n(241)]
     ExpireRemote(#[n(0)] Hlc, #[n(1)] Hlc),
 }

@@ -6,6 +6,7 @@
 pub mod access;
 pub mod account;
 pub mod acme;
+pub(crate) mod activity_id;
 pub mod admin;
 pub mod admin_views;
 pub mod alert;

@@ -16,6 +16,8 @@ pub use super::key::key_of;
 use super::post::PostId;
 use super::preview::LinkPreview;
 use super::tagged::{self, positional};
+use crate::replica::cutoff::Scope;
+use crate::replica::rows;
 use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -189,6 +191,11 @@ impl Record {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if let (Collection::Cutoff, Value::Typed(bytes)) = (self.collection, &self.value)
+            && matches!(rows::decode(bytes), Some(Scope::Entries(_)))
+        {
+            return limits::VERSION_12;
+        }
         let scheduled =
             (self.collection == Collection::ScheduledPost).then(|| self.value.get::<ScheduledPost>()).flatten();
         if scheduled.is_some_and(|one| one.post.local_only.is_some() || one.post.federated.is_some()) {

@@ -187,6 +187,9 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
     // An imported line that left no trace would be new to the next import, and undo later lines.
     let (is_import, is_cut_off) = (cx.is_import(), cx.rules.is_cut_off);
     match (record.value == Value::On, record.collection) {
+        // Each activity is undone on its own, and an undo may overtake what it undoes.
+        (_, collection) if cx.is_remote() && collection.is_set_by_activities() => true,
+        (false, Collection::FollowActivity) => true,
         // The timestamp of the first write matters.
         (true, Follow | FollowTag) => false,
         // Each request needs its own approval.
@@ -198,12 +201,6 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         // A repeated like would notify again. And apps send "not locked" with every profile change, which must not undo a
         // lock on the other side of a partition.
         (true, _) | (false, Locked) => is_import,
-        // An undo may overtake what it undoes.
-        (false, Follow | Block | Collection::Like | Collection::Boost | Collection::FollowActivity)
-            if cx.is_remote() =>
-        {
-            true
-        }
         // The other side of a partition may hold the grant.
         (false, Collection::Role) => is_import || is_cut_off,
         // Apps take "nothing to do" as done, and so does whoever clears a text. But a host that is cut off may lack a write.

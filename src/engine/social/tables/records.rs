@@ -137,10 +137,21 @@ pub(crate) fn history(
     collection: Collection,
     key: &RecordKey,
 ) -> Vec<(Timestamp, Value)> {
-    let (prefix, mut writes) = (prefix(owner, collection, key), Vec::new());
-    rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
-        writes.extend(RecordRow::parse(key, row).map(|(at, row)| (at, row.record.value)));
-        Walk::On
+    let writes = newest_writes(rows, owner, &key.subject(collection), usize::MAX);
+    writes.into_iter().rev().map(|(at, row)| (at, row.record.value)).collect()
+}
+
+/// Up to `limit` writes of the record with this subject, the newest first.
+pub(crate) fn newest_writes(
+    rows: &dyn Rows,
+    owner: UserId,
+    subject: &[u8],
+    limit: usize,
+) -> Vec<(Timestamp, RecordRow)> {
+    let (prefix, mut writes) = ([&owner.0[..], subject].concat(), Vec::new());
+    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
+        writes.extend(RecordRow::parse(key, row));
+        if writes.len() < limit { Walk::On } else { Walk::Stop }
     });
     writes
 }

@@ -5,13 +5,14 @@ use crate::replica::digest::Digested;
 use crate::replica::payload::{self, Action, Cause, Effect, Known, Lifetime};
 use crate::replica::rows::{self, Rows, Table};
 use crate::replica::trim::Trim;
+use crate::social::model::activity_id;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::remote::is_remote_key;
 use crate::social::tables::search_state::SearchState;
-use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, topic};
+use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, remote, topic};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -78,6 +79,19 @@ impl payload::Payload for Payload {
 
     fn is_prerequisite(&self) -> bool {
         matches!(self, Self::Record(record) if exclusions::may_reveal_posts(record))
+    }
+
+    fn may_conflict(&self, id: &RequestId) -> bool {
+        matches!(self, Self::Record(_)) && activity_id::parse(id).is_some()
+    }
+
+    fn is_erasable(id: &RequestId, kind: Kind, subject: &[u8]) -> bool {
+        let is_part = |collection| matches!(collection, Collection::RemotePart | Collection::RemoteTally);
+        activity_id::parse(id).is_some() || (kind == Kind::Record && rows::decode_first(subject).is_some_and(is_part))
+    }
+
+    fn may_have_erasable(rows: &dyn Rows) -> bool {
+        remote::site_url(rows).is_some()
     }
 
     fn revised(self, change: &Change) -> Self {

@@ -9,6 +9,7 @@ mod v10_alerts;
 mod v10_social;
 mod v10_values;
 mod v11;
+mod v12;
 mod v5;
 mod v6;
 mod v7;

@@ -1,27 +1,29 @@
 //! Turns an activity of a remote account into ordinary operations of that account (P14).
 //!
 //! The id of a step derives from the URI of its activity or object, not from the command's id. So an activity that
-//! arrives twice, at two gateways or on both sides of a partition has one effect. A delete or an undo that overtakes its
-//! object takes that object's id first. `service/tests/privacy/federation` tests all orders.
+//! arrives twice, at two gateways or on both sides of a partition has one effect. A delete that overtakes its post takes
+//! that post's id first. An undo is only stored, and [`settle`](crate::social::federation::settle) gives it its effect.
+//! `service/tests/privacy/federation` tests all orders.
 
 mod accounts;
 mod posts;
 mod steps;
 
+use std::convert::Infallible;
+
 pub(crate) use steps::Sender;
-use steps::{id_of, name};
+use steps::name;
 
 use super::plan::{Condition, Plan};
 use crate::replica::requests::RequestRow;
-use crate::replica::{keys, rows};
+use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
-use crate::social::model::post::PostId;
 use crate::social::model::record::{RecordKey, Value, key_of};
 use gaggle_base::error::Refusal;
-use gaggle_base::id::RequestId;
+use gaggle_base::id::{RequestId, UserId};
 
 /// Plans the command with this id.
 pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> Result<Plan, Refusal> {
@@ -31,17 +33,7 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
         Received::Post(draft) => posts::store(sender, &mut plan, draft),
         Received::Delete(uri) => posts::delete(sender, &mut plan, key_of(uri)),
         Received::Toggle(uri, toggle) => turn_on(sender, &mut plan, uri, toggle),
-        Received::Undo(uri, toggle) => {
-            if let Some(toggle) = toggle.clone().or_else(|| stored_toggle(sender, uri)) {
-                // The first step keeps a late original out. The second wins if another host has taken that already.
-                plan.push_as(id_of("ap", uri), set(&toggle, Value::Off), Condition::UnlessDone);
-                plan.push_as(id_of("undo", uri), set(&toggle, Value::Off), Condition::UnlessDone);
-            } else {
-                // The original has not arrived. A write without an effect takes its id.
-                let op = Operation::set_account(Collection::FollowActivity, name(sender.user), Value::Off);
-                plan.push_as(id_of("ap", uri), op, Condition::UnlessDone);
-            }
-        }
+        Received::Undo(uri, toggle) => undo(sender, &mut plan, key_of(uri), toggle.as_ref()),
         Received::Accept(follower) => {
             // A request that this host does not know is an error, because another host may.
             plan.push_derived(Operation::approve_follower(name(*follower)), Condition::Always);
@@ -50,62 +42,77 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
             plan.push_derived(Operation::RemoveFollower(name(*follower)), Condition::UnlessDone)
         }
         Received::Vote(uri, post, option) => {
-            plan.push_as(id_of("ap", uri), posts::vote(sender, post, option)?, Condition::UnlessDone);
+            plan.push_as(Purpose::Activity.id(key_of(uri)), posts::vote(sender, post, option)?, Condition::UnlessDone);
         }
         Received::Report(uri, report) => {
             let op = Operation::set(Collection::Report, RecordKey::Id(key_of(uri)), Value::of(report));
-            plan.push_as(id_of("ap", uri), op, Condition::Always);
+            plan.push_as(Purpose::Activity.id(key_of(uri)), op, Condition::Always);
         }
         Received::Pins(pinned) => posts::pin(sender, &mut plan, pinned),
     }
     Ok(plan)
 }
 
-fn set(toggle: &Toggle, value: Value) -> Operation {
+/// The record that a toggle sets.
+fn record(toggle: &Toggle) -> (Collection, RecordKey) {
     match toggle {
-        Toggle::Follow(user) => Operation::set_account(Collection::Follow, name(*user), value),
-        Toggle::Block(user) => Operation::set_account(Collection::Block, name(*user), value),
-        Toggle::Like(post) => Operation::set_post(Collection::Like, post.clone(), value),
-        Toggle::Boost(post) => Operation::set_post(Collection::Boost, post.clone(), value),
+        Toggle::Follow(user) => (Collection::Follow, RecordKey::Account(*user)),
+        Toggle::Block(user) => (Collection::Block, RecordKey::Account(*user)),
+        Toggle::Like(post) => (Collection::Like, RecordKey::Post(post.clone())),
+        Toggle::Boost(post) => (Collection::Boost, RecordKey::Post(post.clone())),
     }
 }
 
+fn set(toggle: &Toggle, value: Value) -> Operation {
+    let (collection, key) = record(toggle);
+    let Ok(key) = key.try_map(|user| Ok::<_, Infallible>(name(user)));
+    Operation::set(collection, key, value)
+}
+
+/// A write without an effect. Its id says that an activity or an undo has arrived.
+fn marker(sender: Sender<'_>) -> Operation {
+    Operation::set_account(Collection::FollowActivity, name(sender.user), Value::Off)
+}
+
+fn has_arrived(sender: Sender<'_>, purpose: Purpose, key: UserId) -> bool {
+    RequestRow::<Payload>::get(sender.view.rows, sender.user, &purpose.id(key)).is_some()
+}
+
 fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) {
-    let is_stored = |purpose| RequestRow::<Payload>::get(sender.view.rows, sender.user, &id_of(purpose, uri)).is_some();
-    plan.push_as(id_of("ap", uri), set(toggle, Value::On), Condition::UnlessDone);
+    let key = key_of(uri);
+    if has_arrived(sender, Purpose::Undo, key) {
+        return plan.push_as(Purpose::Activity.id(key), marker(sender), Condition::UnlessDone);
+    }
+    plan.push_as(Purpose::Activity.id(key), set(toggle, Value::On), Condition::UnlessDone);
     match toggle {
-        // Each write of this is accepted again: a server repeats a follow if it has lost the response. A late repeat of one
-        // that is undone must not replace the URI of the next.
-        Toggle::Follow(user) if !is_stored("undo") => {
+        // Each write of this is accepted again: a server repeats a follow if it has lost the response.
+        Toggle::Follow(user) => {
             let op = Operation::set_account(Collection::FollowActivity, name(*user), Value::of(&uri));
             plan.push_derived(op, Condition::Always);
         }
         // The other server has ended the follows in both directions.
-        Toggle::Block(user) if !is_stored("ap") => {
+        Toggle::Block(user) if !has_arrived(sender, Purpose::Activity, key) => {
             plan.push_derived(Operation::RemoveFollower(name(*user)), Condition::UnlessDone);
             if sender.view.is_on(sender.user, Collection::Follow, &RecordKey::Account(*user)) {
                 plan.push_derived(Operation::unfollow(name(*user)), Condition::UnlessDone);
             }
         }
-        Toggle::Follow(_) | Toggle::Block(_) | Toggle::Like(_) | Toggle::Boost(_) => {}
+        Toggle::Block(_) | Toggle::Like(_) | Toggle::Boost(_) => {}
     }
 }
 
-/// The toggle that the activity with this URI has turned on.
-fn stored_toggle(sender: Sender<'_>, uri: &str) -> Option<Toggle> {
-    let row = RequestRow::<Payload>::get(sender.view.rows, sender.user, &id_of("ap", uri))?;
-    let key = row.subject.get(1..)?;
-    let user = keys::parse_user(key.get(..keys::USER)?)?;
-    let post = || {
-        let request = std::str::from_utf8(key[keys::USER..].strip_suffix(&[0])?).ok()?.parse().ok()?;
-        Some(PostId { author: user, request })
+/// Stores the undo of the activity with this key. If that activity is unknown, the toggle that the undo names goes off.
+fn undo(sender: Sender<'_>, plan: &mut Plan, key: UserId, toggle: Option<&Toggle>) {
+    let Some(toggle) = toggle.filter(|_| !has_arrived(sender, Purpose::Activity, key)) else {
+        return plan.push_as(Purpose::Undo.id(key), marker(sender), Condition::UnlessDone);
     };
-    let toggles = [
-        (Collection::Follow, Some(Toggle::Follow(user))),
-        (Collection::Block, Some(Toggle::Block(user))),
-        (Collection::Like, post().map(Toggle::Like)),
-        (Collection::Boost, post().map(Toggle::Boost)),
-    ];
-    let collection: Collection = rows::decode_first(&row.subject)?;
-    toggles.into_iter().find(|(of, _)| *of == collection)?.1
+    let (collection, target) = record(toggle);
+    let id = match sender.view.record(sender.user, collection, &target) {
+        // A server that does not remember its activity's id may name the same one in every undo.
+        Some((_, last)) if last.is_on() && has_arrived(sender, Purpose::Undo, key) => {
+            Purpose::Undo.repeated(key, key_of(last.cause.request.as_str()))
+        }
+        Some(_) | None => Purpose::Undo.id(key),
+    };
+    plan.push_as(id, set(toggle, Value::Off), Condition::UnlessDone);
 }

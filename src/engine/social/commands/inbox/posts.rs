@@ -7,6 +7,7 @@ use crate::replica::payload::KnownRevision;
 use crate::social::auth::credentials::derived_id;
 use crate::social::commands::plan::{Condition, Plan};
 use crate::social::federation::expiry;
+use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::RemoteDraft;
 use crate::social::model::operation::Operation;
@@ -21,11 +22,11 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
-/// The id of the post whose URI has this key. A delete is permanent, so a post that has expired gets a new one.
+/// The id of the post whose URI has this key. A delete is permanent, so a post that version 11 has expired gets a new one.
 fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
-    let id = |key: &UserId| PostId { author: sender.user, request: derived_id("ap", *key) };
+    let id = |key: &UserId| PostId { author: sender.user, request: Purpose::Activity.id(*key) };
     let has_expired = |post: &PostId| {
-        let is_expiry = |known: &KnownRevision<Change>| known.request.as_str() == expiry::REQUEST;
+        let is_expiry = |known: &KnownRevision<Change>| known.request.as_str() == expiry::OLD_EXPIRY;
         posts::request(sender.view.rows, post)
             .is_some_and(|row| row.revisions.iter().all(is_expiry) && row.is_deleted())
     };
@@ -47,7 +48,8 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
     };
     // The acknowledgement of a repeat waits for the replicas of the first attempt.
     plan.omitted.push(id.request.clone());
-    if posts::request(rows, &id).is_none() {
+    // An edit may be all that is left of a post that has expired.
+    if posts::request(rows, &id).is_none_or(|row| row.entries.is_empty() && !row.is_deleted()) {
         let (poll, fetched) = (poll(draft, draft.backdated.unwrap_or(sender.now)), draft.backdated.map(|_| sender.now));
         let post = NewPost {
             created: draft.backdated.map(Hlc::at),

@@ -4,12 +4,12 @@ use super::*;
 use crate::social::tables::remote;
 
 /// Lets two days pass, and expires what is older than one.
-fn expire(host: &mut Host) {
+pub(super) fn expire(host: &mut Host) {
     host.wall.0 += 2 * DAY;
     expire_before(host, Wall(host.wall.0 - DAY));
 }
 
-fn expire_before(host: &mut Host, before: Wall) {
+pub(super) fn expire_before(host: &mut Host, before: Wall) {
     let mut from = Some(Hlc::ZERO);
     while let Some(start) = from {
         from = host.perform(operator_key(), Action::ExpireRemote(start, Hlc::at(before))).unwrap().outcome.next;
@@ -50,11 +50,28 @@ fn an_expired_post_loses_its_parts_and_can_return_unless_it_was_deleted() {
     assert!(!parts.is_empty() && parts.iter().all(|key| value(key) == Value::Off));
     assert_eq!(host.lookup(&content.uri), None);
     let second = host.store_with(EVE, EVE.note("1", "long"), &content);
+    assert_eq!(second, first);
     assert_eq!(host.view(ANN, &second).unwrap().details.remote(), Some(&content));
     expire(&mut host);
     host.receive(EVE, Received::Delete(content.uri.clone()));
     host.receive(EVE, Received::Post(Box::new(EVE.note("1", "long"))));
     assert_eq!(host.lookup(&content.uri), None);
+}
+
+#[test]
+fn a_post_stays_while_it_has_a_reply_or_a_recent_boost() {
+    let mut host = connected();
+    let [root, boosted] = ["root", "boosted"].map(|path| host.store(EVE, path, |_| {}));
+    let middle = host.store(FAY, "middle", |draft| draft.parent = Some(root));
+    let leaf = host.store(EVE, "leaf", |draft| draft.parent = Some(middle));
+    host.run(ANN, mark(Collection::Like, &leaf));
+    host.wall.0 += 2 * DAY;
+    host.receive(FAY, Received::Toggle(FAY.url("boost"), Toggle::Boost(boosted)));
+    (0..3).for_each(|_| expire_before(&mut host, Wall(NOW + DAY)));
+    assert_eq!(host.sees(ANN, Timeline::Remote), ["root", "boosted", "middle", "leaf"]);
+    host.run(ANN, Operation::set_post(Collection::Like, leaf, Value::Off));
+    (0..3).for_each(|_| expire(&mut host));
+    assert_eq!(host.sees(ANN, Timeline::Remote), [""; 0]);
 }
 
 #[test]

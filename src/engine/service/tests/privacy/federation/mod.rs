@@ -1,14 +1,18 @@
 //! Received activities, the outbox and the expiry of remote posts, as a gateway drives them.
 
+mod erasure;
 mod expiry;
 mod inbox;
 mod outbox;
 mod simulation;
 mod stored;
+mod undo;
 
 use minicbor::Decode;
 
 use super::*;
+use crate::replica::snapshot::Part;
+use crate::service::snapshot;
 use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::model::command::Action;
@@ -82,12 +86,12 @@ impl Remote<'_> {
     }
 }
 
-/// A host at version 11 that holds what `first` does, if there is one, and has its derived rows.
+/// A host at version 12 that holds what `first` does, if there is one, and has its derived rows.
 fn current(name: &str, first: Option<&Host>) -> Host {
     let mut host = Host::new(name, first.map_or(NOW, |first| first.wall.0));
-    host.write(Write::RaiseVersion(limits::VERSION_11));
+    host.write(Write::RaiseVersion(limits::VERSION_12));
     first.into_iter().for_each(|first| host.pull(first));
-    while derived::is_due(&host.rows, limits::VERSION_11) {
+    while derived::is_due(&host.rows, limits::VERSION_12) {
         host.write(Write::Index);
     }
     host
@@ -114,7 +118,25 @@ fn connected() -> Host {
     host
 }
 
+/// A snapshot with one request in each part.
+fn snapshot_parts(host: &Host) -> Vec<Part> {
+    let part = |at: Vec<u8>| {
+        let chunk = snapshot::read_chunk(&host.rows, &at, 1);
+        Part { at, bytes: chunk.bytes, next: chunk.next, vector: host.store_state().vector }
+    };
+    std::iter::successors(Some(part(Vec::new())), |last| last.next.clone().map(part)).collect()
+}
+
 impl Host {
+    /// Takes a snapshot, or merges it as a repair does if its entries are held.
+    fn apply(&mut self, parts: &[Part]) {
+        for part in parts {
+            let is_held = self.store_state().vector.covers(&part.vector);
+            let write = if is_held { Write::Repair(part.bytes.clone()) } else { Write::Snapshot(part.clone()) };
+            assert!(matches!(self.write(write), WriteOutcome::Done | WriteOutcome::Repaired(_)));
+        }
+    }
+
     /// Sends a command as a gateway does.
     fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
         let (id, rules) =

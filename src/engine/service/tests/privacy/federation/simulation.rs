@@ -11,6 +11,7 @@ use crate::service::log::read_log;
 use crate::social::counts;
 use crate::social::model::poll::Poll;
 use crate::social::model::record::key_of;
+use crate::social::tables::records;
 use gaggle_base::convert::to_usize;
 
 const SEEDS: u64 = 8;
@@ -25,6 +26,8 @@ enum Mutant {
     EarlyDeleteIgnored,
     /// An undo does not name the activity that it undoes.
     UnrelatedUndo,
+    /// A host that is cut off ignores an undo that has only a URI.
+    BareUndoIgnored,
     /// The version of a post that arrives last wins.
     ArrivalOrder,
     /// A host takes no care while it is cut off.
@@ -56,7 +59,7 @@ struct World {
 impl World {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
         let mut first = site();
-        let poll = Some(Box::new(Poll::new(&["yes".into(), "no".into()], 86_400)));
+        let poll = Some(Box::new(Poll { multiple: true, ..Poll::new(&["yes".into(), "no".into()], 86_400) }));
         let poll = first.publish(ANN, NewPost { poll, ..NewPost::new(text("well?")) });
         let mut hosts = Vec::from(["b", "c"].map(|name| current(name, Some(&first))));
         hosts.push(first);
@@ -90,27 +93,46 @@ impl World {
         self.expected.notifications.push(format!("Mention {}", actor.handle()));
     }
 
-    /// Returns 1 if the toggle stays on.
-    fn toggle(&mut self, actor: Remote<'static>, kind: &str, toggle: Toggle) -> u32 {
-        self.send(actor, &Received::Toggle(actor.url(kind), toggle.clone()));
-        if self.roll(2) == 0 {
-            self.expected.notifications.push(format!("{kind} {}", actor.handle()));
-            return 1;
+    /// Turns a toggle on and off, each time under a new URI. Returns 1 if it stays on.
+    fn toggle(&mut self, actor: Remote<'static>, kind: &str, toggle: &Toggle) -> u32 {
+        let (undone, stays_on) = (self.roll(3), self.roll(2));
+        for round in 0..undone + stays_on {
+            let uri = actor.url(&format!("{kind}{round}"));
+            self.send(actor, &Received::Toggle(uri.clone(), toggle.clone()));
+            if round < undone {
+                let is_named = self.roll(2) == 0;
+                self.send(actor, &Received::Undo(uri, is_named.then(|| toggle.clone())));
+            }
         }
-        // A host that is cut off cannot tell whose follow an undo ends if that has only its URI.
-        let is_named = matches!(toggle, Toggle::Follow(_)) || self.roll(2) == 0;
-        self.send(actor, &Received::Undo(actor.url(kind), is_named.then_some(toggle)));
-        0
+        self.expected.notifications.extend((stays_on == 1).then(|| format!("{kind} {}", actor.handle())));
+        u32::from(stays_on == 1)
+    }
+
+    /// A follow that an older one has overtaken may end, but only if its server is told so.
+    fn expect_rejections(&mut self) {
+        let rejects = self.hosts[0].outbox().into_iter().filter(|(_, outgoing)| outgoing.activity == Activity::Reject);
+        for (_, Outgoing { to, .. }) in rejects {
+            let actor = ACTORS.into_iter().find(|actor| to == [actor.id()]).unwrap();
+            let notification = format!("Follow {}", actor.handle());
+            let follows =
+                records::is_on(&self.hosts[0].rows, actor.id(), Collection::Follow, &RecordKey::Account(user(ANN)));
+            if let Some(at) = self.expected.notifications.iter().position(|one| *one == notification && !follows) {
+                self.expected.notifications.remove(at);
+                self.expected.followers -= 1;
+            }
+        }
     }
 
     fn plan(&mut self) {
         for actor in ACTORS {
             ["1", "2"].into_iter().for_each(|path| self.write_post(actor, path));
-            self.expected.likes += self.toggle(actor, "Like", Toggle::Like(self.poll.clone()));
-            self.expected.boosts += self.toggle(actor, "Boost", Toggle::Boost(self.poll.clone()));
-            self.expected.followers += self.toggle(actor, "Follow", Toggle::Follow(user(ANN)));
-            self.send(actor, &Received::Vote(actor.url("vote"), self.poll.clone(), "no".into()));
-            self.expected.votes += 1;
+            self.expected.likes += self.toggle(actor, "Like", &Toggle::Like(self.poll.clone()));
+            self.expected.boosts += self.toggle(actor, "Boost", &Toggle::Boost(self.poll.clone()));
+            self.expected.followers += self.toggle(actor, "Follow", &Toggle::Follow(user(ANN)));
+            for option in ["yes", "no"] {
+                self.send(actor, &Received::Vote(actor.url(option), self.poll.clone(), option.into()));
+                self.expected.votes += 1;
+            }
         }
         self.expected.posts.sort();
         self.expected.notifications.sort();
@@ -145,6 +167,7 @@ impl World {
             (Some(Mutant::ArrivalOrder), Received::Post(draft)) => draft.post.updated = Some(Wall(number)),
             (Some(Mutant::EarlyDeleteIgnored), Received::Delete(uri)) if host.lookup(uri).is_none() => return,
             (Some(Mutant::UnrelatedUndo), Received::Undo(uri, Some(_))) => uri.push('!'),
+            (Some(Mutant::BareUndoIgnored), Received::Undo(_, None)) if is_split => return,
             (_, _) => {}
         }
         if host.lookup(&actor.url("actor")).is_none() {
@@ -174,6 +197,7 @@ fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<(), String> {
     }
     world.sides = [0; HOSTS];
     world.replicate();
+    world.expect_rejections();
     for host in &world.hosts {
         assert_eq!(host.store_state().digest, world.hosts[0].store_state().digest, "seed {seed}");
         assert_eq!(counts::verify(&host.rows), Some(Vec::new()), "seed {seed}");
@@ -194,8 +218,8 @@ fn each_activity_has_one_effect_in_any_order_and_partition() {
 
 #[test]
 fn the_simulation_catches_its_mutants() {
-    use Mutant::{ArrivalOrder, EarlyDeleteIgnored, FreshIds, NeverCutOff, UnrelatedUndo};
-    for mutant in [FreshIds, EarlyDeleteIgnored, UnrelatedUndo, ArrivalOrder, NeverCutOff] {
+    use Mutant::{ArrivalOrder, BareUndoIgnored, EarlyDeleteIgnored, FreshIds, NeverCutOff, UnrelatedUndo};
+    for mutant in [FreshIds, EarlyDeleteIgnored, UnrelatedUndo, BareUndoIgnored, ArrivalOrder, NeverCutOff] {
         let caught = (0..SEEDS).find(|seed| simulate(*seed, Some(mutant)).is_err());
         println!("{mutant:?}: seed {caught:?}");
         assert!(caught.is_some(), "{mutant:?} survives");

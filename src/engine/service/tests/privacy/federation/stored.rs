@@ -1,6 +1,6 @@
-//! The rows of a store that has federated, as version 11 wrote them.
+//! The rows of a store that has federated, as versions 11 and 12 wrote them.
 //!
-//! The store of a real site would hold its private key, so `tests/formats/disk-11.txt` has the rows of [`record`] instead.
+//! The store of a real site would hold its private key, so the fixtures have the rows of a test's host instead.
 
 use data_encoding::HEXLOWER;
 
@@ -16,15 +16,12 @@ fn long_post() -> RemoteContent {
 #[test]
 #[ignore = "prints a new fixture"]
 fn record() {
-    let mut host = connected();
-    host.store_with(EVE, EVE.note("long", "long"), &long_post());
-    let direct = |draft: &mut RemoteDraft| (draft.visibility, draft.mentions) = (Visibility::Direct, vec![user(BOB)]);
-    host.store(FAY, "direct", direct);
-    host.store(FAY, "old", |draft| draft.backdated = Some(Wall(NOW - DAY)));
-    host.store(FAY, "old", |draft| (draft.text, draft.post.updated) = (text("edited"), Some(Wall(NOW))));
-    host.receive(FAY, Received::Delete(FAY.url("deleted")));
-    let post = host.publish(ANN, new_post(Visibility::Private, "waiting"));
-    host.receive(EVE, Received::Toggle(EVE.url("like"), Toggle::Like(post)));
+    let mut host = Host { rows: rows_of_version_11(), requests: 1_000, ..Host::new("a", NOW + DAY) };
+    host.write(Write::RaiseVersion(limits::VERSION_12));
+    super::expiry::expire(&mut host);
+    host.store(EVE, "new", |_| {});
+    host.receive(EVE, Received::Undo(EVE.url("like"), None));
+    host.write(Write::Truncate(host.store_state().vector));
     for table in Table::ALL {
         for (key, value) in host.rows.table(table) {
             println!("{table:?} {} {}", HEXLOWER.encode(&key), HEXLOWER.encode(&value));
@@ -32,15 +29,23 @@ fn record() {
     }
 }
 
-#[test]
-fn a_store_of_version_11_keeps_its_remote_posts_and_its_outbox() {
+pub(super) fn rows_of_version_11() -> Tables {
+    parse(include_str!("../../../../../../tests/formats/disk-11.txt"))
+}
+
+fn parse(fixture: &str) -> Tables {
     let mut rows = Tables::default();
-    for line in include_str!("../../../../../../tests/formats/disk-11.txt").lines() {
+    for line in fixture.lines() {
         let [table, key, value] = line.split(' ').collect::<Vec<_>>()[..] else { panic!("{line}") };
         let table = Table::ALL.into_iter().find(|one| format!("{one:?}") == table).unwrap();
         rows.put(table, &HEXLOWER.decode(key.as_bytes()).unwrap(), &HEXLOWER.decode(value.as_bytes()).unwrap());
     }
-    let mut stored = Host { rows, ..Host::new("a", NOW + DAY) };
+    rows
+}
+
+#[test]
+fn a_store_of_version_11_keeps_its_remote_posts_and_its_outbox() {
+    let mut stored = Host { rows: rows_of_version_11(), ..Host::new("a", NOW + DAY) };
     let replica = current("b", Some(&stored));
     assert_eq!(stored.store_state().digest, replica.store_state().digest);
     assert_eq!(counts::verify(&stored.rows), Some(Vec::new()));
@@ -57,4 +62,19 @@ fn a_store_of_version_11_keeps_its_remote_posts_and_its_outbox() {
         let [(_, waiting)] = &host.outbox()[..] else { panic!() };
         assert_eq!(host.inboxes(waiting), [EVE.url("inbox")]);
     }
+}
+
+#[test]
+fn a_store_of_version_12_keeps_what_it_has_erased_and_undone() {
+    let rows = parse(include_str!("../../../../../../tests/formats/disk-12.txt"));
+    let mut stored = Host { rows, requests: 2_000, ..Host::new("a", NOW + 4 * DAY) };
+    stored.apply(&snapshot_parts(&Host { rows: rows_of_version_11(), ..Host::new("a", NOW) }));
+    stored
+        .receive(EVE, Received::Toggle(EVE.url("like"), Toggle::Like(stored.views(ANN, Timeline::Home)[0].post_id())));
+    assert_eq!(stored.sees(CAT, Timeline::Remote), ["new"]);
+    assert_eq!(stored.notifiers(ANN), [(NotificationKind::Follow, EVE.handle())]);
+    assert_eq!(stored.notifiers(BOB), [(NotificationKind::Mention, FAY.handle())]);
+    super::expiry::expire(&mut stored);
+    assert!(stored.sees(CAT, Timeline::Remote).is_empty());
+    assert_eq!(counts::verify(&stored.rows), Some(Vec::new()));
 }

@@ -1,0 +1,143 @@
+//! Undos and votes that arrive in any order, and on different sides of a partition.
+
+use super::*;
+use crate::social::model::poll::Poll;
+use crate::social::tables::{records, remote};
+
+/// Ann's post, and each toggle of Fay's with its record.
+fn toggles(host: &mut Host) -> [(Toggle, Collection, RecordKey); 4] {
+    let post = host.publish(ANN, NewPost::new(text("hello")));
+    host.drain();
+    [
+        (Toggle::Like(post.clone()), Collection::Like, RecordKey::Post(post.clone())),
+        (Toggle::Boost(post.clone()), Collection::Boost, RecordKey::Post(post)),
+        (Toggle::Block(user(ANN)), Collection::Block, RecordKey::Account(user(ANN))),
+        (Toggle::Follow(user(ANN)), Collection::Follow, RecordKey::Account(user(ANN))),
+    ]
+}
+
+/// Lets Fay's activities arrive: `a` and `b` turn a toggle on, `A` and `B` undo those, and `1` undoes `a` by its URI alone.
+fn arrive(host: &mut Host, toggle: &Toggle, order: &str) {
+    for step in order.chars() {
+        let uri = FAY.url(&step.to_lowercase().to_string());
+        host.receive(
+            FAY,
+            match step {
+                '1' => Received::Undo(FAY.url("a"), None),
+                'a'..='z' => Received::Toggle(uri, toggle.clone()),
+                _ => Received::Undo(uri, Some(toggle.clone())),
+            },
+        );
+    }
+}
+
+fn is_on(host: &Host, (_, collection, key): &(Toggle, Collection, RecordKey)) -> bool {
+    records::is_on(&host.rows, FAY.id(), *collection, key)
+}
+
+/// The follow that a waiting `Reject` names.
+fn rejected(host: &Host) -> Option<String> {
+    host.outbox().iter().find(|(_, outgoing)| outgoing.activity == Activity::Reject)?;
+    remote::value(&host.rows, FAY.id(), Collection::FollowActivity, &RecordKey::Account(user(ANN))).get()
+}
+
+#[test]
+fn a_late_undo_does_not_end_the_next_activity() {
+    let mut first = connected();
+    for one in toggles(&mut first) {
+        for order in ["aAb", "abA", "Aab", "Aba", "bAa", "baA", "a1b", "ab1", "1ab", "1ba", "b1a", "ba1", "aAbAa"] {
+            let mut host = current("b", Some(&first));
+            arrive(&mut host, &one.0, order);
+            // This order cannot be told from a repeated follow that is undone.
+            let is_rejected = one.1 == Collection::Follow && order.starts_with("ba");
+            let expected = (!is_rejected, is_rejected.then(|| FAY.url("b")));
+            assert_eq!((is_on(&host, &one), rejected(&host)), expected, "{:?} {order}", one.1);
+            arrive(&mut host, &one.0, "B");
+            assert!(!is_on(&host, &one), "{:?} {order}", one.1);
+        }
+    }
+}
+
+#[test]
+fn an_undo_with_an_unknown_id_ends_the_toggle_each_time() {
+    let mut host = connected();
+    for one in toggles(&mut host) {
+        let mut host = current("b", Some(&host));
+        for order in ["aX", "bX", "cdX"] {
+            arrive(&mut host, &one.0, order);
+            assert!(!is_on(&host, &one), "{:?} {order}", one.1);
+        }
+        assert_eq!(rejected(&host), None);
+    }
+}
+
+#[test]
+fn the_sides_of_a_partition_agree_on_what_is_undone() {
+    let mut first = connected();
+    for one in toggles(&mut first) {
+        for (left, right, expected) in [("a", "1", false), ("A", "a", false), ("ab", "A", true), ("ab", "1", true)] {
+            for by_snapshot in [false, true] {
+                let [mut one_side, mut other] = ["b", "c"].map(|name| current(name, Some(&first)));
+                arrive(&mut one_side, &one.0, left);
+                other.wall.0 += 1_000_000;
+                arrive(&mut other, &one.0, right);
+                if by_snapshot {
+                    let parts = [snapshot_parts(&one_side), snapshot_parts(&other)];
+                    other.apply(&parts[0]);
+                    one_side.apply(&parts[1]);
+                } else {
+                    other.pull(&one_side);
+                }
+                assert_eq!(is_on(&other, &one), expected, "{:?}: {left} and {right}", one.1);
+                merge(&mut one_side, &mut other);
+                assert_eq!(is_on(&one_side, &one), expected, "{:?}: {left} and {right}", one.1);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_new_host_corrects_nothing_while_its_snapshot_lacks_an_undo() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    arrive(&mut host, &follow.0, "a1");
+    let mut new = current("b", None);
+    new.apply(&snapshot_parts(&host));
+    assert_eq!(new.store_state().digest, host.store_state().digest);
+    assert!(!is_on(&new, &follow));
+}
+
+#[test]
+fn a_removed_follower_stays_removed_when_an_undo_is_explained() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    arrive(&mut host, &follow.0, "b");
+    host.run(ANN, Operation::RemoveFollower(FAY.handle()));
+    arrive(&mut host, &follow.0, "Aab");
+    assert!(!is_on(&host, &follow));
+}
+
+#[test]
+fn the_choices_of_a_vote_count_from_both_sides_of_a_partition() {
+    let mut host = connected();
+    let poll = Poll { multiple: true, ..Poll::new(&["a", "b", "c"].map(String::from), 600) };
+    let post = host.publish(ANN, NewPost { poll: Some(Box::new(poll)), ..NewPost::new(text("which?")) });
+    let mut other = current("b", Some(&host));
+    for (host, option) in [(&mut host, "a"), (&mut other, "c")] {
+        host.receive(FAY, Received::Vote(FAY.url(option), post.clone(), option.into()));
+    }
+    merge(&mut host, &mut other);
+    let poll = other.view(ANN, &post).unwrap().details.poll.unwrap();
+    assert_eq!((poll.counts, poll.voters), (Some(vec![1, 0, 1]), 1));
+}
+
+#[test]
+fn a_reject_that_still_waits_does_not_end_the_next_follow() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    arrive(&mut host, &follow.0, "baA");
+    let (_, reject) = host.outbox().into_iter().find(|(_, one)| one.activity == Activity::Reject).unwrap();
+    assert_eq!(host.inboxes(&reject), [FAY.url("inbox")]);
+    arrive(&mut host, &follow.0, "c");
+    assert!(is_on(&host, &follow) && host.inboxes(&reject).is_empty());
+}

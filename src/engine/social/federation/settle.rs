@@ -1,0 +1,153 @@
+//! Makes a remote account's likes, boosts, follows, blocks and votes agree with its activities (P14).
+//!
+//! A record's latest write wins, but activities arrive in any order, and on different sides of a partition. So the inbox
+//! only stores what has arrived. Whenever a host gains such a request, from a gateway or from another host, it computes the
+//! record's value from all that it knows, and writes a correction if that differs. Corrections are no input to this, so
+//! they end once hosts hold the same activities.
+
+use std::collections::BTreeSet;
+
+use crate::replica::commit::Commit;
+use crate::replica::fork::Conflict;
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::social::implied::{self, Implied};
+use crate::social::model::activity_id::{self, Purpose};
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::{Activity, Outgoing};
+use crate::social::model::payload::Payload;
+use crate::social::model::poll::Vote;
+use crate::social::model::record::{Record, RecordKey, Value, key_of};
+use crate::social::posts::polls;
+use crate::social::tables::names;
+use crate::social::tables::records::{self, RecordRow};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// The prefix in Meta of the records that wait for the end of a snapshot; the owner and the subject follow.
+const WAITING: &[u8] = b"q";
+
+/// The writes of a record, the newest first.
+type Writes = [(Timestamp, RecordRow)];
+
+/// What a record needs.
+enum Correction {
+    Value(Value),
+    /// The end of a follow, although the activity with this key is not undone.
+    Rejection(UserId),
+}
+
+/// Corrects the records that these requests have a bearing on.
+pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
+    let mut records = BTreeSet::new();
+    for Conflict { user, request, subject } in conflicts.iter().filter(|one| names::is_remote(&commit.rows, one.user)) {
+        let ids = activity_id::parse(request).map(|(_, key)| [Purpose::Activity.id(key), Purpose::Undo.id(key)]);
+        let related = ids.iter().flatten().filter_map(|id| RequestRow::<Payload>::get(&commit.rows, *user, id));
+        records.extend(related.map(|row| row.subject).chain([subject.clone()]).map(|subject| (*user, subject)));
+    }
+    let key = |(user, subject): &(UserId, Vec<u8>)| [WAITING, &user.0, subject].concat();
+    // During a snapshot, a record may lack some of its activities.
+    if !commit.is_whole() {
+        records.retain(|(user, subject)| correction(&commit.rows, *user, subject).is_some());
+        return records.iter().for_each(|record| commit.rows.put(Table::Meta, &key(record), &[]));
+    }
+    let mut waiting = Vec::new();
+    commit.rows.ascend(Table::Meta, WAITING, &keys::end(WAITING), &mut |key, _| {
+        waiting.extend(key[WAITING.len()..].split_first_chunk().map(|(user, rest)| (UserId(*user), rest.to_vec())));
+        Walk::On
+    });
+    waiting.iter().for_each(|record| commit.rows.delete(Table::Meta, &key(record)));
+    for (user, subject) in records.into_iter().chain(waiting) {
+        if let Err(error) = correct(commit, user, &subject) {
+            tracing::warn!(error, "cannot correct a record of a remote account");
+        }
+    }
+}
+
+fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Result<(), String> {
+    let Some(((at, last), correction)) = correction(&commit.rows, user, subject) else { return Ok(()) };
+    // Hosts that make the same correction make one request.
+    let key = |value: &Value| key_of(rows::encode(&(subject, at, &last.cause.request, value)));
+    let (id, value) = match correction {
+        Correction::Value(value) => (Purpose::Correction.id(key(&value)), value),
+        Correction::Rejection(follow) => {
+            reject(commit, user, &last.record.key, follow)?;
+            (Purpose::Rejection.id(key(&Value::Off)), Value::Off)
+        }
+    };
+    commit.create_own(user, id, Payload::Record(Record { value, ..last.record }))
+}
+
+/// Tells the follower's server that the follow with this key has ended.
+fn reject(commit: &mut Commit<'_, Payload>, follower: UserId, key: &RecordKey, follow: UserId) -> Result<(), String> {
+    let (RecordKey::Account(actor), Some(next)) = (key, commit.next_id()) else { return Ok(()) };
+    let mut uris = records::history(&commit.rows, follower, Collection::FollowActivity, key).into_iter();
+    if let Some((_, value)) = uris.find(|(_, uri)| uri.get::<String>().is_some_and(|uri| key_of(uri) == follow)) {
+        let record = Record { collection: Collection::FollowActivity, key: key.clone(), value };
+        commit.create_own(
+            follower,
+            implied::timed_id(commit.wall, key_of(rows::encode(&next))),
+            Payload::Record(record),
+        )?;
+    }
+    let (activity, to, written) = (Activity::Reject, vec![follower], commit.wall);
+    let outgoing = Outgoing { actor: *actor, activity, to, to_followers: false, written, servers: None };
+    let Implied { owner, request, payload } = implied::outbox_record((next, commit.meta().hlc), 0, &outgoing);
+    commit.create_own(owner, request, payload)
+}
+
+/// The last write of a record, and what must follow it.
+fn correction(rows: &dyn Rows, user: UserId, subject: &[u8]) -> Option<((Timestamp, RecordRow), Correction)> {
+    let collection = rows::decode_first::<Collection>(subject).filter(|one| one.is_set_by_activities())?;
+    let writes = records::newest_writes(rows, user, subject, limits::REMOTE_WRITES_SETTLED);
+    let last = writes.first()?.clone();
+    let value = if collection == Collection::Vote {
+        Value::of(&all_choices(rows, &writes)?)
+    } else {
+        let activities = activities(rows, user, &writes);
+        match activities.iter().position(|(_, is_undone)| !is_undone) {
+            None => Value::Off,
+            // Servers repeat a follow under a new id, and undo only the last. That looks like an old follow that arrives
+            // late and is then undone. Private posts must not go to a former follower, so the follow ends in both cases.
+            Some(index) if index > 0 && collection == Collection::Follow => {
+                return Some((last, Correction::Rejection(activities[index].0)));
+            }
+            Some(_) => Value::On,
+        }
+    };
+    (value != last.1.record.value).then_some((last, Correction::Value(value)))
+}
+
+/// The keys of the activities that have turned a toggle on, the newest first, and whether each is undone.
+///
+/// They are those after the last write that has ended all earlier ones: the removal of a follower, or the undo of an
+/// activity that never arrived. Some servers name another id in an undo than the activity had.
+fn activities(rows: &dyn Rows, user: UserId, writes: &Writes) -> Vec<(UserId, bool)> {
+    let request = |purpose: Purpose, key| RequestRow::<Payload>::get(rows, user, &purpose.id(key));
+    // Version 11 stored an early undo under the id of its activity.
+    let has_rival = |row: RequestRow<Payload>| row.entries.windows(2).any(|pair| pair[0].content != pair[1].content);
+    let is_undone =
+        |key| request(Purpose::Undo, key).is_some() || request(Purpose::Activity, key).is_some_and(has_rival);
+    let mut found = Vec::new();
+    for (_, write) in writes {
+        match (activity_id::parse(&write.cause.request), write.is_on()) {
+            (Some((Purpose::Correction, _)), _) => {}
+            (Some((Purpose::Undo, key)), false) if request(Purpose::Activity, key).is_some() => {}
+            (_, false) => break,
+            (Some((_, key)), true) => found.push((key, is_undone(key))),
+            (None, true) => found.push((UserId::NOBODY, false)),
+        }
+    }
+    found
+}
+
+/// Every choice that an account has sent for a poll that allows several.
+fn all_choices(rows: &dyn Rows, writes: &Writes) -> Option<Vote> {
+    let Record { key: RecordKey::Post(post), value, .. } = &writes.first()?.1.record else { return None };
+    let poll = value.get::<Vote>()?.poll;
+    polls::find(rows, post).filter(|(current, _)| current.multiple && current.fingerprint() == poll)?;
+    let votes =
+        writes.iter().filter_map(|(_, write)| write.record.value.get::<Vote>()).filter(|vote| vote.poll == poll);
+    Some(Vote { poll, choices: BTreeSet::from_iter(votes.flat_map(|vote| vote.choices)).into_iter().collect() })
+}
