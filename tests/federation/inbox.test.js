@@ -143,6 +143,36 @@ const CHECKS = {
     await ann.counts(own, [0, 1, 0]);
   },
 
+  async "a late Undo does not end the next like or follow"(world) {
+    const { ann, peer } = world;
+    const [own, una] = [await ann.post("liked twice"), peer.actor("una")];
+    for (const [type, object] of Object.entries({ Like: own.uri, Follow: ann.uri })) {
+      const [first, second] = [una.activity(type, object), una.activity(type, object)];
+      for (const activity of [first, second, una.activity("Undo", first)]) await deliver(una, activity);
+    }
+    await settle(world);
+    await ann.counts(own, [0, 1, 0]);
+    await ann.post("for followers", { visibility: "private" });
+    await present(() => peer.received.find((activity) => activity.object?.content?.includes("for followers")));
+  },
+
+  async "a collection that redirects to another server cannot forge posts"({ ann, peer, neighbour }) {
+    const open = async (name, server) => {
+      const outbox = `${peer.origin}/outboxes/${name}`;
+      const [actor, id] = [peer.actor(name, { outbox }), `${server.origin}/moved/${name}`];
+      server.publish({ id, type: "OrderedCollection", orderedItems: [actor.note("embedded")] });
+      peer.documents.set(outbox, new URL(id));
+      const account = await present(() => ann.resolve("accounts", `@${actor.handle}`));
+      const statuses = () => ann.get(`accounts/${account.id}/statuses`);
+      await statuses();
+      await present(() => server.fetched.find((url) => url === id));
+      return async () => (await statuses()).length;
+    };
+    const [forged, honest] = [await open("vic", neighbour), await open("wes", peer)];
+    await until(honest, 1);
+    assert.equal(await forged(), 0);
+  },
+
   async "a boost may name a web page, and its Undo may be incomplete or come first"(world) {
     const { ann, pat, neighbour } = world;
     const boosted = async () => (await ann.home()).flatMap((status) => status.reblog?.uri ?? []);

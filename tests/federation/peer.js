@@ -49,7 +49,7 @@ export async function post(url, body, headers, gateway) {
 }
 
 export class Peer {
-  /** The documents that it serves, by URL. */
+  /** The documents that it serves, by URL. A `URL` among them is a redirect. */
   documents = new Map();
   /** The URLs that were fetched, and the activities that were delivered. */
   fetched = [];
@@ -75,6 +75,7 @@ export class Peer {
     const url = new URL(request.url, this.origin);
     const document = this.documents.get(url.searchParams.get("resource") ?? url.href);
     this.fetched.push(url.href);
+    if (document instanceof URL) return response.writeHead(302, { location: document.href }).end();
     response.writeHead(document ? 200 : 404, { "content-type": MEDIA_TYPE }).end(JSON.stringify(document));
   }
 
