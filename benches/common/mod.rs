@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 /// The reference topology, whose ports are replaced.
 const LENSS: &str = include_str!("../../topology/lenss.toml");
 
-/// Writes the reference topology into a folder: without doors, with the ten ports after this one, and with further settings.
+/// Writes the reference topology into a folder: without gateways, with the ten ports after this one, and with further settings.
 pub(crate) fn lay_topology(folder: &Path, port: u16, settings: &str) -> PathBuf {
     let mut text = LENSS.replace("\"../", "\"");
     for number in 1..=10_u16 {

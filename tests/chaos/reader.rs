@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use gaggle_testkit::processes::load::{author_name, is_missing_something, wait_shown};
-use gaggle_testkit::processes::{Cluster, HOSTS, History, Person};
+use gaggle_testkit::processes::{Cluster, HOSTS, History, User};
 
 const READERS: usize = 2;
 /// Between two looks.
@@ -48,7 +48,7 @@ impl Readers {
 async fn read_until(stop: CancellationToken, options: ClientOptions, reader: usize, authors: usize) -> usize {
     let mut judged = 0;
     for name in (0..).map(|number| format!("reader-{reader}-{number}")) {
-        let person = Person::login_with(options.clone(), &name).await;
+        let person = User::login_with(options.clone(), &name).await;
         let mut notices = person.client.notices();
         // The newest post of each author that this person has seen.
         let mut known = BTreeMap::<String, usize>::new();
@@ -108,11 +108,11 @@ async fn read_at(host: &str, options: ClientOptions, seen: SessionToken, whose: 
 }
 
 /// Every host must come to show each author's posts.
-pub(crate) async fn check_hosts(cluster: &Cluster, history: &History, authors: &[Person]) {
+pub(crate) async fn check_hosts(cluster: &Cluster, history: &History, authors: &[User]) {
     cluster.wait_converged(&history.vector()).await;
     for host in HOSTS {
         let reader = authors[0].again_at(cluster, host).await;
-        for Person { name, .. } in authors {
+        for User { name, .. } in authors {
             let theirs = History(history.0.iter().filter(|record| record.author == *name).cloned().collect());
             wait_shown(&theirs, host, async || all_posts(&reader.client, name).await).await;
         }

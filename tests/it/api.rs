@@ -158,7 +158,7 @@ fn check_deleted_question(ann: &App) {
 /// Everybody's posts are shown without answers to others, which few understand. Who goes on with an own post does not answer anybody.
 fn check_everybody(ann: &App, bob: &App) {
     let question = ann.post("who has time?");
-    let told = ann.stream(&ann.doors[0], "public", &[]).unwrap();
+    let told = ann.stream(&ann.gateways[0], "public", &[]).unwrap();
     answer(bob, &question, "I have");
     answer(ann, &question, "tonight");
     assert_eq!(contents(&bob.get("/api/v1/timelines/public?limit=2")), ["<p>tonight</p>", "<p>who has time?</p>"]);
@@ -233,7 +233,7 @@ fn check_followers(ann: &App, others: [&App; 2]) {
     for other in others {
         other.call("POST", &format!("/api/v1/accounts/{}/follow", ann.id), "", &Value::Null);
     }
-    let path = format!("http://{}/api/v1/accounts/{}/followers?limit=1", ann.doors[0], ann.id);
+    let path = format!("http://{}/api/v1/accounts/{}/followers?limit=1", ann.gateways[0], ann.id);
     let answer = ureq::get(path).call().unwrap();
     let links = answer.headers()["link"].to_str().unwrap();
     assert!(links.contains("rel=\"next\"") && links.contains("rel=\"prev\""), "{links}");
@@ -241,16 +241,16 @@ fn check_followers(ann: &App, others: [&App; 2]) {
     assert_eq!(ureq::get(before).call().unwrap().into_body().read_to_string().unwrap(), "[]");
 }
 
-/// Some proxies send each request to another door.
+/// Some proxies send each request to another gateway.
 fn check_doors(ann: &App) {
     let mut elsewhere = ann.clone();
-    elsewhere.doors.rotate_left(1);
+    elsewhere.gateways.rotate_left(1);
     let mut late = 0;
     for number in 0..30 {
-        let id = text(&ann.post(&format!("door {number}"))["id"]);
+        let id = text(&ann.post(&format!("gateway {number}"))["id"]);
         let (path, asked) = (format!("/api/v1/statuses/{id}"), Instant::now());
         let (status, answer) = elsewhere.ask("GET", &path, "");
-        // A door waits only so long for a slow host.
+        // A gateway waits only so long for a slow host.
         let has_waited = status == 404 && asked.elapsed() >= gaggle::limits::TOKEN_WAIT;
         assert!(answer["id"] == id || has_waited, "{status}: {answer}");
         late += usize::from(has_waited);
@@ -298,7 +298,7 @@ fn check_notifications(ann: &App, others: [&App; 2]) {
 fn check_stream(ann: &App) {
     let accept = ("accept", "text/event-stream");
     for (headers, expected) in [(&[][..], &["event", "data"][..]), (&[accept], &["event", "data", "id"])] {
-        let lines = ann.stream(&ann.doors[0], "user", headers).unwrap();
+        let lines = ann.stream(&ann.gateways[0], "user", headers).unwrap();
         ann.post(&format!("{} lines", expected.len()));
         let lines =
             lines.map(Result::unwrap).skip_while(|line| !line.starts_with("event")).take_while(|line| !line.is_empty());
@@ -311,13 +311,13 @@ fn check_service(ann: &App) {
     check("the service", &ann.get("/api/v2/instance"), INSTANCE);
     check("the service, as it was", &ann.get("/api/v1/instance"), FIRST_INSTANCE);
     // Phanpy and others look there for the name of the service, before anything else.
-    let meta = ureq::get(format!("http://{}/.well-known/host-meta", ann.doors[0])).call().unwrap();
+    let meta = ureq::get(format!("http://{}/.well-known/host-meta", ann.gateways[0])).call().unwrap();
     let meta = meta.into_body().read_to_string().unwrap();
     let link =
-        format!("<Link rel=\"lrdd\" template=\"http://{}/.well-known/webfinger?resource={{uri}}\"/>", ann.doors[0]);
+        format!("<Link rel=\"lrdd\" template=\"http://{}/.well-known/webfinger?resource={{uri}}\"/>", ann.gateways[0]);
     assert!(meta.contains(&link), "{meta}");
-    let finger = format!("/.well-known/webfinger?resource=acct:{}@{}", ann.name, ann.doors[0]);
-    assert_eq!(ann.get(&finger)["links"][0]["href"], format!("http://{}/@{}", ann.doors[0], ann.name));
+    let finger = format!("/.well-known/webfinger?resource=acct:{}@{}", ann.name, ann.gateways[0]);
+    assert_eq!(ann.get(&finger)["links"][0]["href"], format!("http://{}/@{}", ann.gateways[0], ann.name));
     // The token of a person says which app has it.
     let app = json!({"client_name": "tea", "redirect_uris": ["urn:x"], "scopes": "read write"}).to_string();
     let (_, app) = ann.ask("POST", "/api/v1/apps", &app);
@@ -365,7 +365,7 @@ fn check_scopes(ann: &App) {
 
 /// The cookie of a browser in which somebody logs in.
 fn log_in(who: &App) -> String {
-    let address = format!("http://{}", who.doors[0]);
+    let address = format!("http://{}", who.gateways[0]);
     let login = json!({"username": who.name, "password": "correct horse"}).to_string();
     let answer = ureq::post(format!("{address}/login")).header("origin", &address).content_type("application/json");
     let cookie = answer.send(login).unwrap().headers()["set-cookie"].to_str().unwrap().to_owned();
@@ -374,7 +374,7 @@ fn log_in(who: &App) -> String {
 
 /// Who uses the page stays logged in. An app's token becomes no cookie.
 fn check_cookie(ann: &App) {
-    let (address, cookie) = (format!("http://{}/api/v1/accounts/verify_credentials", ann.doors[0]), log_in(ann));
+    let (address, cookie) = (format!("http://{}/api/v1/accounts/verify_credentials", ann.gateways[0]), log_in(ann));
     let renewed = |name, value: &str| {
         ureq::get(&address).header(name, value).call().unwrap().headers().get("set-cookie").cloned()
     };
@@ -389,18 +389,18 @@ fn check_cookie(ann: &App) {
 }
 
 /// Nobody looks like lena by a capital i, least of all where people log in.
-fn check_capitals(doors: Vec<String>) {
-    let iena = App::register(doors, "Iena");
+fn check_capitals(gateways: Vec<String>) {
+    let iena = App::register(gateways, "Iena");
     let app = json!({"client_name": "tea", "redirect_uris": ["urn:x"], "scopes": "read"}).to_string();
     let (_, app) = iena.ask("POST", "/api/v1/apps", &app);
     let authorize = format!("/oauth/authorize?redirect_uri=urn:x&client_id={}", text(&app["client_id"]));
-    let finger = format!("/.well-known/webfinger?resource=acct:Iena@{}", iena.doors[0]);
+    let finger = format!("/.well-known/webfinger?resource=acct:Iena@{}", iena.gateways[0]);
     for (path, cookie, name) in [
         (finger.as_str(), "", "acct:iena@"),
         ("/login?username=Iena&code=x", "", "Log in as @iena"),
         (&authorize, &log_in(&iena), "Logged in as <b>iena</b>"),
     ] {
-        let answer = ureq::get(format!("http://{}{path}", iena.doors[0])).header("cookie", cookie).call().unwrap();
+        let answer = ureq::get(format!("http://{}{path}", iena.gateways[0])).header("cookie", cookie).call().unwrap();
         let answer = answer.into_body().read_to_string().unwrap();
         assert!(answer.contains(name) && !answer.contains("Iena"), "{path}: {answer}");
     }
@@ -408,7 +408,7 @@ fn check_capitals(doors: Vec<String>) {
 
 /// People see in a browser which apps have access.
 fn check_access(ann: &App) {
-    let address = format!("http://{}", ann.doors[0]);
+    let address = format!("http://{}", ann.gateways[0]);
     let cookie = log_in(ann);
     let mut answer = ureq::get(format!("{address}/api/gaggle/access")).header("cookie", cookie).call().unwrap();
     let access: Value = serde_json::from_str(&answer.body_mut().read_to_string().unwrap()).unwrap();
@@ -488,7 +488,7 @@ fn check_files(ann: &App) {
         ("POST", "/api/v2/media", "type of file"),
         ("PATCH", "/api/v1/accounts/update_credentials", "cannot be a file"),
     ] {
-        let request = ureq::http::Request::builder().method(method).uri(format!("http://{}{path}", ann.doors[0]));
+        let request = ureq::http::Request::builder().method(method).uri(format!("http://{}{path}", ann.gateways[0]));
         let request = request.header("authorization", format!("Bearer {}", ann.token));
         let request = request.header("content-type", "multipart/form-data; boundary=x").body(picture.clone());
         let answer = agent.run(request.unwrap());
@@ -500,9 +500,9 @@ fn check_files(ann: &App) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn answers_are_as_apps_expect_them() {
     let cluster = Cluster::start(Ups::One).await;
-    let doors = cluster.doors().to_vec();
+    let gateways = cluster.gateways().to_vec();
     tokio::task::block_in_place(|| {
-        let [ann, bob, carl] = ["ann", "bob", "carl"].map(|name| App::register(doors.clone(), name));
+        let [ann, bob, carl] = ["ann", "bob", "carl"].map(|name| App::register(gateways.clone(), name));
         check_people(&ann, &bob);
         check_posts(&ann, &bob);
         check_edits(&ann);
@@ -526,6 +526,6 @@ async fn answers_are_as_apps_expect_them() {
         check_repeated(&ann, &bob);
         check_crowd(&ann, &bob);
         check_markers(&ann);
-        check_capitals(doors);
+        check_capitals(gateways);
     });
 }

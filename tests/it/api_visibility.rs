@@ -26,7 +26,7 @@ type Lines = Box<dyn Iterator<Item = std::io::Result<String>>>;
 /// Runs a test with users who are all on one gateway, once the cluster accepts private posts.
 async fn with_users<const N: usize>(names: [&str; N], test: impl FnOnce([App; N], App)) {
     let cluster = Cluster::start(Ups::One).await;
-    let gateways = vec![cluster.doors()[0].clone()];
+    let gateways = vec![cluster.gateways()[0].clone()];
     tokio::task::block_in_place(|| {
         let users = names.map(|name| App::register(gateways.clone(), name));
         // A new cluster enables the feature when every process has reported its version.
@@ -68,7 +68,7 @@ fn each(list: &Value, key: &str) -> Vec<String> {
 }
 
 fn open(user: &App, stream: &str) -> Lines {
-    Box::new(user.stream(&user.doors[0], stream, &[]).unwrap())
+    Box::new(user.stream(&user.gateways[0], stream, &[]).unwrap())
 }
 
 /// Everything that a stream delivers up to and including the line with this text.
@@ -84,11 +84,11 @@ fn read_until(lines: &mut Lines, end: &str) -> String {
 
 /// Opens a WebSocket with these streams, and waits until each has started. A "line" is the text of one frame.
 fn open_socket(user: &App, streams: &[&str]) -> Lines {
-    let mut socket = TcpStream::connect(&user.doors[0]).unwrap();
+    let mut socket = TcpStream::connect(&user.gateways[0]).unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     let upgrade = "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\n\
                    sec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==";
-    let (host, token) = (&user.doors[0], &user.token);
+    let (host, token) = (&user.gateways[0], &user.token);
     write!(socket, "GET /api/v1/streaming?access_token={token} HTTP/1.1\r\nhost: {host}\r\n{upgrade}\r\n\r\n").unwrap();
     let mut reader = BufReader::new(socket.try_clone().unwrap());
     let head: Vec<String> = reader.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
@@ -160,7 +160,7 @@ impl Secret {
             let others = [
                 ("POST", "/api/v1/statuses".to_owned()),
                 ("GET", format!("/api/v1/statuses?id[]={id}")),
-                ("GET", format!("/api/v2/search?resolve=true&q=http://{}/@ann/{id}", outsider.doors[0])),
+                ("GET", format!("/api/v2/search?resolve=true&q=http://{}/@ann/{id}", outsider.gateways[0])),
                 ("GET", format!("/api/v1/notifications/{id}")),
                 ("GET", format!("/api/v2/notifications/ungrouped-{id}")),
             ];
@@ -401,10 +401,10 @@ fn check_permanent_ids(ann: &App, bob: &App) {
     let status = ann.post("permanent");
     let (id, slug) = (text(&status["id"]), slug(&status));
     assert!(slug.parse::<u64>().is_err() && !text(&status["uri"]).contains("@ann"), "{status}");
-    assert_eq!(status["url"], format!("http://{}/@ann/{id}", ann.doors[0]), "clients parse the id out of it");
+    assert_eq!(status["url"], format!("http://{}/@ann/{id}", ann.gateways[0]), "clients parse the id out of it");
     assert_eq!(bob.get(&format!("/api/v1/statuses/{slug}"))["id"], id);
     assert_eq!(post(bob, "public", "a reply", &json!({"id": slug}))["in_reply_to_id"], id);
-    for link in [text(&status["url"]), text(&status["uri"]), format!("http://{}/@ann/{slug}", ann.doors[0])] {
+    for link in [text(&status["url"]), text(&status["uri"]), format!("http://{}/@ann/{slug}", ann.gateways[0])] {
         assert_eq!(each(&bob.get(&format!("/api/v2/search?q={link}"))["statuses"], "id"), [id.as_str()], "{link}");
     }
     let found = bob.get(&format!("/api/v2/search?q={}", text(&status["account"]["uri"])));
@@ -489,7 +489,7 @@ async fn a_new_gateway_works_with_old_processes() {
     });
     cluster.wait("healthy", |status| status.is_healthy()).await;
     tokio::task::block_in_place(|| {
-        let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![cluster.doors()[0].clone()], name));
+        let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![cluster.gateways()[0].clone()], name));
         check_released_features(&ann, &bob);
         crate::api_routes::check_fallbacks(&ann, &bob);
         for (method, path, body) in [

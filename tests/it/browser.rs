@@ -39,7 +39,7 @@ mod silence;
 
 const PASSWORD: &str = "correct horse";
 
-/// The way from a browser to the doors.
+/// The way from a browser to the gateways.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Network {
     Cut,
@@ -55,8 +55,8 @@ struct Page {
 
 impl Page {
     /// Registers the name as an ordinary user, even if it is the first, and closes the welcome.
-    fn register(driver: &Driver, door: &str, name: &'static str, password: &str) -> Self {
-        let page = Self::sign_up(driver, door, name, password);
+    fn register(driver: &Driver, gateway: &str, name: &'static str, password: &str) -> Self {
+        let page = Self::sign_up(driver, gateway, name, password);
         page.ask("document.querySelector('[data-action=close-welcome]').click()");
         page.ask("document.querySelector('[data-action=decline-offer]')?.click()");
         page.wait_until("!document.querySelector('[data-action=decline-offer]')");
@@ -81,10 +81,10 @@ impl Page {
         page
     }
 
-    /// Opens the page at a door and registers the name.
-    fn sign_up(driver: &Driver, door: &str, name: &'static str, password: &str) -> Self {
+    /// Opens the page at a gateway and registers the name.
+    fn sign_up(driver: &Driver, gateway: &str, name: &'static str, password: &str) -> Self {
         let page = Self::new(driver, name);
-        page.open(&format!("{door}/signup"));
+        page.open(&format!("{gateway}/signup"));
         page.write("[name=username]", name);
         page.write("[name=password]", password);
         page.click("[data-action=register]");
@@ -208,7 +208,7 @@ fn talk(people: [&Page; 2], about: &str, posts: &mut Vec<String>) {
 async fn two_people_talk_in_their_browsers_while_processes_and_a_host_are_killed() {
     let Some(driver) = Driver::start() else { return };
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
-    let [first, second, _] = cluster.doors();
+    let [first, second, _] = cluster.gateways();
     let mut posts = Vec::new();
     let (ann, bob) = tokio::task::block_in_place(|| {
         let ann = Page::register(&driver, &first, "ann", PASSWORD);
@@ -229,12 +229,12 @@ async fn two_people_talk_in_their_browsers_while_processes_and_a_host_are_killed
     let status = cluster.wait("healthy", |status| status.is_healthy()).await;
     signal(status.process("M1").pid, Signal::KILL);
     tokio::task::block_in_place(|| {
-        // Her cookie counts at the next door, too.
+        // Her cookie counts at the next gateway, too.
         ann.open(&second);
-        talk([&ann, &bob], "after the door", &mut posts);
+        talk([&ann, &bob], "after the gateway", &mut posts);
     });
 
-    // The door that came back has found all hosts up, so a host with workers serves it. The doors themselves are on lenss1.
+    // The gateway that came back has found all hosts up, so a host with workers serves it. The gateways themselves are on lenss1.
     cluster.wait("healthy", |status| status.is_healthy()).await;
     tokio::task::block_in_place(|| ann.open(&first));
     let is_serving = |host: &&Host| host.name != "lenss1" && host.sessions > 0;
@@ -255,26 +255,26 @@ async fn in_browser(test: impl FnOnce(&Driver, &str)) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_registered_with_a_name_alone_sets_a_password_to_log_out_and_can_delete_all() {
-    in_browser(|driver, door| {
-        let cat = Page::register(driver, door, "cat", "");
+    in_browser(|driver, gateway| {
+        let cat = Page::register(driver, gateway, "cat", "");
         let log_in = || {
             cat.write(".login [name=username]", "cat");
             cat.write(".login [name=password]", PASSWORD);
             cat.click("[data-action=log-in]");
         };
-        cat.open(&format!("{door}/@cat"));
+        cat.open(&format!("{gateway}/@cat"));
         cat.click(".profile .menu button");
         cat.click("[data-action=logout]");
         cat.write("dialog [name=password]", PASSWORD);
         cat.click("[data-action=set-password]");
         log_in();
         cat.wait_for(".compose-here textarea");
-        cat.open(&format!("{door}/settings"));
+        cat.open(&format!("{gateway}/settings"));
         cat.click("[data-action=leave]");
         log_in();
         cat.post("purr");
         cat.check(&["purr".into()]);
-        cat.open(&format!("{door}/settings"));
+        cat.open(&format!("{gateway}/settings"));
         phone::check_saved(&cat);
         cat.click("[data-action=delete-account]");
         cat.write("dialog [name=current_password]", "wrong");
@@ -292,8 +292,8 @@ async fn whoever_registered_with_a_name_alone_sets_a_password_to_log_out_and_can
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_like_without_a_connection_is_kept_through_a_reload() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.post("hello");
         ann.wait_for("main article [data-action=like]");
         ann.set_network(Network::Cut);
@@ -302,7 +302,7 @@ async fn a_like_without_a_connection_is_kept_through_a_reload() {
         ann.post("later");
         ann.wait_until("document.querySelector('.on-its-way')?.innerText.includes('later')");
         ann.set_network(Network::Whole);
-        ann.open(door);
+        ann.open(gateway);
         ann.check(&["hello".into(), "later".into()]);
         ann.wait_for("main article [data-action=like][aria-pressed=true]");
     })
@@ -311,14 +311,14 @@ async fn a_like_without_a_connection_is_kept_through_a_reload() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn posts_that_were_hidden_come_back_in_their_place() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
-        let bob = Page::register(driver, door, "bob", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        let bob = Page::register(driver, gateway, "bob", PASSWORD);
         ann.act("follow", "bob");
         answer(&bob, "", "first");
         ann.check(&["first".into()]);
         ann.act("mute", "bob");
-        ann.open(door);
+        ann.open(gateway);
         ann.post("second");
         ann.check(&["second".into()]);
         ann.act("unmute", "bob");
@@ -334,15 +334,15 @@ async fn posts_that_were_hidden_come_back_in_their_place() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_logs_out_without_a_connection_is_logged_out_later() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
-        ann.open(&format!("{door}/settings"));
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        ann.open(&format!("{gateway}/settings"));
         ann.wait_for("[data-action=leave]");
         ann.set_network(Network::Cut);
         ann.click("[data-action=leave]");
         ann.wait_until("document.querySelector('.connection')?.innerText.includes('You will be logged out')");
         ann.set_network(Network::Whole);
-        ann.open(door);
+        ann.open(gateway);
         ann.wait_for(".login [name=username]");
     })
     .await;
@@ -350,12 +350,12 @@ async fn whoever_logs_out_without_a_connection_is_logged_out_later() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.post("hello");
         ann.wait_for("main article [data-action=reply]");
-        let bob = Page::register(driver, door, "bob", PASSWORD);
-        bob.open(&format!("{door}/everybody"));
+        let bob = Page::register(driver, gateway, "bob", PASSWORD);
+        bob.open(&format!("{gateway}/everybody"));
         bob.click("main article [data-action=reply]");
         bob.write("dialog textarea", "hi");
         bob.click("dialog [data-action=send]");
@@ -399,16 +399,16 @@ async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
 async fn a_page_that_was_kept_waits_for_a_door_and_knows_who_is_logged_in() {
     let Some(driver) = Driver::start() else { return };
     let mut cluster = Cluster::start(Ups::One).await;
-    let [door, ..] = cluster.doors();
+    let [gateway, ..] = cluster.gateways();
     let ann = tokio::task::block_in_place(|| {
-        let ann = Page::register(&driver, &door, "ann", PASSWORD);
+        let ann = Page::register(&driver, &gateway, "ann", PASSWORD);
         ann.ask("return navigator.serviceWorker.ready.then(() => true)");
         ann.wait_until("await caches.match('/')");
-        ann.open(&format!("{door}/settings"));
+        ann.open(&format!("{gateway}/settings"));
         ann.click("[data-action=leave]");
         ann.wait_for(".login [name=username]");
         ann.ask("return caches.keys().then((names) => Promise.all(names.map((name) => caches.delete(name))))");
-        ann.open(&door);
+        ann.open(&gateway);
         ann.wait_until("await caches.match('/')");
         ann.write(".login [name=username]", "ann");
         ann.write(".login [name=password]", PASSWORD);
@@ -418,10 +418,10 @@ async fn a_page_that_was_kept_waits_for_a_door_and_knows_who_is_logged_in() {
     });
     cluster.stop();
     tokio::task::block_in_place(|| {
-        ann.open(&door);
+        ann.open(&gateway);
         ann.wait_for(".compose-here textarea");
         ann.ask("localStorage.clear()");
-        ann.open(&door);
+        ann.open(&gateway);
         ann.wait_until("document.querySelector('.connection')?.innerText.includes('Reconnecting')");
     });
     cluster.start_again().await;
@@ -443,7 +443,7 @@ fn answer(person: &Page, to: &str, text: &str) -> String {
 
 /// What was refused is changed as it was, behind its warning, and apart from what else was begun. What somebody else wrote in this browser is
 /// not shown.
-fn check_refused(ann: &Page, door: &str, post: &str) {
+fn check_refused(ann: &Page, gateway: &str, post: &str) {
     let me = ann.ask("return JSON.parse(localStorage.getItem('me')).id");
     let refused =
         |by| json!({"key": by, "by": by, "text": "hot tea", "warning": "a tea", "reply": post, "refusal": "no"});
@@ -453,7 +453,7 @@ fn check_refused(ann: &Page, door: &str, post: &str) {
     for purpose in [&format!("reply {post}"), "post"] {
         ann.ask(&format!("localStorage.setItem('draft ' + {me} + ' {purpose}', 'begun')"));
     }
-    ann.open(door);
+    ann.open(gateway);
     ann.wait_for(".refused button");
     assert_eq!(ann.ask("return document.querySelectorAll('.refused').length"), 2);
     ann.click(".refused .button");
@@ -482,7 +482,7 @@ fn check_refused(ann: &Page, door: &str, post: &str) {
     // Unchanged, it keeps its key: an earlier attempt may be stored.
     let again = json!([{"key": "first", "by": me, "text": "once", "warning": "", "refusal": "no room"}]);
     ann.ask(&format!("localStorage.setItem('outbox', JSON.stringify({again}))"));
-    ann.open(door);
+    ann.open(gateway);
     ann.wait_for(".refused button");
     ann.ask("const ask = fetch; window.fetch = (to, how) => ((window.key ??= new Headers(how?.headers).get('Idempotency-Key')), ask(to, how))");
     ann.click(".refused .button");
@@ -494,11 +494,11 @@ fn check_refused(ann: &Page, door: &str, post: &str) {
 }
 
 /// A dialog is left with its place, and a thread is found again where it was scrolled.
-fn check_places(ann: &Page, door: &str, post: &str) {
+fn check_places(ann: &Page, gateway: &str, post: &str) {
     for number in 0..12 {
         answer(ann, post, &format!("I do {number}"));
     }
-    ann.open(&format!("{door}/@ann/{post}"));
+    ann.open(&format!("{gateway}/@ann/{post}"));
     ann.wait_until("document.querySelectorAll('.thread .item').length >= 12");
     answer(ann, post, "I come, too");
     ann.wait_until("document.querySelector('.thread .item:last-child').innerText.includes('I come, too')");
@@ -513,8 +513,8 @@ fn check_places(ann: &Page, door: &str, post: &str) {
 }
 
 /// The key that ends a word of an input method chooses nothing.
-fn check_composing(ann: &Page, door: &str) {
-    ann.open(door);
+fn check_composing(ann: &Page, gateway: &str) {
+    ann.open(gateway);
     ann.write(".compose-here textarea", "hi @an");
     ann.wait_until("document.querySelector('.options')");
     let press = |is_composing: bool| {
@@ -529,8 +529,8 @@ fn check_composing(ann: &Page, door: &str) {
 }
 
 /// Ctrl+Enter sends what is written, not what is suggested. Letters in a menu lead to its items, and do nothing to the post behind it.
-fn check_keys(ann: &Page, door: &str) {
-    ann.open(door);
+fn check_keys(ann: &Page, gateway: &str) {
+    ann.open(gateway);
     ann.write(".compose-here textarea", "hi @an");
     ann.wait_until("document.querySelector('.options')");
     ann.write(".compose-here textarea", "\u{e009}\u{e007}");
@@ -547,8 +547,8 @@ fn check_keys(ann: &Page, door: &str) {
 }
 
 /// A link that lets somebody else in asks first.
-fn check_link(ann: &Page, door: &str) {
-    ann.open(&format!("{door}/login?username=Bob&code=used"));
+fn check_link(ann: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/login?username=Bob&code=used"));
     ann.wait_for("[data-action=confirm]");
     assert!(ann.text().as_str().unwrap().contains("You are logged in as @ann. Switch to @bob?"), "{}", ann.text());
     ann.click("[data-action=confirm]");
@@ -559,14 +559,14 @@ fn check_link(ann: &Page, door: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_begun_is_found_again() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let post = answer(&ann, "", "who comes?");
-        check_refused(&ann, door, &post);
-        check_places(&ann, door, &post);
-        check_composing(&ann, door);
-        check_keys(&ann, door);
-        check_link(&ann, door);
+        check_refused(&ann, gateway, &post);
+        check_places(&ann, gateway, &post);
+        check_composing(&ann, gateway);
+        check_keys(&ann, gateway);
+        check_link(&ann, gateway);
     })
     .await;
 }
@@ -574,15 +574,15 @@ async fn what_was_begun_is_found_again() {
 /// The tabs of a browser share its cookie.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_speaks_for_who_logged_in_in_another_tab() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let body = json!({"username": "bob", "agreement": true});
         let headers = "{ 'Content-Type': 'application/json' }";
         let enter = format!("fetch('/signup', {{ method: 'POST', headers: {headers}, body: JSON.stringify({body}) }})");
         ann.write(".compose-here textarea", "by ann");
         let send = "document.querySelector('main [data-action=send]')?.click()";
         ann.ask(&format!("return {enter}.then(() => {send})"));
-        ann.open(door);
+        ann.open(gateway);
         ann.wait_until("document.querySelector('.account .acct')?.innerText === '@bob'");
         ann.post("by bob");
         ann.check(&["by bob".into()]);

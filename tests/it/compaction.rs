@@ -62,7 +62,7 @@ async fn old_markers_and_a_removed_secret_leave_every_host_after_nine_days() {
     for (collection, value) in markers.chain(secrets) {
         client.write(Operation::set_own(collection, value)).await.unwrap();
     }
-    tokio::task::block_in_place(|| overwrite_through_the_api(&App::register(cluster.doors().into(), "bob")));
+    tokio::task::block_in_place(|| overwrite_through_the_api(&App::register(cluster.gateways().into(), "bob")));
     let stores = HOSTS.map(|host| store::open(&cluster, host));
     let all_have = async |expected| {
         let found = stores.each_ref().map(contents);

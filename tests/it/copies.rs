@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use gaggle_testkit::processes::cli;
 use gaggle_testkit::processes::cluster::signal;
 use gaggle_testkit::processes::status::Process;
-use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Person, Postgres, Status, Ups, new_request_id, skip};
+use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Postgres, Status, Ups, User, new_request_id, skip};
 
 fn lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
@@ -137,7 +137,7 @@ async fn a_database_has_everything_once_whoever_is_killed() {
         return skip("this machine has no PostgreSQL");
     };
     let cluster = Cluster::start(Ups::One).await;
-    let (ann, bob) = (Person::login(&cluster, "ann").await, Person::login(&cluster, "bob").await);
+    let (ann, bob) = (User::login(&cluster, "ann").await, User::login(&cluster, "bob").await);
     bob.join("ann").await;
     let mut running = mirror(&cluster, &postgres);
     let mut expected = Vec::new();

@@ -6,7 +6,7 @@ use gaggle::id::RequestId;
 use tokio::task::JoinSet;
 
 use gaggle_testkit::processes::load::{check_hosts, post};
-use gaggle_testkit::processes::{Cluster, HOSTS, History, Person, Ups, Watcher};
+use gaggle_testkit::processes::{Cluster, HOSTS, History, Ups, User, Watcher};
 
 /// Who joins whom: a mutual pair, a ring of three, a clique of five.
 fn friendships() -> Vec<(usize, usize)> {
@@ -19,7 +19,7 @@ fn friendships() -> Vec<(usize, usize)> {
 }
 
 /// So many posts, one after the other.
-async fn post_many(person: Person, count: usize) -> (Person, History) {
+async fn post_many(person: User, count: usize) -> (User, History) {
     let mut history = History::default();
     for number in 0..count {
         history.0.push(post(&person, format!("{} says {number}", person.name)).await);
@@ -28,7 +28,7 @@ async fn post_many(person: Person, count: usize) -> (Person, History) {
 }
 
 /// Lets everybody post at once; the people come back in their order.
-async fn all_post(people: Vec<Person>, count: usize) -> (Vec<Person>, History) {
+async fn all_post(people: Vec<User>, count: usize) -> (Vec<User>, History) {
     let mut posting = JoinSet::new();
     for (place, person) in people.into_iter().enumerate() {
         posting.spawn(async move { (place, post_many(person, count).await) });
@@ -44,12 +44,12 @@ async fn ten_people_post_at_once_and_all_timelines_are_complete_and_in_one_order
     let cluster = Cluster::start(Ups::One).await;
     let mut people = Vec::new();
     for number in 0..10 {
-        people.push(Person::login_at(&cluster, &format!("person-{number}"), HOSTS[1 + number % 2]).await);
+        people.push(User::login_at(&cluster, &format!("person-{number}"), HOSTS[1 + number % 2]).await);
     }
     for (from, to) in friendships() {
         people[from].join(&people[to].name).await;
     }
-    let watcher = Person::login(&cluster, "watcher").await;
+    let watcher = User::login(&cluster, "watcher").await;
     for person in &people {
         watcher.join(&person.name).await;
     }
@@ -75,11 +75,11 @@ async fn two_hundred_people_chat_at_once() {
     let options = cluster.options();
     for number in 0..PEOPLE {
         let options = options.clone();
-        logins.spawn(async move { (number, Person::login_with(options, &format!("person-{number}")).await) });
+        logins.spawn(async move { (number, User::login_with(options, &format!("person-{number}")).await) });
     }
     let mut people = logins.join_all().await;
     people.sort_by_key(|(number, _)| *number);
-    let people: Vec<Person> = people.into_iter().map(|(_, person)| person).collect();
+    let people: Vec<User> = people.into_iter().map(|(_, person)| person).collect();
 
     // Everybody watches the next one, and oneself.
     let names: Vec<String> = people.iter().map(|person| person.name.clone()).collect();

@@ -66,7 +66,7 @@ async fn healed(site: &Site) {
 }
 
 fn at(site: &Site, id: &str, user: &App) -> App {
-    App { doors: vec![site.gateway(id).to_string()], ..user.clone() }
+    App { gateways: vec![site.gateway(id).to_string()], ..user.clone() }
 }
 
 fn in_seconds(seconds: u64) -> Timestamp {
@@ -114,7 +114,7 @@ async fn dates_follow_the_corrected_clock_of_a_host_that_booted_ten_days_ahead()
         assert!(text(&new["id"]) > text(&last["id"]));
         last = new;
     }
-    let bob = App::register(ann.doors.clone(), "bob");
+    let bob = App::register(ann.gateways.clone(), "bob");
     let poll = post(&bob, &json!({"status": "@ann which?", "poll": {"options": ["a", "b"], "expires_in": 2}}));
     assert!(date(&poll["poll"]["expires_at"]) < in_seconds(3) && date(&poll["account"]["created_at"]) < in_seconds(0));
     let ended = eventually("the end of the poll", || bob.get("/api/v1/notifications").get(0).cloned());
@@ -172,7 +172,7 @@ async fn the_second_zoe_learns_her_name_logs_in_with_the_old_one_and_gets_her_re
     site.kill("A");
     site.gaggle("B", &["login", "zoe", "--json"]).await.json();
     switch_to_a(&mut site, 0).await;
-    let zoe = App::register(ann.doors.clone(), "zoe");
+    let zoe = App::register(ann.gateways.clone(), "zoe");
     let hello = zoe.post("hello");
     start(&mut site, &["B", "C"], 0).await;
     healed(&site).await;
@@ -202,7 +202,7 @@ async fn the_second_zoe_learns_her_name_logs_in_with_the_old_one_and_gets_her_re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_gateway_with_a_wrong_clock_lets_things_expire_by_that_of_the_cluster() {
     let Some((site, ann)) = cluster().await else { return };
-    let bob = App::register(ann.doors.clone(), "bob");
+    let bob = App::register(ann.gateways.clone(), "bob");
     let poll = post(&bob, &json!({"status": "which?", "poll": {"options": ["a", "b"], "expires_in": 3_600}}));
     ann.call("POST", &format!("/api/v1/accounts/{}/mute", bob.id), "", &json!({"duration": 3_600}));
     set_clock(&site, "A", 86_400);

@@ -26,7 +26,7 @@ async fn wait_ready(site: &Site, id: &str) {
 async fn every_gateway_takes_a_poll_when_up_is_ready() {
     let mut cluster = Cluster::prepare(Ups::One);
     cluster.start_what_can();
-    for (gateway, name) in cluster.doors().into_iter().zip(["ann", "bob", "cat"]) {
+    for (gateway, name) in cluster.gateways().into_iter().zip(["ann", "bob", "cat"]) {
         assert_eq!(post_poll(gateway, name), 200, "{name}");
     }
 }

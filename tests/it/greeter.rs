@@ -3,7 +3,7 @@
 use gaggle::client::{LiveList, VersionVector};
 use tokio::time::sleep;
 
-use gaggle_testkit::processes::{Cluster, LOOK, Person, Ups};
+use gaggle_testkit::processes::{Cluster, LOOK, Ups, User};
 
 #[path = "../../examples/greeter.rs"]
 #[expect(dead_code, reason = "its `main` is for `cargo run --example greeter`")]
@@ -13,7 +13,7 @@ mod example;
 async fn the_greeter_greets_each_person_once_even_after_a_restart() {
     let cluster = Cluster::start(Ups::One).await;
     let (topology, key) = (cluster.topology(), cluster.path("greeter.key"));
-    let (ann, bob) = (Person::login(&cluster, "ann").await, Person::login(&cluster, "bob").await);
+    let (ann, bob) = (User::login(&cluster, "ann").await, User::login(&cluster, "bob").await);
     let mut seen_by_ann = ann.client.follow(LiveList::Home, VersionVector::new()).await;
     for person in [&ann, &bob] {
         let greeting = async {

@@ -6,7 +6,7 @@ use rustix::process::Signal;
 use tokio::time::Instant;
 
 use gaggle_testkit::processes::cluster::signal;
-use gaggle_testkit::processes::{Cluster, Load, Person, Status, Ups, new_request_id, skip};
+use gaggle_testkit::processes::{Cluster, Load, Status, Ups, User, new_request_id, skip};
 
 const PEOPLE: usize = 16;
 
@@ -20,7 +20,7 @@ async fn lose(host: &'static str, meanwhile: impl AsyncFn(&Cluster)) {
     cluster.wait("seen as down", |status| !status.host(host).up).await;
     let seen = Instant::now();
     // New people find a way in, to another host.
-    let new = Person::login(&cluster, "newcomer").await;
+    let new = User::login(&cluster, "newcomer").await;
     assert_ne!(new.host().as_deref(), Some(host));
     meanwhile(&cluster).await;
     cluster.start_host(host);
@@ -186,10 +186,10 @@ async fn the_power_fails_everywhere_while_people_post_and_nothing_acknowledged_i
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
-    let ann = Person::login_at(&cluster, "ann", "lenss3").await;
-    let bob = Person::login_at(&cluster, "bob", "lenss4").await;
+    let ann = User::login_at(&cluster, "ann", "lenss3").await;
+    let bob = User::login_at(&cluster, "bob", "lenss4").await;
     bob.join("ann").await;
-    let carl = Person::login(&cluster, "carl").await;
+    let carl = User::login(&cluster, "carl").await;
     let former = ann.post(new_request_id(), "one").await.unwrap().accepted.entry.origin;
     ann.post(new_request_id(), "two").await.unwrap();
     let texts = |posts: Vec<ShownPost>| posts.into_iter().map(|post| post.text).collect::<Vec<_>>();

@@ -21,12 +21,12 @@ const BACK: &str = "https://app.example/back";
 /// A program that sends what it likes.
 struct Intruder {
     agent: Agent,
-    door: String,
+    gateway: String,
 }
 
 impl Intruder {
     fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &Value) -> Response<String> {
-        let request = Request::builder().method(method).uri(format!("http://{}{path}", self.door));
+        let request = Request::builder().method(method).uri(format!("http://{}{path}", self.gateway));
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let request = request.header("content-type", "application/json").body(body.to_string()).unwrap();
         self.agent.run(request).unwrap().map(|mut body| body.read_to_string().unwrap())
@@ -58,7 +58,7 @@ fn check_app_by_code(intruder: &Intruder, code: &Value) {
     assert!(allowed.status() == 303 && cookie(&allowed).is_none(), "{}", allowed.body());
 }
 
-/// It knows the code that it was granted, and all that a door makes of it.
+/// It knows the code that it was granted, and all that a gateway makes of it.
 fn check_app(intruder: &Intruder, anns: &str) {
     let app =
         intruder.json("/api/v1/apps", &json!({"client_name": "figures", "redirect_uris": [BACK], "scopes": "read"}));
@@ -153,21 +153,21 @@ fn check_pages_elsewhere(intruder: &Intruder) {
     }
 }
 
-/// A WebSocket, with these further headers; none if the door answers otherwise.
-fn open_socket(door: &str, headers: &str) -> std::io::Result<Option<TcpStream>> {
-    let mut socket = TcpStream::connect(door)?;
+/// A WebSocket, with these further headers; none if the gateway answers otherwise.
+fn open_socket(gateway: &str, headers: &str) -> std::io::Result<Option<TcpStream>> {
+    let mut socket = TcpStream::connect(gateway)?;
     let upgrade = "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: AAAA";
     socket.write_all(
-        format!("GET /api/v1/streaming HTTP/1.1\r\nhost: {door}\r\n{headers}{upgrade}\r\n\r\n").as_bytes(),
+        format!("GET /api/v1/streaming HTTP/1.1\r\nhost: {gateway}\r\n{headers}{upgrade}\r\n\r\n").as_bytes(),
     )?;
     let mut status = [0; 12];
     socket.read_exact(&mut status)?;
     Ok((&status == b"HTTP/1.1 101").then_some(socket))
 }
 
-/// What a stranger sends on a WebSocket does not pile up in the door.
+/// What a stranger sends on a WebSocket does not pile up in the gateway.
 fn check_socket(intruder: &Intruder) {
-    let open = || open_socket(&intruder.door, "").unwrap().unwrap();
+    let open = || open_socket(&intruder.gateway, "").unwrap().unwrap();
     let mut socket = open();
     socket.set_write_timeout(Some(Duration::from_secs(1))).unwrap();
     let pings = [&b"\x89\xfd\0\0\0\0"[..], &[0; 125]].concat().repeat(8_000);
@@ -206,12 +206,12 @@ fn check_words(intruder: &Intruder, anns: &str) {
     }
 }
 
-/// A cursor of hosts that there never were. What a door has seen, it must find again for everybody.
+/// A cursor of hosts that there never were. What a gateway has seen, it must find again for everybody.
 fn check_cursor(intruder: &Intruder) {
     let origin = |incarnation| (Origin { host: "x".parse().unwrap(), incarnation }, Seq(5));
     let cursor: VersionVector = (1..256).map(origin).collect();
     let path = format!("/api/v1/streaming/public?since={}", convert::to_text(&cursor));
-    let stream = intruder.agent.get(format!("http://{}{path}", intruder.door)).call().unwrap();
+    let stream = intruder.agent.get(format!("http://{}{path}", intruder.gateway)).call().unwrap();
     for _ in 0..20 {
         let answer = intruder.send("GET", "/api/v1/timelines/public", &[], &Value::Null);
         assert_eq!(answer.status().as_u16(), 200, "{}", answer.body());
@@ -221,7 +221,7 @@ fn check_cursor(intruder: &Intruder) {
 
 /// Over one connection of HTTP/2, a stranger would have hundreds of requests under way whose bodies never end.
 fn check_versions(intruder: &Intruder) {
-    let mut stream = TcpStream::connect(&intruder.door).unwrap();
+    let mut stream = TcpStream::connect(&intruder.gateway).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     // What each connection begins with, and a POST of / whose body never comes (RFC 9113 and 7541).
     stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").unwrap();
@@ -272,7 +272,7 @@ fn check_password(intruder: &Intruder, anns: &str) {
 
 /// A link lets in one browser, however often its button is clicked there.
 fn check_link(intruder: &Intruder, link: &str) {
-    let path = link.split_once(&intruder.door).unwrap().1;
+    let path = link.split_once(&intruder.gateway).unwrap().1;
     let form = |page: &Response<String>| -> Value {
         let fields = page.body().split("name=\"").skip(1).filter_map(|field| field.split_once("\" value=\""));
         fields.map(|(name, rest)| (name, rest.split_once('"').unwrap().0)).collect()
@@ -288,9 +288,9 @@ fn check_link(intruder: &Intruder, link: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_gets_more_than_was_granted() {
     let cluster = Cluster::start(Ups::One).await;
-    let door = cluster.doors()[0].clone();
+    let gateway = cluster.gateways()[0].clone();
     let agent = Agent::config_builder().http_status_as_error(false).max_redirects(0).timeout_global(Some(PATIENCE));
-    let intruder = Intruder { agent: agent.build().into(), door };
+    let intruder = Intruder { agent: agent.build().into(), gateway };
     let ann = json!({"username": "ann", "password": "correct horse"});
     let ann = tokio::task::block_in_place(|| cookie(&intruder.send("POST", "/signup", &[OWN_PAGE], &ann)).unwrap());
     let cat = json!({"username": "cat", "password": "correct horse"});
@@ -319,10 +319,10 @@ async fn an_account_is_deleted_whole_though_the_browser_goes_away() {
     cli::run(&mut cluster.command(&["post", "-", "--ack", "all"]), &"a post\n".repeat(900)).await;
     let login = json!({"username": "ann", "code": cluster.gaggle(&["device", "add", "--json"]).await.json()["code"]});
     cluster.wait("converged", Status::is_converged).await;
-    let intruder = Intruder { agent: Agent::new_with_defaults(), door: cluster.doors()[0].clone() };
+    let intruder = Intruder { agent: Agent::new_with_defaults(), gateway: cluster.gateways()[0].clone() };
     let ann = tokio::task::block_in_place(|| cookie(&intruder.send("POST", "/login", &[OWN_PAGE], &login)).unwrap());
-    let mut browser = Some(TcpStream::connect(&intruder.door).unwrap());
-    let headers = format!("host: {}\r\ncookie: {ann}\r\nsec-fetch-site: same-origin", intruder.door);
+    let mut browser = Some(TcpStream::connect(&intruder.gateway).unwrap());
+    let headers = format!("host: {}\r\ncookie: {ann}\r\nsec-fetch-site: same-origin", intruder.gateway);
     write!(browser.as_ref().unwrap(), "DELETE /api/gaggle/account HTTP/1.1\r\n{headers}\r\n\r\n").unwrap();
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -338,12 +338,12 @@ async fn an_account_is_deleted_whole_though_the_browser_goes_away() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn websockets_without_a_stream_are_counted_too() {
     let cluster = Cluster::start(Ups::One).await;
-    let door = &cluster.doors()[0];
-    let mut sockets: Vec<_> = (0..200).map_while(|_| open_socket(door, "").unwrap()).collect();
+    let gateway = &cluster.gateways()[0];
+    let mut sockets: Vec<_> = (0..200).map_while(|_| open_socket(gateway, "").unwrap()).collect();
     assert_eq!(sockets.len(), PERSON_FEEDS_MAX);
     sockets.pop();
     let deadline = Instant::now() + PATIENCE;
-    while open_socket(door, "").unwrap().is_none() {
+    while open_socket(gateway, "").unwrap().is_none() {
         assert!(Instant::now() < deadline, "one that was closed keeps its place");
     }
 }
@@ -351,10 +351,10 @@ async fn websockets_without_a_stream_are_counted_too() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bodies_that_never_end_count_for_their_address() {
     let cluster = Cluster::start(Ups::One).await;
-    let door = &cluster.doors()[0];
+    let gateway = &cluster.gateways()[0];
     let begin = |_| {
-        let mut socket = TcpStream::connect(door).unwrap();
-        write!(socket, "POST /api/v1/apps HTTP/1.1\r\nhost: {door}\r\ncontent-length: 9\r\n\r\n").unwrap();
+        let mut socket = TcpStream::connect(gateway).unwrap();
+        write!(socket, "POST /api/v1/apps HTTP/1.1\r\nhost: {gateway}\r\ncontent-length: 9\r\n\r\n").unwrap();
         socket.set_nonblocking(true).unwrap();
         socket
     };
@@ -374,19 +374,19 @@ async fn bodies_that_never_end_count_for_their_address() {
 async fn a_sign_up_that_is_repeated_at_another_door_is_the_same_one() {
     let cluster = Cluster::start(Ups::One).await;
     let invite = cluster.gaggle(&["invite", "--json"]).await.json();
-    let sign_up = |door: &str, attempt: &str| {
+    let sign_up = |gateway: &str, attempt: &str| {
         let agent = Agent::config_builder().http_status_as_error(false).build().into();
         let ann = json!({"username": "ann", "password": "correct horse", "invite_code": invite["invite"], "attempt": attempt});
-        cookie(&Intruder { agent, door: door.to_owned() }.send("POST", "/signup", &[OWN_PAGE], &ann))
+        cookie(&Intruder { agent, gateway: gateway.to_owned() }.send("POST", "/signup", &[OWN_PAGE], &ann))
     };
-    let [first, second, _] = cluster.doors();
+    let [first, second, _] = cluster.gateways();
     let ann = sign_up(&first, "one").unwrap();
     assert_eq!([sign_up(&second, "one"), sign_up(&first, "another")], [Some(ann.clone()), None]);
 
     // Whoever could log in with such a token could then set the password by signing up.
     let brought = format!("{}x", ann.strip_prefix("gaggle=").unwrap());
     let login = json!({"username": "ann", "password": "correct horse", "token": brought});
-    let intruder = Intruder { agent: Agent::new_with_defaults(), door: first };
+    let intruder = Intruder { agent: Agent::new_with_defaults(), gateway: first };
     assert!(!cookie(&intruder.send("POST", "/login", &[OWN_PAGE], &login)).unwrap().ends_with(&brought));
 }
 
@@ -394,15 +394,16 @@ async fn a_sign_up_that_is_repeated_at_another_door_is_the_same_one() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sockets_and_streams_end_with_their_token() {
     let cluster = Cluster::start(Ups::One).await;
-    let intruder = Intruder { agent: Agent::new_with_defaults(), door: cluster.doors()[0].clone() };
+    let intruder = Intruder { agent: Agent::new_with_defaults(), gateway: cluster.gateways()[0].clone() };
     let ann = json!({"username": "ann", "password": "correct horse"});
     intruder.send("POST", "/signup", &[OWN_PAGE], &ann);
     // Not the first key, which would speak for nobody at all once it is revoked.
     let ann = cookie(&intruder.send("POST", "/login", &[OWN_PAGE], &ann)).unwrap();
-    let headers = format!("cookie: {ann}\r\norigin: http://{}\r\nsec-fetch-site: same-origin\r\n", intruder.door);
-    let mut socket = open_socket(&intruder.door, &headers).unwrap().unwrap();
+    let headers = format!("cookie: {ann}\r\norigin: http://{}\r\nsec-fetch-site: same-origin\r\n", intruder.gateway);
+    let mut socket = open_socket(&intruder.gateway, &headers).unwrap().unwrap();
     // Strangers may read this one.
-    let events = intruder.agent.get(format!("http://{}/api/v1/streaming/public", intruder.door)).header("cookie", &ann);
+    let events =
+        intruder.agent.get(format!("http://{}/api/v1/streaming/public", intruder.gateway)).header("cookie", &ann);
     let mut events =
         events.header(OWN_PAGE.0, OWN_PAGE.1).config().timeout_global(Some(PATIENCE)).build().call().unwrap();
     let devices = intruder.send("GET", "/api/gaggle/access", &[OWN_PAGE, ("cookie", &ann)], &Value::Null);

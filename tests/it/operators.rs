@@ -1,4 +1,4 @@
-//! Those who run a cluster let people in, and shut them out, at every host and at the web's door.
+//! Those who run a cluster let people in, and shut them out, at every host and at the web's gateway.
 
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
@@ -21,7 +21,7 @@ async fn start() -> Cluster {
 async fn invite(cluster: &Cluster) -> String {
     let invite = cluster.gaggle(&["invite", "--days", "1", "--json"]).await.json();
     let (text, url) = (invite["invite"].as_str().unwrap(), invite["url"].as_str().unwrap());
-    assert_eq!(url, format!("http://{}/signup?invite={text}", cluster.doors()[0]));
+    assert_eq!(url, format!("http://{}/signup?invite={text}", cluster.gateways()[0]));
     text.to_owned()
 }
 
@@ -195,7 +195,7 @@ async fn whoever_deletes_the_account_is_gone_at_every_host_and_keeps_the_name() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn authors_delete_what_was_removed_and_nothing_else() {
     let cluster = Cluster::start(Ups::One).await;
-    let ann = block_in_place(|| App::register(cluster.doors().to_vec(), "ann"));
+    let ann = block_in_place(|| App::register(cluster.gateways().to_vec(), "ann"));
     let logged_in = cli::run(&mut cluster.command(&["login", "ann", "--password", "--json"]), "correct horse\n").await;
     assert_eq!(logged_in.status, Some(0), "{logged_in:?}");
     let texts = ["first", "second", "third"];
@@ -222,9 +222,9 @@ async fn authors_delete_what_was_removed_and_nothing_else() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn apps_register_with_an_invite_and_learn_of_a_suspension() {
     let cluster = start().await;
-    let [first, second, _] = cluster.doors();
-    let ask = |door: &str, method: &str, path: &str, token: &str, body: &Value| {
-        let app = App::at(vec![door.to_owned()], token);
+    let [first, second, _] = cluster.gateways();
+    let ask = |gateway: &str, method: &str, path: &str, token: &str, body: &Value| {
+        let app = App::at(vec![gateway.to_owned()], token);
         block_in_place(|| app.ask(method, path, &body.to_string()))
     };
     let (_, instance) = ask(&first, "GET", "/api/v2/instance", "", &Value::Null);
@@ -238,7 +238,7 @@ async fn apps_register_with_an_invite_and_learn_of_a_suspension() {
     let (status, token) = ask(&first, "POST", "/api/v1/accounts", "", &ann);
     assert_eq!(status, 200, "{token}");
     let token = token["access_token"].as_str().unwrap();
-    let post = |door: &str| ask(door, "POST", "/api/v1/statuses", token, &json!({"status": "hello"}));
+    let post = |gateway: &str| ask(gateway, "POST", "/api/v1/statuses", token, &json!({"status": "hello"}));
     let (status, posted) = post(&second);
     assert_eq!(status, 200, "{posted}");
     assert_eq!(ask(&second, "GET", "/api/v1/timelines/public", token, &Value::Null).0, 200);
@@ -266,7 +266,7 @@ async fn apps_show_the_answers_to_a_post_that_was_removed() {
     cluster.wait("converged", Status::is_converged).await;
     cluster.gaggle(&["remove", "rude", "--json"]).await.json();
     let context = block_in_place(|| {
-        let bob = App::register(cluster.doors().to_vec(), "bob");
+        let bob = App::register(cluster.gateways().to_vec(), "bob");
         let first = text(&bob.get("/api/v1/timelines/public")[1]["id"]);
         bob.get(&format!("/api/v1/statuses/{first}/context"))
     });
@@ -276,15 +276,15 @@ async fn apps_show_the_answers_to_a_post_that_was_removed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_app_is_told_that_its_token_is_revoked_only_if_it_is() {
     let cluster = Cluster::start(Ups::One).await;
-    let [door, other, _] = cluster.doors();
-    let ann = block_in_place(|| App::register(vec![door], "ann"));
-    // This door does not remember the token.
+    let [gateway, other, _] = cluster.gateways();
+    let ann = block_in_place(|| App::register(vec![gateway], "ann"));
+    // This gateway does not remember the token.
     let (app, body) = (App::at(vec![other], ""), json!({"token": ann.token}).to_string());
     let revoke = || block_in_place(|| app.ask("POST", "/oauth/revoke", &body).0);
     cluster.gaggle(&["suspend", "ann", "--json"]).await.json();
     assert_eq!(revoke(), 403);
     cluster.gaggle(&["suspend", "ann", "--undo", "--json"]).await.json();
     assert_eq!(revoke(), 200);
-    let ann = App::at(app.doors.clone(), &ann.token);
+    let ann = App::at(app.gateways.clone(), &ann.token);
     assert_ne!(block_in_place(|| ann.ask("GET", "/api/v1/accounts/verify_credentials", "").0), 200);
 }

@@ -119,7 +119,7 @@ fn check_ending([ann, bob, cat]: &[App; 3]) {
         [&counts(&poll), &poll["voters_count"], &poll["votes_count"]],
         [&json!([null, null, null]), &json!(1), &json!(2)]
     );
-    let stream = bob.stream(&bob.doors[0], "user/notification", &[]).unwrap();
+    let stream = bob.stream(&bob.gateways[0], "user/notification", &[]).unwrap();
     ann.call("PUT", &path(&status, ""), "", &ask(1));
     for user in [ann, bob] {
         let found = || Some(user.get("/api/v1/notifications?types[]=poll")).filter(|found| *found != json!([]));
@@ -210,7 +210,7 @@ fn check_trends([ann, bob, cat]: &[App; 3]) {
     let weeks = each(&cat.get("/api/v1/instance/activity"), "/registrations");
     let weeks: Vec<u32> = weeks.as_array().unwrap().iter().map(|count| text(count).parse().unwrap()).collect();
     assert_eq!((weeks.len(), weeks.iter().sum::<u32>()), (12, 3));
-    let rejected = App::at(cat.doors.clone(), "unknown");
+    let rejected = App::at(cat.gateways.clone(), "unknown");
     assert_eq!(rejected.ask("GET", "/api/v1/timelines/public", "").0, 401);
     for path in ["instance/activity", "trends", "trends/links", "trends/statuses", "trends/tags"] {
         assert_eq!(rejected.get(&format!("/api/v1/{path}")), json!([]), "{path}");
@@ -260,7 +260,7 @@ async fn embeds(cluster: &Cluster, name: &str) -> Vec<Value> {
 async fn check_export(cluster: &Cluster) {
     cluster.wait("converged", |status| status.is_converged()).await;
     let target = Cluster::start(Ups::One).await;
-    block_in_place(|| users(&target.doors()[0], ["zoe"]));
+    block_in_place(|| users(&target.gateways()[0], ["zoe"]));
     std::fs::write(target.path("all.jsonl"), cluster.gaggle(&["export"]).await.out).unwrap();
     target.gaggle(&["import", "all.jsonl", "--json"]).await.json();
     target.wait("converged", |status| status.is_converged()).await;
@@ -274,7 +274,7 @@ async fn check_export(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn polls_quotes_and_trends_work_in_the_api_the_cli_and_exports() {
     let cluster = Cluster::start(Ups::One).await;
-    let gateway = cluster.doors()[0].clone();
+    let gateway = cluster.gateways()[0].clone();
     block_in_place(|| {
         let users = users(&gateway, ["ann", "bob", "cat"]);
         check_voting(&users);

@@ -61,7 +61,7 @@ fn check_pictures(ann: &App, server: &TcpListener) {
     let status = with_picture(&samples::jpeg((64, 48), 1, None));
     assert_eq!(json!(["width", "height", "image_description"].map(|key| &status["card"][key])), json!([64, 48, "Two"]));
     let image = text(&status["card"]["image"]);
-    let url = format!("http://{}{}", ann.doors[0], image.strip_prefix("https://gaggle.test").unwrap());
+    let url = format!("http://{}{}", ann.gateways[0], image.strip_prefix("https://gaggle.test").unwrap());
     let bytes = ann.agent.get(&url).call().unwrap().body_mut().read_to_vec().unwrap();
     assert!(bytes.starts_with(b"\xff\xd8") && !samples::has_secret(&bytes));
     assert_eq!(ann.get("/api/v2/search?q=has:embed+geese")["statuses"][0]["id"], status["id"]);

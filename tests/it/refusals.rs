@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
-use gaggle_testkit::processes::{Cluster, PATIENCE, Person, Status, Ups, cli, skip};
+use gaggle_testkit::processes::{Cluster, PATIENCE, Status, Ups, User, cli, skip};
 
 /// Runs a command that must fail so: its exit status, its error's name, and a part of its message.
 async fn refused(cluster: &Cluster, arguments: &[&str], status: i32, code: &str, part: &str) {
@@ -125,8 +125,8 @@ async fn a_name_that_one_host_gave_is_taken_at_the_next_at_once() {
     for number in 0..20 {
         let name = format!("person-{number}");
         let (first, second) = if number % 2 == 0 { ("lenss3", "lenss4") } else { ("lenss4", "lenss3") };
-        let written = Person::claim_at(&cluster, &name, first).await.unwrap();
-        let again = Person::claim_at(&cluster, &name, second).await;
+        let written = User::claim_at(&cluster, &name, first).await.unwrap();
+        let again = User::claim_at(&cluster, &name, second).await;
         // A machine that is too busy may have answered for want of time: that looks like a partition, and says so.
         if written.copies == 3 {
             known += 1;
@@ -289,7 +289,7 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     cluster.gaggle(&["post", "before", "--json", "--via", "lenss3", "--ack", "all"]).await.json();
     cluster.gaggle(&["post", "kept", "--json", "--via", "lenss3", "--ack", "all"]).await.json();
-    let bob = v2::Client::from(Person::login_at(&cluster, "bob", "lenss3").await.client);
+    let bob = v2::Client::from(User::login_at(&cluster, "bob", "lenss3").await.client);
     let mark_read = async |home| bob.perform(Action::MarkRead { home: Some(Hlc(home)), notifications: None }).await;
     mark_read(1).await.unwrap();
 

@@ -166,7 +166,7 @@ async fn check_content(cluster: &Cluster) {
     assert!(login_with(cluster, "home", "sam", "sam").await.err.contains(r#""error":"suspended""#));
     assert!(run_at(cluster, "home", &["join", "ann", "--as", "eve"], "").await.err.contains(r#""error":"blocked""#));
 
-    let app = App::at(cluster.doors().into(), "");
+    let app = App::at(cluster.gateways().into(), "");
     let statuses = |name: &str, query: &str| {
         let id = text(&app.get(&format!("/api/v1/accounts/lookup?acct={name}"))["id"]);
         app.get(&format!("/api/v1/accounts/{id}/statuses{query}"))
@@ -271,7 +271,7 @@ async fn check_restricted(cluster: &Cluster) {
         );
     }
     assert_eq!(read(cluster, "requests --as ann", &["name"]).await, json!([["eve"]]));
-    let app = App::at(cluster.doors().into(), "");
+    let app = App::at(cluster.gateways().into(), "");
     let ann = app.get("/api/v1/accounts/lookup?acct=ann");
     assert_eq!((&ann["locked"], &ann["followers_count"]), (&json!(true), &json!(1)));
     let anonymous = app.get(&format!("/api/v1/accounts/{}/statuses", text(&ann["id"])));
@@ -317,7 +317,7 @@ async fn check_pictures(cluster: &Cluster) {
     assert_eq!(read(cluster, "timeline --user ann --as bob", &["text"]).await, texts);
     assert_eq!(read(cluster, "search #col·leccio --as bob", &["id"]).await, json!([["a1"]]));
     assert_eq!(read(cluster, "notifications --as bob", &[]).await, json!([]));
-    for gateway in cluster.doors() {
+    for gateway in cluster.gateways() {
         let app = App::at(vec![gateway], "");
         let ann = app.get("/api/v1/accounts/lookup?acct=ann");
         let post = &app.get(&format!("/api/v1/accounts/{}/statuses?only_media=true", text(&ann["id"])))[0];
@@ -349,7 +349,7 @@ async fn check_club(cluster: &Cluster) {
     login(cluster, &["ann", "bob"]).await;
     assert_eq!(read(cluster, "admin list", &["name", "role"]).await, json!([["ann", "admin"]]));
     assert_eq!(read(cluster, "timeline --list Friends --as bob", &["text"]).await, json!([["when?"]]));
-    let app = App::at(cluster.doors().into(), "");
+    let app = App::at(cluster.gateways().into(), "");
     let newest = |name: &str| {
         let id = text(&app.get(&format!("/api/v1/accounts/lookup?acct={name}"))["id"]);
         app.get(&format!("/api/v1/accounts/{id}/statuses"))[0].take()
@@ -392,7 +392,7 @@ async fn a_data_folder_of_version_9_keeps_its_privacy_settings() {
     let mut cluster = unpack("host-version-9.txt");
     start(&mut cluster).await;
     check_club(&cluster).await;
-    let eve = App::at(cluster.doors().into(), "").get("/api/v1/accounts/lookup?acct=eve");
+    let eve = App::at(cluster.gateways().into(), "").get("/api/v1/accounts/lookup?acct=eve");
     let found = json!([eve["indexable"], eve["hide_collections"], eve["avatar_description"]]);
     assert_eq!(found, json!([false, true, "a goose"]));
 }

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::store::{fill, fill_log, origin};
-use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, new_request_id};
+use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, User, new_request_id};
 
 /// The host that has the accidents.
 const HOST: &str = "lenss4";
@@ -23,7 +23,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 /// Posts these texts. Returns a vector with the last of them.
-async fn post(user: &Person, texts: &[&str]) -> VersionVector {
+async fn post(user: &User, texts: &[&str]) -> VersionVector {
     let mut written = VersionVector::new();
     for text in texts {
         let entry = user.post(new_request_id(), text).await.unwrap().accepted.entry;
@@ -33,7 +33,7 @@ async fn post(user: &Person, texts: &[&str]) -> VersionVector {
 }
 
 /// Checks that every host shows exactly these posts of ann.
-async fn assert_everywhere(cluster: &Cluster, reader: &Person, expected: &[&str]) {
+async fn assert_everywhere(cluster: &Cluster, reader: &User, expected: &[&str]) {
     for host in HOSTS {
         let posts = reader.again_at(cluster, host).await.newest_of("ann", 100).await;
         let texts: BTreeSet<&str> = posts.iter().map(|post| post.text.as_str()).collect();
@@ -57,7 +57,7 @@ async fn wait_for_event(cluster: &Cluster, text: &str) {
 async fn a_rolled_back_host_loses_no_post_and_a_restore_of_all_hosts_returns_to_the_backup() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let (data, image) = (cluster.path(&format!("data/{HOST}")), cluster.path("yesterday"));
-    let ann = Person::login_at(&cluster, "ann", HOST).await;
+    let ann = User::login_at(&cluster, "ann", HOST).await;
     cluster.wait_converged(&post(&ann, &["regretted", "kept"]).await).await;
     let regretted = ann.newest_of("ann", 2).await[0].post_id();
     cluster.gaggle(&["backup", "create", "backup", "--host", HOST, "--json"]).await.json();
@@ -100,7 +100,7 @@ async fn replicas_that_have_diverged_converge_and_keep_both_branches() {
     wait_for_event(&cluster, "copied 1 write from lenss4").await;
     wait_for_event(&cluster, &format!("different entries of {} in the block that ends at {end}", origin())).await;
     cluster.wait_converged(&VersionVector::new()).await;
-    assert_everywhere(&cluster, &Person::login(&cluster, "bob").await, &["same", "ours", "theirs"]).await;
+    assert_everywhere(&cluster, &User::login(&cluster, "bob").await, &["same", "ours", "theirs"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -117,7 +117,8 @@ async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone_and_hands_
     cluster.start_what_can();
     cluster.wait_converged(&VersionVector::new()).await;
     let mut topology = cluster.lenss().replace("\"data\"", "\"cloned\"");
-    for (number, addr) in (1..).zip([8, 9, 10].map(|number| cluster.addr(number)).into_iter().chain(cluster.doors())) {
+    for (number, addr) in (1..).zip([8, 9, 10].map(|number| cluster.addr(number)).into_iter().chain(cluster.gateways()))
+    {
         topology = topology.replace(&addr, &format!("127.0.0.1:{}", ports.get(number)));
     }
     std::fs::write(cluster.path("clone.toml"), topology).unwrap();
@@ -129,5 +130,5 @@ async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone_and_hands_
     ports.wait_until_free();
     wait_for_event(&cluster, "lenss4 was cloned").await;
     cluster.wait_converged(&VersionVector::from(vec![(own, Seq(4))])).await;
-    assert_everywhere(&cluster, &Person::login(&cluster, "bob").await, &["same", "original", "forked", "beyond"]).await;
+    assert_everywhere(&cluster, &User::login(&cluster, "bob").await, &["same", "original", "forked", "beyond"]).await;
 }

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use gaggle::id::RequestId;
 use tokio::time::{Instant, sleep};
 
-use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, Watcher, new_request_id};
+use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, User, Watcher, new_request_id};
 
 /// How many posts are kept.
 const KEPT: usize = 10;
 
 /// Waits until this person is shown exactly these.
-async fn wait_shown(person: &Person, expected: &[RequestId]) {
+async fn wait_shown(person: &User, expected: &[RequestId]) {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let shown: Vec<RequestId> = person.timeline().await.into_iter().map(|post| post.id).collect();
@@ -23,7 +23,7 @@ async fn wait_shown(person: &Person, expected: &[RequestId]) {
     }
 }
 
-async fn post(person: &Person, ids: &mut Vec<RequestId>, count: usize) {
+async fn post(person: &User, ids: &mut Vec<RequestId>, count: usize) {
     for _ in 0..count {
         let id = new_request_id();
         person.post(id.clone(), "hello").await.unwrap();
@@ -41,8 +41,8 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
     let limits = format!("\n[log]\nkept = 5\nmax = 10\n[posts]\nmax_count = {KEPT}\n");
     std::fs::write(cluster.topology(), cluster.lenss() + &limits).unwrap();
     cluster.start_again().await;
-    let ann = Person::login_at(&cluster, "ann", "lenss3").await;
-    let bob = Person::login_at(&cluster, "bob", "lenss4").await;
+    let ann = User::login_at(&cluster, "ann", "lenss3").await;
+    let bob = User::login_at(&cluster, "bob", "lenss4").await;
     let mut watcher = Watcher::start(bob, &["ann".to_owned()]).await;
     let mut ids = Vec::new();
     post(&ann, &mut ids, 40).await;

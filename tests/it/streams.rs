@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 /// The texts of the posts in a new stream. It fails at the third keep-alive, instead of waiting for ever.
 fn posts(app: &App, name: &str) -> impl Iterator<Item = String> + use<> {
     let mut keep_alives = 0;
-    app.stream(&app.doors[0], name, &[]).unwrap().filter_map(move |line| {
+    app.stream(&app.gateways[0], name, &[]).unwrap().filter_map(move |line| {
         let line = line.unwrap();
         keep_alives += usize::from(line.starts_with(':'));
         assert!(keep_alives < 3, "an event is missing");

@@ -45,7 +45,7 @@ fn get(user: &App, path: &str, name: &str, value: &str) -> Value {
 async fn the_api_and_the_cli_read_and_count_text_as_apps_do() {
     let cluster = Cluster::start(Ups::One).await;
     let [ann, ben] =
-        block_in_place(|| ["ann", "ben"].map(|name| App::register(vec![cluster.doors()[0].clone()], name)));
+        block_in_place(|| ["ann", "ben"].map(|name| App::register(vec![cluster.gateways()[0].clone()], name)));
     cluster.gaggle(&["login", "cat", "--json"]).await.json();
     let heart = format!("{}❤️", "x".repeat(999));
     eventually("cluster version 6", async || {
@@ -78,7 +78,7 @@ async fn the_api_and_the_cli_read_and_count_text_as_apps_do() {
     let last = cluster.gaggle(&["timeline", "-n", "1", "--json"]).await.out;
     assert!(last.contains(r#""text":"only a warning""#), "{last}");
 
-    let site = cluster.doors()[0].replace("http://", "");
+    let site = cluster.gateways()[0].replace("http://", "");
     cluster.gaggle(&["post", &format!("@ben@{site} @ann@far.example"), "--json"]).await.json();
     let last = cluster.gaggle(&["timeline", "-n", "1", "--json"]).await.out;
     assert!(last.contains(r#""text":"@ben @ann@far.example""#), "{last}");
@@ -187,7 +187,7 @@ fn check_thread_and_edit(ann: &App, ben: &App) {
         );
     }
 
-    let mut stream = ben.stream(&ben.doors[0], "user/notification", &[]).unwrap().map(Result::unwrap);
+    let mut stream = ben.stream(&ben.gateways[0], "user/notification", &[]).unwrap().map(Result::unwrap);
     ann.call("PUT", &format!("{STATUSES}/{}", ids[0]), "", &json!({"status": "root, for @ben"}));
     stream.find(|line| line == "event: notification").unwrap();
     let found = ben.get(&format!("/api/v1/notifications?since_id={}", ids[2]));

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use tokio::time::{Instant, sleep};
 
 use gaggle_testkit::processes::load::Posting;
-use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Person, Status, Ups, cli};
+use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, User, cli};
 
 /// When each process of a host was last started.
 fn starts(cluster: &Cluster, host: &str) -> BTreeMap<String, (i64, i64)> {
@@ -49,7 +49,7 @@ async fn a_host_is_added_moved_and_removed_and_nobody_sees_an_error() {
     let pids = cluster.pids_of(first).await;
     let mut people = Vec::new();
     for number in 0..4 {
-        people.push(Person::login(&cluster, &format!("poster-{number}")).await);
+        people.push(User::login(&cluster, &format!("poster-{number}")).await);
     }
     let posting = Posting::start(people);
     posting.wait_for_posts(20).await;
@@ -84,7 +84,7 @@ async fn a_host_is_added_moved_and_removed_and_nobody_sees_an_error() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_command_restarts_all_processes_of_a_machine_and_nobody_sees_an_error() {
     let cluster = Cluster::start(Ups::One).await;
-    let posting = Posting::start(vec![Person::login(&cluster, "ann").await]);
+    let posting = Posting::start(vec![User::login(&cluster, "ann").await]);
     posting.wait_for_posts(5).await;
     let before = HOSTS.map(|host| starts(&cluster, host));
     // As after a link was turned to a new version.
@@ -120,7 +120,7 @@ async fn processes_go_on_if_their_successors_could_not_start() {
     refused("M1", "M1.key").await;
     std::fs::write(&key, good).unwrap();
 
-    // Its door would close.
+    // Its gateway would close.
     let lenss = cluster.lenss();
     let web = "[web]\ncert = \"gone.pem\"\nkey = \"gone.key\"\n\n[people]";
     std::fs::write(cluster.topology(), lenss.replacen("[people]", web, 1)).unwrap();

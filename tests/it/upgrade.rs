@@ -21,7 +21,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::load::Posting;
-use gaggle_testkit::processes::{App, Cluster, HOSTS, History, LOOK, PATIENCE, Person, Status, Ups};
+use gaggle_testkit::processes::{App, Cluster, HOSTS, History, LOOK, PATIENCE, Status, Ups, User};
 
 const PEOPLE: usize = 8;
 
@@ -63,7 +63,7 @@ struct AppLoad {
 impl AppLoad {
     /// Registers an account at the gateway with this index, and starts posting there.
     fn start(cluster: &Cluster, gateway: usize) -> Self {
-        let mut gateways = cluster.doors().to_vec();
+        let mut gateways = cluster.gateways().to_vec();
         gateways.rotate_left(gateway);
         let app = block_in_place(|| App::register(gateways, &format!("app-{gateway}")));
         let (posted, stop) = (Arc::new(AtomicUsize::new(0)), CancellationToken::new());
@@ -115,9 +115,9 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     cluster.wait("healthy", |status| status.is_healthy()).await;
     let mut people = Vec::new();
     for number in 0..PEOPLE {
-        people.push(Person::login(&cluster, &format!("poster-{number}")).await);
+        people.push(User::login(&cluster, &format!("poster-{number}")).await);
     }
-    let reader = Person::login(&cluster, "reader").await;
+    let reader = User::login(&cluster, "reader").await;
     read(&cluster, "login writer", &[]).await;
     let posting = Posting::start(people);
     let is_release = std::env::var_os("GAGGLE_IT_OLD").is_some();
@@ -165,7 +165,7 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
 }
 
 /// Every host shows everybody all of his own posts.
-async fn check_own_timelines(cluster: &Cluster, history: &History, people: &[Person]) {
+async fn check_own_timelines(cluster: &Cluster, history: &History, people: &[User]) {
     cluster.wait_converged(&history.vector()).await;
     for person in people {
         let own = History(history.0.iter().filter(|record| record.author == person.name).cloned().collect());

@@ -1,4 +1,4 @@
-//! Apps at the front doors of a real cluster, while what stands behind the doors is killed, and the doors themselves.
+//! Apps at the front gateways of a real cluster, while what stands behind the gateways is killed, and the gateways themselves.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -25,22 +25,22 @@ fn start<T: Send + 'static>(run: impl FnOnce() -> T + Send + 'static) -> JoinHan
 struct Told(Arc<Mutex<Vec<String>>>);
 
 impl Told {
-    /// Reads a person's stream for ever, and goes on at the next door when one closes.
+    /// Reads a person's stream for ever, and goes on at the next gateway when one closes.
     fn start(app: App) -> Self {
         let told = Self::default();
         let (texts, mut last) = (told.clone(), String::new());
         // It ends with the test's process.
         start(move || {
-            for door in app.doors.iter().cycle() {
-                texts.read(&app, door, &mut last);
+            for gateway in app.gateways.iter().cycle() {
+                texts.read(&app, gateway, &mut last);
                 thread::sleep(LOOK);
             }
         });
         told
     }
 
-    fn read(&self, app: &App, door: &str, last: &mut String) {
-        let Ok(lines) = app.stream(door, "user", &[("last-event-id", last)]) else { return };
+    fn read(&self, app: &App, gateway: &str, last: &mut String) {
+        let Ok(lines) = app.stream(gateway, "user", &[("last-event-id", last)]) else { return };
         let (mut kind, mut data) = (String::new(), String::new());
         for line in lines {
             let Ok(line) = line else { return };
@@ -134,11 +134,11 @@ impl Crowd {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn apps_post_through_two_doors_while_processes_are_killed_in_turn() {
     let cluster = Cluster::start(Ups::One).await;
-    let [first, second, _] = cluster.doors();
+    let [first, second, _] = cluster.gateways();
     let register = |number: usize| {
-        let mut doors = vec![first.clone(), second.clone()];
-        doors.rotate_left(number % 2);
-        App::register(doors, &format!("app{number}"))
+        let mut gateways = vec![first.clone(), second.clone()];
+        gateways.rotate_left(number % 2);
+        App::register(gateways, &format!("app{number}"))
     };
     let apps: Vec<App> = tokio::task::block_in_place(|| (0..APPS).map(register).collect());
     let reader = apps[0].clone();

@@ -72,7 +72,7 @@ async fn the_later_of_two_accounts_with_one_api_id_is_suspended() {
         )
         .await;
     assert_eq!(anonymous.get(&format!("/api/v1/accounts/{id}"))["acct"], "early");
-    let ann = App::register(anonymous.doors.clone(), "ann");
+    let ann = App::register(anonymous.gateways.clone(), "ann");
     act(&ann, &format!("accounts/{id}/block"), "");
     assert_eq!(ann.get("/api/v1/timelines/public"), serde_json::json!([]));
 }

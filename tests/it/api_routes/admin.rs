@@ -73,7 +73,7 @@ fn check_site([ann, ..]: &[App; 4], anonymous: &App) {
 }
 
 fn check_announcements([ann, _, bob, cat]: &[App; 4]) {
-    let mut lines = bob.stream(&bob.doors[0], "user", &[]).unwrap().map(Result::unwrap).take(40);
+    let mut lines = bob.stream(&bob.gateways[0], "user", &[]).unwrap().map(Result::unwrap).take(40);
     let mut event = |kind: &str| {
         lines.find(|line| *line == format!("event: {kind}")).unwrap();
         lines.next().unwrap()
@@ -156,7 +156,7 @@ fn check_moderation(users: &[App; 4]) {
 }
 
 fn check_sanctions([ann, moe, bob, _]: &[App; 4]) {
-    let eve = App::register(ann.doors.clone(), "eve");
+    let eve = App::register(ann.gateways.clone(), "eve");
     let account = format!("v1/admin/accounts/{}", eve.id);
     let action = |form| ok(moe, "POST", &format!("{account}/action"), form);
     let spam = act(&eve, "statuses", "status=@bob+cheap+pills");
@@ -188,7 +188,7 @@ fn check_sanctions([ann, moe, bob, _]: &[App; 4]) {
 async fn admins_and_moderators_run_a_site() {
     let (site, anonymous) = start().await;
     let users = block_in_place(|| {
-        let register = |name| with_scopes(&App::register(anonymous.doors.clone(), name), ADMIN_SCOPES);
+        let register = |name| with_scopes(&App::register(anonymous.gateways.clone(), name), ADMIN_SCOPES);
         let users = ["ann", "moe", "bob", "cat"].map(register);
         check_roles(&users);
         check_site(&users, &anonymous);
@@ -217,7 +217,7 @@ async fn a_site_that_has_accounts_offers_the_admin_role_to_nobody() {
     let offer = Operation::set(Collection::AdminOffer, RecordKey::Account("old".to_owned()), Stored::On);
     assert!(old.write(offer).await.unwrap_err().to_string().contains("only operators"));
     block_in_place(|| {
-        let ann = with_scopes(&App::register(anonymous.doors.clone(), "ann"), ADMIN_SCOPES);
+        let ann = with_scopes(&App::register(anonymous.gateways.clone(), "ann"), ADMIN_SCOPES);
         assert_eq!(call(&ann, "POST", "gaggle/admin/offer", "").status, 404);
     });
     assert_eq!(site.gaggle("A1", &["admin", "list"]).await.out, "");

@@ -10,7 +10,7 @@ use gaggle_testkit::processes::app::text;
 async fn a_timeline_shows_every_change_at_once() {
     let (_site, anonymous) = start().await;
     tokio::task::block_in_place(|| {
-        let [ann, bob] = ["ann", "bob"].map(|name| App::register(anonymous.doors.clone(), name));
+        let [ann, bob] = ["ann", "bob"].map(|name| App::register(anonymous.gateways.clone(), name));
         let change = |method, path: &str, form: &str| assert_eq!(send(&ann, method, path, &[], form).status, 200);
         let id = act(&ann, "statuses", "status=first");
         let path = format!("/api/v1/statuses/{id}");
@@ -32,7 +32,7 @@ async fn a_timeline_shows_every_change_at_once() {
         assert_eq!(listed(&ann)["account"]["display_name"], "Anna");
         change("PUT", &path, "status=hello+@cat");
         assert_eq!(listed(&ann)["content"], "<p>hello @cat</p>");
-        let cat = App::register(anonymous.doors.clone(), "cat");
+        let cat = App::register(anonymous.gateways.clone(), "cat");
         assert_eq!(text(&listed(&cat)["mentions"][0]["id"]), cat.id);
 
         act(&ann, &format!("accounts/{}/block", cat.id), "");

@@ -230,7 +230,7 @@ fn check_flows(ann: &App, bob: &App, names: &Names) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_documented_scope_and_parameter_works_or_is_rejected() {
     let (site, anonymous) = start().await;
-    let register = |name| block_in_place(|| App::register(anonymous.doors.clone(), name));
+    let register = |name| block_in_place(|| App::register(anonymous.gateways.clone(), name));
     let (ann, others) = (register("ann"), ["bob", "bobby", "gone"].map(register));
     site.gaggle("A1", &["suspend", "gone", "--json"]).await.json();
     site.gaggle("A1", &["admin", "grant", "ann", "--json"]).await.json();

@@ -97,7 +97,7 @@ async fn check_paging_by_number(site: &Site, cat: &App) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_message_quote_search_and_report() {
     let (site, anonymous) = start().await;
-    let users = block_in_place(|| ["ann", "bob", "cat"].map(|name| App::register(anonymous.doors.clone(), name)));
+    let users = block_in_place(|| ["ann", "bob", "cat"].map(|name| App::register(anonymous.gateways.clone(), name)));
     site.gaggle("A1", &["admin", "grant", "ann", "--json"]).await.json();
     let admin = block_in_place(|| with_scopes(&users[0], "read+write+admin:read+admin:write"));
     block_in_place(|| {

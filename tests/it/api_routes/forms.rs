@@ -54,7 +54,7 @@ fn check_profile(ann: &App, bob: &App) {
 
 fn check_odd_values(ann: &App, bob: &App) {
     // 1,000 code points, with a link that is shorter than the 23 that it counts.
-    let full = format!("{:x>1000}", format!("+http://{}", bob.doors[0]));
+    let full = format!("{:x>1000}", format!("+http://{}", bob.gateways[0]));
     let post = act(bob, "statuses", &format!("status={full}&quote_approval_policy=mutuals"));
     assert_eq!(ann.get(&format!("/api/v1/statuses/{post}"))["quote_approval"]["current_user"], "denied");
     assert_eq!(ann.get("/api/v1/timelines/public?max_id=None&since_id=nil")[0]["id"], post);
@@ -85,7 +85,7 @@ fn check_odd_values(ann: &App, bob: &App) {
 async fn every_field_of_a_form_takes_effect() {
     let (_site, anonymous) = start().await;
     tokio::task::block_in_place(|| {
-        let users = ["ann", "bob", "cat"].map(|name| App::register(anonymous.doors.clone(), name));
+        let users = ["ann", "bob", "cat"].map(|name| App::register(anonymous.gateways.clone(), name));
         check_private_preset(&users, &anonymous);
         check_profile(&users[0], &users[1]);
         check_odd_values(&users[0], &users[1]);

@@ -51,7 +51,7 @@ fn media_status(app: &App, post: &Value) -> u16 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_scheduled_post_is_private_until_it_is_published_cancelled_or_rejected() {
     let (site, anonymous) = start().await;
-    let [ann, bob] = ["ann", "bob"].map(|name| block_in_place(|| App::register(anonymous.doors.clone(), name)));
+    let [ann, bob] = ["ann", "bob"].map(|name| block_in_place(|| App::register(anonymous.gateways.clone(), name)));
     let form = format!("status=@bob+surprise&visibility=direct&media_ids[]={}&{LATER}", upload(&ann));
     let schedule = || send(&ann, "POST", "/api/v1/statuses", &[("idempotency-key", "once")], &form).json;
     let scheduled = schedule();
@@ -151,7 +151,7 @@ fn subscribe(app: &App, endpoint: &str, more: &str) -> Reply {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_push_endpoint_on_loopback_is_rejected_by_default() {
     let ((_site, anonymous), service) = (start().await, PushService::start().await);
-    let ann = block_in_place(|| push_token(&App::register(anonymous.doors.clone(), "ann")));
+    let ann = block_in_place(|| push_token(&App::register(anonymous.gateways.clone(), "ann")));
     for (scheme, reason) in [("http", "must be an HTTPS URL"), ("https", "not a public address")] {
         let reply = subscribe(&ann, &format!("{scheme}://{}/", service.addr), "");
         assert!(reply.status == 422 && reply.error().1.contains(reason), "{reply:?}");
@@ -168,11 +168,11 @@ async fn jobs_are_retried_and_taken_over_when_their_host_dies() {
     site.start(&["A1", "B1", "C1"]).await;
     // Until a host has read the key of the other's gateway, it takes that for an anonymous client.
     site.wait("A1", "health", |status| status["degraded"] == false).await;
-    let (service, doors) = (PushService::start().await, vec![site.gateway("B1").to_string()]);
+    let (service, gateways) = (PushService::start().await, vec![site.gateway("B1").to_string()]);
     let vapid =
         |id| App::at(vec![site.gateway(id).to_string()], "").get("/api/v2/instance")["configuration"]["vapid"].take();
     wait("one key at both hosts", || vapid("B1")["public_key"] != "" && vapid("A1") == vapid("B1")).await;
-    let [ann, bob, cat] = ["ann", "bob", "cat"].map(|name| block_in_place(|| App::register(doors.clone(), name)));
+    let [ann, bob, cat] = ["ann", "bob", "cat"].map(|name| block_in_place(|| App::register(gateways.clone(), name)));
     let subscriber = |path: &str, more: &str| {
         let app = push_token(&ann);
         let reply = subscribe(&app, &format!("http://{}{path}", service.addr), more);

@@ -58,7 +58,7 @@ impl Reply {
 fn send(app: &App, method: &str, path: &str, headers: &[(&str, &str)], body: impl AsRef<[u8]>) -> Reply {
     let config = Agent::config_builder().http_status_as_error(false).max_redirects(0).timeout_global(Some(PATIENCE));
     let agent: Agent = config.build().into();
-    let mut request = Request::builder().method(method).uri(format!("http://{}{path}", app.doors[0]));
+    let mut request = Request::builder().method(method).uri(format!("http://{}{path}", app.gateways[0]));
     let bearer = format!("Bearer {}", app.token);
     let token = (!app.token.is_empty()).then_some(("authorization", bearer.as_str()));
     for (name, value) in token.iter().chain(&[("content-type", "application/x-www-form-urlencoded")]).chain(headers) {

@@ -88,7 +88,7 @@ fn check_redirects(anonymous: &App, cookie: &str) {
         let path = format!("/oauth/authorize?{client}&redirect_uri=https://app.example/back&state=s&{wrong}");
         let reply = send(anonymous, "GET", &path, &[], "");
         assert_eq!((reply.status, reply.header("location")), (400, ""), "only the user may leave the site");
-        let mut page = anonymous.agent.get(format!("http://{}{path}", anonymous.doors[0])).call().unwrap();
+        let mut page = anonymous.agent.get(format!("http://{}{path}", anonymous.gateways[0])).call().unwrap();
         let page = page.body_mut().read_to_string().unwrap();
         assert!(page.contains(&format!("href=\"https://app.example/back?error={error}&amp;")), "{page}");
         assert!(page.contains("&amp;state=s\">return to <b>app.example</b>"), "{page}");
@@ -212,7 +212,7 @@ fn check_rate_limits(ann: &App, anonymous: &App) {
 async fn oauth_and_http_follow_their_standards() {
     let (_site, anonymous) = start().await;
     tokio::task::block_in_place(|| {
-        let ann = App::register(anonymous.doors.clone(), "ann");
+        let ann = App::register(anonymous.gateways.clone(), "ann");
         check_revocation(&anonymous);
         check_redirects(&anonymous, &cookie_of(&log_in(&ann, "")));
         check_reused_code(&anonymous, &cookie_of(&log_in(&ann, "")));

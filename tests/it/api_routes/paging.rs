@@ -131,7 +131,7 @@ fn check_accounts(checker: &mut Checker<'_>, others: &[App]) {
 async fn every_list_is_newest_first_and_pages_both_ways() {
     let (_site, anonymous) = start().await;
     tokio::task::block_in_place(|| {
-        let register = |name| App::register(anonymous.doors.clone(), name);
+        let register = |name| App::register(anonymous.gateways.clone(), name);
         let (ann, others) = (register("ann"), shuffled(&["bob", "cat", "dan", "eve", "fay"].map(register)));
         let mut checker = Checker { user: &ann, routes: BTreeSet::new() };
         check_posts(&mut checker, &others);

@@ -35,7 +35,7 @@ fn relate(app: &App, other: &App, action: &str, form: &str) -> Value {
 
 /// The payloads of a stream that is open from now on.
 fn payloads(app: &App, name: &str) -> impl Iterator<Item = Value> + use<> {
-    let lines = app.stream(&app.doors[0], name, &[]).unwrap().map(Result::unwrap);
+    let lines = app.stream(&app.gateways[0], name, &[]).unwrap().map(Result::unwrap);
     let deadline = Instant::now() + PATIENCE;
     let lines = lines.take_while(move |_| Instant::now() < deadline);
     lines.filter_map(|line| serde_json::from_str(line.strip_prefix("data: ")?).ok())
@@ -190,7 +190,7 @@ fn check_policy(ann: &App, bob: &App, cat: &App) {
 async fn personal_settings_shape_timelines_streams_and_notifications() {
     let (_site, anonymous) = start().await;
     block_in_place(|| {
-        let [ann, bob, cat] = ["ann", "bob", "cat"].map(|name| App::register(anonymous.doors.clone(), name));
+        let [ann, bob, cat] = ["ann", "bob", "cat"].map(|name| App::register(anonymous.gateways.clone(), name));
         let deadline = Instant::now() + PATIENCE;
         while status(&cat, "POST", "v1/lists", "title=probe") != 200 {
             assert!(Instant::now() < deadline, "the cluster version does not rise");

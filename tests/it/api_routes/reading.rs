@@ -18,7 +18,7 @@ fn ancestors(reader: &App, status: &Value) -> Vec<Value> {
 async fn every_direct_message_is_in_the_context_of_the_last_one() {
     let (_site, anonymous) = start().await;
     block_in_place(|| {
-        let [ann, ben, cat] = ["ann", "ben", "cat"].map(|name| App::register(anonymous.doors.clone(), name));
+        let [ann, ben, cat] = ["ann", "ben", "cat"].map(|name| App::register(anonymous.gateways.clone(), name));
         let direct = |from: &App, text: &str, parent: &Value| {
             post(from, &json!({"status": text, "visibility": "direct", "in_reply_to_id": parent}))["id"].take()
         };
@@ -57,7 +57,7 @@ const KEYWORDS: [(&str, &str, &str); 14] = [
 async fn keywords_match_words_as_people_write_them() {
     let (_site, anonymous) = start().await;
     block_in_place(|| {
-        let [ann, ben] = ["ann", "ben"].map(|name| App::register(anonymous.doors.clone(), name));
+        let [ann, ben] = ["ann", "ben"].map(|name| App::register(anonymous.gateways.clone(), name));
         let keywords = KEYWORDS.map(|(keyword, ..)| json!({"keyword": keyword, "whole_word": true}));
         let filter = json!({"title": "all", "context": ["thread"], "keywords_attributes": keywords});
         ann.call("POST", "/api/v2/filters", "", &filter);
@@ -74,13 +74,13 @@ async fn keywords_match_words_as_people_write_them() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_feed_item_has_all_parts_of_its_post() {
     let (_site, anonymous) = start().await;
-    let ann = block_in_place(|| App::register(anonymous.doors.clone(), "ann"));
+    let ann = block_in_place(|| App::register(anonymous.gateways.clone(), "ann"));
     let photo = upload(&ann);
     let url = text(&ann.call("PUT", &format!("/api/v1/media/{photo}"), "", &json!({"description": "a & b"}))["url"]);
     post(&ann, &json!({"status": "#tea", "media_ids": [photo, upload(&ann)]}));
     post(&ann, &json!({"status": "look", "sensitive": true, "media_ids": [upload(&ann)]}));
     post(&ann, &json!({"status": "tea?", "poll": {"options": ["green", "black"], "expires_in": 600}}));
-    let mut response = ann.agent.get(format!("http://{}/@ann.rss", ann.doors[0])).call().unwrap();
+    let mut response = ann.agent.get(format!("http://{}/@ann.rss", ann.gateways[0])).call().unwrap();
     let feed = response.body_mut().read_to_string().unwrap();
     let [head, poll, sensitive, photos] = feed.split("<item>").collect::<Vec<_>>()[..] else { panic!("{feed}") };
     let counts =

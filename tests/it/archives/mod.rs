@@ -29,13 +29,13 @@ async fn start() -> (Single, [App; 2]) {
 
 /// Imports a file through the API, and returns the last report.
 pub(crate) fn import(app: &App, query: &str, file: &[u8]) -> Value {
-    let request = app.agent.post(format!("http://{}/api/gaggle/import?{query}", app.doors[0]));
+    let request = app.agent.post(format!("http://{}/api/gaggle/import?{query}", app.gateways[0]));
     let mut response = request.header("authorization", format!("Bearer {}", app.token)).send(file).unwrap();
     serde_json::from_str(response.body_mut().read_to_string().unwrap().lines().last().unwrap()).unwrap()
 }
 
 pub(crate) fn download(app: &App, file: &str) -> Vec<u8> {
-    let request = app.agent.get(format!("http://{}/api/gaggle/export/{file}", app.doors[0]));
+    let request = app.agent.get(format!("http://{}/api/gaggle/export/{file}", app.gateways[0]));
     let mut response = request.header("authorization", format!("Bearer {}", app.token)).call().unwrap();
     assert_eq!(response.status(), 200, "{file}");
     response.body_mut().read_to_vec().unwrap()
@@ -202,6 +202,6 @@ async fn lists_from_a_spreadsheet_are_imported_and_downloaded() {
             check(name, content);
         }
         assert_eq!(ann.ask("POST", "/api/gaggle/import?list=enemies", "a").0, 422);
-        assert_eq!(App::at(ann.doors.clone(), "").ask("GET", "/api/gaggle/export/archive.zip", "").0, 401);
+        assert_eq!(App::at(ann.gateways.clone(), "").ask("GET", "/api/gaggle/export/archive.zip", "").0, 401);
     });
 }

@@ -44,9 +44,9 @@ fn check_warning(ann: &Page) {
 }
 
 /// The page has not heard yet that a post was changed elsewhere.
-fn check_edit(ann: &Page, door: &str) {
+fn check_edit(ann: &Page, gateway: &str) {
     let post = answer(ann, "", "hello");
-    ann.open(&format!("{door}/@ann/{post}"));
+    ann.open(&format!("{gateway}/@ann/{post}"));
     ann.wait_for("main article [aria-haspopup=menu]");
     let change = json!({"status": "hello, world", "spoiler_text": "greetings"});
     let headers = "{ 'Content-Type': 'application/json' }";
@@ -69,22 +69,22 @@ fn check_edit(ann: &Page, door: &str) {
 }
 
 /// Somebody deletes the question while it is answered.
-fn check_answer(ann: &Page, door: &str) {
+fn check_answer(ann: &Page, gateway: &str) {
     let post = answer(ann, "", "who comes?");
-    ann.open(&format!("{door}/@ann/{post}"));
+    ann.open(&format!("{gateway}/@ann/{post}"));
     ann.write(".thread textarea", "I do");
     ann.ask(&format!("return fetch('/api/v1/statuses/{post}', {{ method: 'DELETE' }}).then(() => true)"));
     ann.wait_until("document.querySelector('.thread .empty')");
     let kept = "document.querySelector('.thread textarea')?.value === 'I do'";
     assert_eq!(ann.ask(&format!("return {kept}")), true);
     // Phones reload by themselves.
-    ann.open(&format!("{door}/@ann/{post}"));
+    ann.open(&format!("{gateway}/@ann/{post}"));
     ann.wait_until(kept);
 }
 
 /// Escape closes the form, and so does a way elsewhere.
-fn check_profile(ann: &Page, door: &str) {
-    ann.open(&format!("{door}/@ann"));
+fn check_profile(ann: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/@ann"));
     ann.click("[data-action=edit-profile]");
     ann.write("dialog textarea", "I watch birds");
     ann.click("dialog [aria-label=Close]");
@@ -93,8 +93,8 @@ fn check_profile(ann: &Page, door: &str) {
 }
 
 /// The next one at this browser may look where it keeps things.
-fn check_logout(ann: &Page, door: &str) {
-    ann.open(door);
+fn check_logout(ann: &Page, gateway: &str) {
+    ann.open(gateway);
     ann.write(".compose-here textarea", "my draft");
     ann.ask(
         "const id = JSON.parse(localStorage.getItem('me')).id;
@@ -106,18 +106,18 @@ fn check_logout(ann: &Page, door: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn editors_and_tabs_share_what_is_written() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         check_tabs(&ann);
         check_warning(&ann);
-        check_answer(&ann, door);
-        check_profile(&ann, door);
-        check_logout(&ann, door);
+        check_answer(&ann, gateway);
+        check_profile(&ann, gateway);
+        check_logout(&ann, gateway);
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_edits_begins_with_what_is_there_now() {
-    in_browser(|driver, door| check_edit(&Page::register(driver, door, "ann", ""), door)).await;
+    in_browser(|driver, gateway| check_edit(&Page::register(driver, gateway, "ann", ""), gateway)).await;
 }

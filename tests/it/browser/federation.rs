@@ -46,7 +46,7 @@ fn find_and_follow(ann: &Page, bob: &App) {
     ann.click(".profile [data-action=follow]");
     ann.wait_for(".profile [data-action=follow][aria-pressed=true]");
     let original = ann.ask("return document.querySelector('.profile .original').href");
-    assert_eq!(original, format!("http://{}/@bob", bob.doors[0]));
+    assert_eq!(original, format!("http://{}/@bob", bob.gateways[0]));
     ann.check_accessibility("federation-profile");
 }
 
@@ -111,7 +111,7 @@ fn check_crawlers(bob: &App, gateway: &str, post: &str) {
         let page = get(path).body_mut().read_to_string().unwrap();
         assert!(page.contains(r#"content="noindex""#) && !page.contains("og:"), "{path}: {page}");
     }
-    let canonical = format!(r#"rel="canonical" href="http://{}/@bob"#, bob.doors[0]);
+    let canonical = format!(r#"rel="canonical" href="http://{}/@bob"#, bob.gateways[0]);
     assert!(get(post).body_mut().read_to_string().unwrap().contains(&canonical));
     for path in [format!("{profile}.rss"), format!("/api/oembed?url=http://{gateway}{post}")] {
         assert_eq!(get(&path).status(), 404, "{path}");
@@ -176,7 +176,7 @@ fn write_message(ann: &Page, cat: &App) {
 fn administer(ann: &Page, bob: &App, folder: &Path) {
     ann.follow_link("/admin");
     ann.follow_link("/admin/federation");
-    ann.wait_for_element(&format!("[data-server='http://{}']", bob.doors[0]));
+    ann.wait_for_element(&format!("[data-server='http://{}']", bob.gateways[0]));
     ann.click("[data-action=add-block]");
     ann.write("dialog [name=domain]", "spam.example");
     ann.click("[data-action=save-block]");

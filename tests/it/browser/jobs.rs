@@ -20,17 +20,17 @@ const FAKE_PUSH_SERVICE: &str = "
         return current = {endpoint, toJSON: () => ({endpoint, keys}), unsubscribe: async () => current = null};
     };";
 
-fn check_scheduling(ann: &Page, door: &str) {
+fn check_scheduling(ann: &Page, gateway: &str) {
     ann.write(".compose-here textarea", "good morning");
     ann.click(".compose-here [data-action=schedule]");
-    ann.open(door);
+    ann.open(gateway);
     ann.wait_until("document.querySelector('main [data-action=send]')?.innerText === 'Schedule'");
     ann.click("main [data-action=send]");
     ann.wait_until("document.querySelector('.notice').innerText.includes('Scheduled for')");
     ann.wait_until(
         "!document.querySelector('.compose-here textarea').value && !document.querySelector('[name=scheduled_at]')",
     );
-    ann.open(&format!("{door}/scheduled"));
+    ann.open(&format!("{gateway}/scheduled"));
     ann.wait_until("document.querySelector('[data-scheduled] .text')?.innerText === 'good morning'");
     ann.click("[data-action=move]");
     ann.wait_for("dialog [name=scheduled_at]");
@@ -42,11 +42,11 @@ fn check_scheduling(ann: &Page, door: &str) {
     ann.wait_until("document.querySelector('main .empty')");
 }
 
-fn check_push(ann: &Page, door: &str) {
+fn check_push(ann: &Page, gateway: &str) {
     let devtools = |cmd: &str, params| ann.send("/goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
-    let origin = format!("http://{door}");
+    let origin = format!("http://{gateway}");
     devtools("Browser.grantPermissions", json!({"origin": origin, "permissions": ["notifications"]}));
-    ann.open(&format!("{door}/settings"));
+    ann.open(&format!("{gateway}/settings"));
     ann.wait_for("[name=push]:enabled");
     ann.ask(FAKE_PUSH_SERVICE);
     ann.click("[name=push]");
@@ -73,13 +73,13 @@ fn check_push(ann: &Page, door: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_schedules_a_post_and_turns_push_notifications_on() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         // The key exists from cluster version 7 on.
         let read = "fetch('/api/v2/instance').then((got) => got.json()).then((got) => window.site = got)";
         ann.wait_until(&format!("({read}, window.site?.configuration.vapid.public_key)"));
-        check_scheduling(&ann, door);
-        check_push(&ann, door);
+        check_scheduling(&ann, gateway);
+        check_push(&ann, gateway);
     })
     .await;
 }

@@ -25,8 +25,8 @@ fn let_in(ann: &Page) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.ask("document.querySelector('[data-place=\"/everybody\"]').click()");
         ann.wait_until("document.querySelector('main[data-place=\"/everybody\"]')");
         hold(&ann, "timelines/home");
@@ -43,8 +43,8 @@ async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
 /// After a long time offline, one's own post may get through before the stream does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_own_post_does_not_hide_what_came_before_it() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         answer(&ann, "", "old");
         let lists = "import(document.querySelector(\"[href$='/lists.js']\").href)";
         let list = "window.list = new List('/api/v1/timelines/home?limit=2')";
@@ -63,19 +63,19 @@ async fn an_own_post_does_not_hide_what_came_before_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_deleted_is_not_counted_any_more() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let delete =
             |id| ann.ask(&format!("return fetch('/api/v1/statuses/{id}', {{ method: 'DELETE' }}).then(() => true)"));
         let post = answer(&ann, "", "who comes?");
         let reply = answer(&ann, &post, "I do");
-        ann.open(&format!("{door}/@ann/{post}"));
+        ann.open(&format!("{gateway}/@ann/{post}"));
         ann.wait_until("document.querySelector('.thread')?.innerText.includes('I do')");
         ann.wait_for(".post.main [aria-label='Reply, 1']");
         delete(reply);
         ann.wait_until("!document.querySelector(\".post.main [aria-label='Reply, 1']\")");
 
-        ann.open(&format!("{door}/everybody"));
+        ann.open(&format!("{gateway}/everybody"));
         ann.wait_for("main article [data-action=reply]");
         ann.ask("document.body.style.minHeight = '9000px'; scrollTo(0, 900)");
         let new = answer(&ann, "", "oops");
@@ -88,8 +88,8 @@ async fn what_was_deleted_is_not_counted_any_more() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let post = answer(&ann, "", "who comes?");
         answer(&ann, &post, "I do");
         ann.wait_until(&format!("document.querySelector('main a[href$=\"/{post}\"]')"));
@@ -109,8 +109,8 @@ async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_post_that_opens_late_for_a_change_is_not_written_into() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.post("old");
         ann.wait_for("main article [aria-haspopup=menu]");
         hold(&ann, "/source");
@@ -132,9 +132,9 @@ async fn a_post_that_opens_late_for_a_change_is_not_written_into() {
 }
 
 /// What was suggested for the first letters does not take the place of another word.
-fn check_word(ann: &Page, door: &str) {
+fn check_word(ann: &Page, gateway: &str) {
     answer(ann, "", "#teatime");
-    ann.open(door);
+    ann.open(gateway);
     ann.write(".compose-here textarea", "#tea");
     ann.wait_until("document.querySelector('.options')");
     hold(ann, "/search");
@@ -143,9 +143,9 @@ fn check_word(ann: &Page, door: &str) {
 }
 
 /// What was marked stays so while the first answer is narrowed down.
-fn check_mark(ann: &Page, door: &str) {
+fn check_mark(ann: &Page, gateway: &str) {
     answer(ann, "", "#caa #cab #coa #cob");
-    ann.open(door);
+    ann.open(gateway);
     ann.write(".compose-here textarea", "#c");
     ann.wait_until("document.querySelector('.options')?.children.length === 4");
     hold(ann, "/search");
@@ -158,8 +158,8 @@ fn check_mark(ann: &Page, door: &str) {
 }
 
 /// Somebody follows a person and goes on to another one.
-fn check_profile(ann: &Page, door: &str) {
-    ann.open(&format!("{door}/@bob"));
+fn check_profile(ann: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/@bob"));
     ann.wait_for(".profile [data-action=follow]");
     hold(ann, "/follow");
     ann.click(".profile [data-action=follow]");
@@ -174,12 +174,12 @@ fn check_profile(ann: &Page, door: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_late_answer_is_not_taken_for_one_about_something_else() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
-        Page::register(driver, door, "bob", PASSWORD);
-        check_profile(&ann, door);
-        check_word(&ann, door);
-        check_mark(&ann, door);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        Page::register(driver, gateway, "bob", PASSWORD);
+        check_profile(&ann, gateway);
+        check_word(&ann, gateway);
+        check_mark(&ann, gateway);
     })
     .await;
 }
@@ -187,8 +187,8 @@ async fn a_late_answer_is_not_taken_for_one_about_something_else() {
 /// The socket breaks, and the next one never opens. The lid of the laptop was closed for an hour, and a post was deleted meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_page_that_slept_gives_up_a_silent_socket_and_hears_what_it_missed() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let old = answer(&ann, "", "oldest");
         (0..20).for_each(|number| drop(answer(&ann, "", &format!("post {number}"))));
         ann.check(&["oldest".into(), "post 19".into()]);

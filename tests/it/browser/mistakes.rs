@@ -23,8 +23,8 @@ const CUT: &str = "
     }";
 
 /// Opens the menu of a post of one's own.
-fn open_menu(ann: &Page, door: &str, post: &str) {
-    ann.open(&format!("{door}/@ann/{post}"));
+fn open_menu(ann: &Page, gateway: &str, post: &str) {
+    ann.open(&format!("{gateway}/@ann/{post}"));
     ann.click("main article [aria-haspopup=menu]");
 }
 
@@ -43,13 +43,13 @@ fn check_taken_back(ann: &Page, button: &str, method: &str, take_back: impl FnOn
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_closes_a_dialog_takes_back_what_it_has_not_done_yet() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        ann.open(&format!("{door}/settings"));
+        ann.open(&format!("{gateway}/settings"));
         ann.click("[data-action=delete-account]");
         check_taken_back(&ann, "[data-action=confirm]", "DELETE", || ann.click("dialog .quiet-button"));
-        open_menu(&ann, door, &post);
+        open_menu(&ann, gateway, &post);
         ann.click("[data-action=edit]");
         check_taken_back(&ann, "dialog [data-action=send]", "PUT", || ann.click("dialog [aria-label=Close]"));
     })
@@ -59,10 +59,10 @@ async fn whoever_closes_a_dialog_takes_back_what_it_has_not_done_yet() {
 /// Each tab sends what waits. The other one has sent it, and the person may have taken it back there.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_boost_that_was_taken_back_does_not_come_again() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        ann.open(&format!("{door}/@ann/{post}"));
+        ann.open(&format!("{gateway}/@ann/{post}"));
         check_taken_back(&ann, "main article [data-action=boost]", "POST", || {
             ann.ask(
                 "const key = Object.keys(localStorage).find((key) => key.startsWith('outbox'));
@@ -77,12 +77,12 @@ async fn a_boost_that_was_taken_back_does_not_come_again() {
 /// A tab without a connection leaves to another one what was done in it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tab_hears_what_another_one_has_done_for_it() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
-        Page::register(driver, door, "bob", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
+        Page::register(driver, gateway, "bob", "");
         let tab = ann.send("/window/new", &json!({"type": "tab"}));
         ann.send("/window", &json!({"handle": tab["handle"]}));
-        ann.open(&format!("{door}/@bob"));
+        ann.open(&format!("{gateway}/@bob"));
         ann.wait_for(".profile [aria-haspopup=menu]");
         ann.ask(CUT);
         ann.click(".profile [aria-haspopup=menu]");
@@ -117,15 +117,15 @@ fn check_held(ann: &Page, button: &str, focused: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_key_that_is_held_too_long_deletes_nothing() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        open_menu(&ann, door, &post);
+        open_menu(&ann, gateway, &post);
         check_held(&ann, "[data-action=trash]", "Cancel");
-        ann.open(&format!("{door}/settings"));
+        ann.open(&format!("{gateway}/settings"));
         check_held(&ann, "[data-action=delete-account]", "Cancel");
-        let bob = Page::register(driver, door, "bob", PASSWORD);
-        bob.open(&format!("{door}/settings"));
+        let bob = Page::register(driver, gateway, "bob", PASSWORD);
+        bob.open(&format!("{gateway}/settings"));
         check_held(&bob, "[data-action=delete-account]", "");
     })
     .await;
@@ -134,12 +134,12 @@ async fn a_key_that_is_held_too_long_deletes_nothing() {
 /// Words that are dictated, or typed with the focus elsewhere, act on posts unless the keys are off.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn single_keys_can_be_turned_off() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        ann.open(&format!("{door}/settings"));
+        ann.open(&format!("{gateway}/settings"));
         ann.click("[name=single-keys]");
-        ann.open(&format!("{door}/@ann/{post}"));
+        ann.open(&format!("{gateway}/@ann/{post}"));
         ann.wait_for("main article [data-action=like]");
         ann.press("job well done");
         let seen = "return [document.activeElement.tagName, document.querySelector('dialog')]";
@@ -159,10 +159,10 @@ const WRITTEN: &str = "const dialog = document.querySelector('dialog');
 /// The answer to the first of two quick presses does not know of the second yet.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pressed_button_stays_pressed_while_another_is_answered() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        ann.open(&format!("{door}/@ann/{post}"));
+        ann.open(&format!("{gateway}/@ann/{post}"));
         ann.wait_for(".post.main [data-action=like]");
         ann.ask(
             "const { fetch } = window;
@@ -180,10 +180,10 @@ async fn a_pressed_button_stays_pressed_while_another_is_answered() {
 /// Letters of an answer must not open an editor, which would take the rest of them for a new post.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_answer_is_never_posted_as_something_else() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        ann.open(&format!("{door}/@ann/{post}"));
+        ann.open(&format!("{gateway}/@ann/{post}"));
         ann.wait_for(".post.main [data-action=like]");
         ann.write("[aria-label=Back]", "rnice to see you");
         assert_eq!(ann.ask(WRITTEN), json!(["Reply", "nice to see you"]));
@@ -191,7 +191,7 @@ async fn an_answer_is_never_posted_as_something_else() {
         ann.press("Thanks, see you on Monday");
         assert_eq!(ann.ask(WRITTEN), Value::Null);
         // In a list, nobody knows which post is meant.
-        ann.open(&format!("{door}/everybody"));
+        ann.open(&format!("{gateway}/everybody"));
         ann.wait_for("main article [data-action=reply]");
         ann.press("rnice to see you");
         assert_eq!(ann.ask(WRITTEN), Value::Null);
@@ -201,10 +201,10 @@ async fn an_answer_is_never_posted_as_something_else() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_types_beside_the_field_likes_and_boosts_nothing() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        ann.open(&format!("{door}/@ann/{post}"));
+        ann.open(&format!("{gateway}/@ann/{post}"));
         ann.wait_for(".post.main [data-action=like]");
         // Each word takes longer than the page waits for its next letter.
         ann.ask(
@@ -233,10 +233,10 @@ async fn whoever_types_beside_the_field_likes_and_boosts_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_open_dialog_says_what_went_wrong() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
-        open_menu(&ann, door, &post);
+        open_menu(&ann, gateway, &post);
         ann.click("[data-action=edit]");
         ann.wait_for("dialog textarea");
         ann.ask(&format!("return fetch('/api/v1/statuses/{post}', {{ method: 'DELETE' }}).then(() => true)"));
@@ -263,16 +263,16 @@ async fn an_open_dialog_says_what_went_wrong() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_was_logged_out_from_elsewhere_reads_as_a_stranger() {
-    in_browser(|driver, door| {
-        let bob = Page::register(driver, door, "bob", "");
+    in_browser(|driver, gateway| {
+        let bob = Page::register(driver, gateway, "bob", "");
         answer(&bob, "", "hello");
-        let ann = Page::register(driver, door, "ann", "");
+        let ann = Page::register(driver, gateway, "ann", "");
         // Her token ends, and the browser does not know.
         let headers = "{ 'Content-Type': 'application/json' }";
         let end =
             format!("return fetch('/api/gaggle/account', {{ method: 'DELETE', headers: {headers}, body: '{{}}' }})");
         ann.ask(&format!("{end}.then(() => 0)"));
-        ann.open(&format!("{door}/everybody"));
+        ann.open(&format!("{gateway}/everybody"));
         ann.check(&["hello".into()]);
         answer(&bob, "", "and now?");
         ann.check(&["and now?".into()]);
@@ -285,24 +285,24 @@ async fn whoever_was_logged_out_from_elsewhere_reads_as_a_stranger() {
 async fn whoever_was_suspended_by_mistake_comes_back() {
     let Some(driver) = Driver::start() else { return };
     let cluster = Cluster::start(Ups::One).await;
-    let [door, ..] = cluster.doors();
-    let ann = tokio::task::block_in_place(|| Page::register(&driver, &door, "ann", ""));
+    let [gateway, ..] = cluster.gateways();
+    let ann = tokio::task::block_in_place(|| Page::register(&driver, &gateway, "ann", ""));
     cluster.gaggle(&["suspend", "ann", "--json"]).await.json();
     tokio::task::block_in_place(|| {
-        ann.open(&door);
+        ann.open(&gateway);
         ann.wait_until("document.querySelector('.login [role=alert]')?.innerText.includes('suspended')");
     });
     cluster.gaggle(&["suspend", "ann", "--undo", "--json"]).await.json();
     tokio::task::block_in_place(|| {
-        ann.open(&door);
+        ann.open(&gateway);
         ann.wait_for(".compose-here textarea");
     });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         ann.ask("delete URL.parse");
         answer(&ann, "", "see http://localhost:PORT");
         ann.wait_until("document.querySelector('main article')?.innerText.includes('localhost:PORT')");
@@ -313,9 +313,9 @@ async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
 /// It may be on the other side of a split.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
-        open_menu(&ann, door, &answer(&ann, "", "hello"));
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
+        open_menu(&ann, gateway, &answer(&ann, "", "hello"));
         ann.click("[data-action=trash]");
         ann.ask(r#"const send = fetch; window.fetch = (path, how) => send(how?.method === "DELETE" ? "/api/v1/statuses/1" : path, how)"#);
         ann.click("[data-action=confirm]");
@@ -326,8 +326,8 @@ async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", "");
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
         let source =
             "Object.defineProperty(window, 'localStorage', { get() { throw new DOMException('', 'SecurityError'); } })";
         let command = json!({"cmd": "Page.addScriptToEvaluateOnNewDocument", "params": {"source": source}});
@@ -341,8 +341,8 @@ async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
 /// Some browsers say of whatever the worker sends that it comes from our page.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_worker_of_the_page_sends_no_form_on() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let worker = ann.ask(
             "return navigator.serviceWorker.ready.then(({ active }) => fetch(active.scriptURL)).then((one) => one.text())",
         );
@@ -363,9 +363,9 @@ async fn the_worker_of_the_page_sends_no_form_on() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_change_of_the_profile_that_was_given_up_can_be_discarded() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
-        ann.open(&format!("{door}/@ann"));
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        ann.open(&format!("{gateway}/@ann"));
         let edit = || {
             ann.wait_until("!document.querySelector('dialog textarea')");
             ann.click("[data-action=edit-profile]");

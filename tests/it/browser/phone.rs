@@ -108,9 +108,9 @@ fn check_reload(ann: &Page, bob: &Page) {
 }
 
 /// The arrow leads back to where one came from in the page, also after a reload, and then home.
-fn check_back(ann: &Page, door: &str, post: &str) {
-    ann.open(&format!("{door}/everybody"));
-    ann.open(&format!("{door}/@bob/{post}"));
+fn check_back(ann: &Page, gateway: &str, post: &str) {
+    ann.open(&format!("{gateway}/everybody"));
+    ann.open(&format!("{gateway}/@bob/{post}"));
     ann.wait_until("document.querySelector('.post.main')");
     ann.ask("document.querySelector('.post.main .name').click()");
     ann.wait_until("document.querySelector('.profile')");
@@ -122,8 +122,8 @@ fn check_back(ann: &Page, door: &str, post: &str) {
 }
 
 /// What comes while other tabs are in front is unread until somebody sees it.
-fn check_unseen(ann: &Page, bob: &Page, door: &str) {
-    ann.open(&format!("{door}/notifications"));
+fn check_unseen(ann: &Page, bob: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/notifications"));
     ann.wait_until("document.querySelector('main .empty')");
     ann.ask("Object.defineProperty(document, 'hidden', { value: true, configurable: true })");
     answer(bob, "", "hello @ann");
@@ -139,9 +139,9 @@ fn check_unseen(ann: &Page, bob: &Page, door: &str) {
 }
 
 /// The keyboard leaves half of the screen. What sends a long text is in it.
-fn check_keyboard(ann: &Page, door: &str, post: &str) {
+fn check_keyboard(ann: &Page, gateway: &str, post: &str) {
     ann.set_size(360, 370);
-    ann.open(&format!("{door}/@bob/{post}"));
+    ann.open(&format!("{gateway}/@bob/{post}"));
     ann.click(".post.main [data-action=reply]");
     ann.write("dialog textarea", &"as I said ".repeat(50));
     let seen = "const button = document.querySelector('dialog [data-action=send]');
@@ -190,7 +190,7 @@ fn check_warning(ann: &Page) {
 }
 
 /// A name that is one long word is broken where it has room. Beside a long handle, it stays whole.
-fn check_names(ann: &Page, bob: &Page, door: &str) {
+fn check_names(ann: &Page, bob: &Page, gateway: &str) {
     let change = json!({"display_name": "W".repeat(50)});
     let headers = "{ 'Content-Type': 'application/json' }";
     bob.ask(&format!(
@@ -198,7 +198,7 @@ fn check_names(ann: &Page, bob: &Page, door: &str) {
         return fetch('/api/v1/accounts/update_credentials', change).then(() => 0)"
     ));
     ann.set_size(390, 800);
-    ann.open(&format!("{door}/@bob"));
+    ann.open(&format!("{gateway}/@bob"));
     ann.wait_until(
         "document.querySelector('main article') && document.querySelector('.profile h2').innerText[0] === 'W'",
     );
@@ -210,11 +210,11 @@ fn check_names(ann: &Page, bob: &Page, door: &str) {
 }
 
 /// More is new than a page of the list holds. What somebody did who is muted does not count.
-fn check_count(ann: &Page, bob: &Page, door: &str) {
+fn check_count(ann: &Page, bob: &Page, gateway: &str) {
     for number in 0..32 {
         answer(bob, "", &format!("@ann {number}"));
     }
-    ann.open(&format!("{door}/@bob"));
+    ann.open(&format!("{gateway}/@bob"));
     ann.wait_until("document.querySelector('nav .badge')?.innerText === '32'");
     ann.click(".profile [aria-haspopup=menu]");
     ann.click("[data-action=mute]");
@@ -235,22 +235,22 @@ pub(super) fn check_saved(cat: &Page) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_phone_keeps_the_place_and_asks_for_no_more_than_it_shows() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
-        let bob = Page::register(driver, door, "bob", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        let bob = Page::register(driver, gateway, "bob", PASSWORD);
         let post = answer(&bob, "", "first");
-        check_unseen(&ann, &bob, door);
-        check_keyboard(&ann, door, &post);
+        check_unseen(&ann, &bob, gateway);
+        check_keyboard(&ann, gateway, &post);
         check_search(&ann);
-        check_back(&ann, door, &post);
+        check_back(&ann, gateway, &post);
         check_suggestions(&ann);
         check_warning(&ann);
         ann.act("follow", "bob");
         check_absence(&ann, &bob);
         check_reload(&ann, &bob);
         check_slow_line(&ann);
-        check_names(&ann, &bob, door);
-        check_count(&ann, &bob, door);
+        check_names(&ann, &bob, gateway);
+        check_count(&ann, &bob, gateway);
     })
     .await;
 }

@@ -9,9 +9,9 @@ use crate::media::samples;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pictures_survive_a_reload_and_another_browser_sees_them_live() {
-    in_browser(|driver, door| {
+    in_browser(|driver, gateway| {
         let folder = tempfile::tempdir().unwrap();
-        let [ann, bob] = ["ann", "bob"].map(|name| Page::register(driver, door, name, PASSWORD));
+        let [ann, bob] = ["ann", "bob"].map(|name| Page::register(driver, gateway, name, PASSWORD));
         bob.act("follow", "ann");
         ann.set_network(Network::Cut);
         for orientation in [1, 6] {
@@ -24,9 +24,9 @@ async fn pictures_survive_a_reload_and_another_browser_sees_them_live() {
         ann.click("[data-action=sensitive]");
         ann.click("main [data-action=send]");
         ann.wait_until("document.querySelector('.on-its-way')");
-        ann.open(door);
+        ann.open(gateway);
         ann.set_network(Network::Whole);
-        ann.open(door);
+        ann.open(gateway);
 
         bob.wait_until(
             "(document.querySelector('[data-action=show-new]')?.click(), document.querySelector('.gallery canvas'))",
@@ -48,7 +48,7 @@ async fn pictures_survive_a_reload_and_another_browser_sees_them_live() {
 
         ann.post("no picture");
         ann.check(&["no picture".into()]);
-        ann.open(&format!("{door}/@ann/media"));
+        ann.open(&format!("{gateway}/@ann/media"));
         ann.wait_until(
             "document.querySelector('main .gallery') && document.querySelectorAll('main article').length === 1",
         );

@@ -15,19 +15,19 @@ impl Page {
 }
 
 /// People in a list are reached like posts.
-fn check_people(ann: &Page, door: &str) {
-    ann.open(&format!("{door}/search"));
+fn check_people(ann: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/search"));
     ann.wait_until("document.querySelectorAll('main .person').length === 2");
-    ann.open(&format!("{door}/search?q=bob"));
+    ann.open(&format!("{gateway}/search?q=bob"));
     ann.wait_until("document.querySelector('main .person')");
     ann.press("j");
     assert_eq!(ann.ask("return document.activeElement.ariaLabel"), json!("bob @bob"));
 }
 
 /// The author of a post is told from others of the same display name, and whom the post answers.
-fn check_post(ann: &Page, bob: &Page, door: &str) {
+fn check_post(ann: &Page, bob: &Page, gateway: &str) {
     answer(ann, &answer(bob, "", "who comes?"), "I do");
-    ann.open(door);
+    ann.open(gateway);
     ann.wait_until("document.querySelector('main .reply-to')?.innerText.includes('bob')");
     let told = "const post = document.querySelector('main .post[data-author=ann]');
         const parts = post.getAttribute('aria-describedby').split(' ').map((id) => document.getElementById(id));
@@ -36,8 +36,8 @@ fn check_post(ann: &Page, bob: &Page, door: &str) {
 }
 
 /// What changes by itself is read out: each post that comes, but not each letter that is left.
-fn check_news(ann: &Page, bob: &Page, door: &str) {
-    ann.open(&format!("{door}/everybody"));
+fn check_news(ann: &Page, bob: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/everybody"));
     ann.wait_until("document.querySelector('main article')");
     answer(bob, "", "news");
     ann.wait_until("document.querySelector('.waiting[role=status]').innerText.trim() === '1 new post'");
@@ -60,7 +60,7 @@ fn check_news(ann: &Page, bob: &Page, door: &str) {
 }
 
 /// After a wrong password, the form of an app has the name still. The keyboard selects the code, and all of it is seen.
-fn check_app(ann: &Page, door: &str) {
+fn check_app(ann: &Page, gateway: &str) {
     let app = json!({"client_name": "tea", "redirect_uris": "urn:ietf:wg:oauth:2.0:oob"});
     let headers = "{ 'Content-Type': 'application/json' }";
     let register =
@@ -69,7 +69,7 @@ fn check_app(ann: &Page, door: &str) {
         "return {register}.then((found) => found.json()).then(({{ client_id, redirect_uri }}) =>
             String(new URLSearchParams({{ client_id, redirect_uri, response_type: 'code', force_login: true }})))"
     ));
-    ann.open(&format!("{door}/oauth/authorize?{}", query.as_str().unwrap()));
+    ann.open(&format!("{gateway}/oauth/authorize?{}", query.as_str().unwrap()));
     ann.write("[name=username]", "ann");
     ann.write("[name=password]", "wrong");
     ann.click("form button");
@@ -81,33 +81,33 @@ fn check_app(ann: &Page, door: &str) {
         return scrollWidth <= clientWidth && scrollHeight <= clientHeight";
     assert_eq!(ann.ask(is_whole), true);
     // An app may have registered with a service that was here before.
-    ann.open(&format!("{door}/oauth/authorize?client_id=1"));
+    ann.open(&format!("{gateway}/oauth/authorize?client_id=1"));
     ann.wait_until("document.querySelector('h1')?.innerText === 'Unknown app'");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_does_not_see_the_page_finds_the_way() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
-        let bob = Page::register(driver, door, "bob", "");
-        check_people(&ann, door);
-        check_post(&ann, &bob, door);
-        check_news(&ann, &bob, door);
-        check_app(&ann, door);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        let bob = Page::register(driver, gateway, "bob", "");
+        check_people(&ann, gateway);
+        check_post(&ann, &bob, gateway);
+        check_news(&ann, &bob, gateway);
+        check_app(&ann, gateway);
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_author_finds_out_who_likes_a_post() {
-    in_browser(|driver, door| {
-        let ann = Page::register(driver, door, "ann", PASSWORD);
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let post = answer(&ann, "", "hello");
         for name in ["bob", "carl"] {
             let like = format!("return fetch('/api/v1/statuses/{post}/favourite', {{ method: 'POST' }}).then(() => 0)");
-            Page::register(driver, door, name, PASSWORD).ask(&like);
+            Page::register(driver, gateway, name, PASSWORD).ask(&like);
         }
-        ann.open(&format!("{door}/notifications"));
+        ann.open(&format!("{gateway}/notifications"));
         ann.click("[data-action=others]");
         ann.wait_until("document.querySelector('dialog')?.innerText.includes('@bob')");
     })

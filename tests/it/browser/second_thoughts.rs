@@ -5,9 +5,9 @@ use serde_json::json;
 use super::{Page, answer, in_browser};
 
 /// An edit that was left does not pass for the post.
-fn check_edit(ann: &Page, door: &str) {
+fn check_edit(ann: &Page, gateway: &str) {
     answer(ann, "", "hello");
-    ann.open(door);
+    ann.open(gateway);
     for typed in [" oops", ""] {
         ann.click("main article [aria-haspopup=menu]");
         ann.click("[data-action=edit]");
@@ -20,9 +20,9 @@ fn check_edit(ann: &Page, door: &str) {
 }
 
 /// A hashtag may be a new one, so Enter behind it begins a line.
-fn check_hashtag(ann: &Page, door: &str) {
+fn check_hashtag(ann: &Page, gateway: &str) {
     answer(ann, "", "#teapot");
-    ann.open(door);
+    ann.open(gateway);
     ann.write(".compose-here textarea", "#tea");
     ann.wait_until("document.querySelector('.options')");
     ann.write(".compose-here textarea", "\u{e007}");
@@ -30,8 +30,8 @@ fn check_hashtag(ann: &Page, door: &str) {
 }
 
 /// All buttons about one person say the same, and posts that were muted come back, also those below the first page.
-fn check_mute(ann: &Page, bob: &Page, door: &str) {
-    ann.open(&format!("{door}/@bob"));
+fn check_mute(ann: &Page, bob: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/@bob"));
     ann.wait_for(".profile [data-action=follow]");
     ann.click(".panel [data-action=follow]");
     ann.wait_until("document.querySelector('.profile [data-action=follow]').ariaPressed === 'true'");
@@ -42,7 +42,7 @@ fn check_mute(ann: &Page, bob: &Page, door: &str) {
         ann.wait_until("(scrollTo(0, 1e6), document.querySelector('main .feed')?.innerText.includes('hello'))");
         ann.ask("return document.querySelector('main .feed').innerText.includes('early')")
     };
-    ann.open(door);
+    ann.open(gateway);
     assert_eq!(read_home(), json!(true));
     ann.click("main [data-author=bob] [aria-haspopup=menu]");
     ann.click("[data-action=mute]");
@@ -55,8 +55,8 @@ fn check_mute(ann: &Page, bob: &Page, door: &str) {
 }
 
 /// Enter looks again for the same words.
-fn check_search(ann: &Page, door: &str) {
-    ann.open(&format!("{door}/search?q=kettle"));
+fn check_search(ann: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/search?q=kettle"));
     ann.wait_until("document.querySelector('main').innerText.includes('No results for')");
     answer(ann, "", "kettle");
     ann.write("main [name=q]", "\u{e007}");
@@ -75,13 +75,13 @@ fn check_double_click(ann: &Page) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_left_or_taken_back_leaves_no_trace() {
-    in_browser(|driver, door| {
-        let (ann, bob) = (Page::register(driver, door, "ann", ""), Page::register(driver, door, "bob", ""));
-        check_edit(&ann, door);
-        check_hashtag(&ann, door);
+    in_browser(|driver, gateway| {
+        let (ann, bob) = (Page::register(driver, gateway, "ann", ""), Page::register(driver, gateway, "bob", ""));
+        check_edit(&ann, gateway);
+        check_hashtag(&ann, gateway);
         check_double_click(&ann);
-        check_mute(&ann, &bob, door);
-        check_search(&ann, door);
+        check_mute(&ann, &bob, gateway);
+        check_search(&ann, gateway);
     })
     .await;
 }

@@ -36,7 +36,7 @@ async fn a_post_without_a_response_is_posted_once_and_the_stream_resumes() {
     let mut cluster = Cluster::prepare(Ups::One);
     std::fs::write(cluster.topology(), format!("{}\n[web]\nurl = \"http://{front}\"\n", cluster.lenss())).unwrap();
     cluster.start_again().await;
-    let ([gateway, other, _], silence) = (cluster.doors(), Arc::new(Notify::new()));
+    let ([gateway, other, _], silence) = (cluster.gateways(), Arc::new(Notify::new()));
     let mut tasks = JoinSet::new();
     tasks.spawn(proxy(listener, gateway, silence.clone()));
     block_in_place(|| {

@@ -36,21 +36,21 @@ fn delivery(admin: &App) -> Value {
 }
 
 fn check_instance(ann: &App, bob: &App) {
-    let anonymous = App::at(ann.doors.clone(), "");
+    let anonymous = App::at(ann.gateways.clone(), "");
     let (instance, node) = (anonymous.get("/api/v2/instance"), anonymous.get("/nodeinfo/2.0"));
     assert_eq!([&instance["federation"]["enabled"], &instance["configuration"]["limited_federation"]], [true, false]);
-    assert_eq!(instance["domain"], ann.doors[0]);
+    assert_eq!(instance["domain"], ann.gateways[0]);
     assert_eq!(node["protocols"], json!(["activitypub"]));
     assert_eq!(node["usage"], json!({"users": {"total": 2}, "localPosts": 1}));
-    until(json!(bob.doors), || anonymous.get("/api/v1/instance/peers"));
+    until(json!(bob.gateways), || anonymous.get("/api/v1/instance/peers"));
     until(true, || delivery(ann)["last_success"].is_string());
-    assert_eq!(delivery(ann)["origin"], format!("http://{}", bob.doors[0]));
+    assert_eq!(delivery(ann)["origin"], format!("http://{}", bob.gateways[0]));
 }
 
 /// Each site's user posts once. Each stream gets the posts of its origin.
 fn check_streams(ann: &App, bob: &App) {
     let streams = ["public/local", "hashtag/local?tag=tea", "public/remote", "public"];
-    let streams = streams.map(|name| ann.stream(&ann.doors[0], name, &[]).unwrap().take(20));
+    let streams = streams.map(|name| ann.stream(&ann.gateways[0], name, &[]).unwrap().take(20));
     post(bob, "far #tea");
     until(["far #tea"], || public(ann));
     post(ann, "near #tea");
@@ -70,12 +70,12 @@ fn check_reports(ann: &App, bob: &App) {
     until(["forwarded"], || Vec::from_iter(list(bob, "admin/reports").iter().map(|one| text(&one["comment"]))));
     assert_ne!(list(bob, "admin/reports")[0]["account"]["username"], "ann");
     let target = &list(ann, "admin/reports")[0]["target_account"];
-    assert_eq!([text(&target["username"]), text(&target["domain"])], ["bob", &bob.doors[0]]);
+    assert_eq!([text(&target["username"]), text(&target["domain"])], ["bob", &bob.gateways[0]]);
 }
 
 /// `eve` is at a third site.
 fn check_block([ann, cat, bob, eve]: [&App; 4]) {
-    let (domain, account) = (&bob.doors[0], format!("/api/v1/accounts/{}", id_of(ann, &handle(bob))));
+    let (domain, account) = (&bob.gateways[0], format!("/api/v1/accounts/{}", id_of(ann, &handle(bob))));
     let path = add_rule(ann, "block", json!({"domain": domain, "private_comment": "loud"}));
     until(["near #tea"], || public(cat));
     assert!(home(ann).contains(&"far #tea".to_owned()), "followers still read a silenced domain");
@@ -111,7 +111,7 @@ fn check_lists(ann: &App, cat: &App) {
     let (blocks, csv) = ("/api/v1/admin/domain_blocks", "/api/gaggle/admin/domain_blocks.csv");
     add_rule(ann, "allow", json!({"domain": "Friend.example"}));
     let status = |user: &App, rule: Value| user.ask("POST", blocks, &rule.to_string()).0;
-    for domain in [&ann.doors[0], "https://a.example/", "friend.example"] {
+    for domain in [&ann.gateways[0], "https://a.example/", "friend.example"] {
         assert_eq!(status(ann, json!({"domain": domain})), 422, "{domain}");
     }
     assert_eq!(status(ann, json!({"domain": "a.example", "severity": "ban"})), 422);
@@ -121,10 +121,10 @@ fn check_lists(ann: &App, cat: &App) {
     let import = |rows: &str| ann.call("POST", csv, "", &json!({"csv": rows}));
     assert_eq!(import(&rows), json!({"added": 40, "changed": 0, "skipped": 0}));
     let rows =
-        format!("#domain,#severity\n0.example,silence\nnew.example\nfriend.example\nb*d.example\n{}", ann.doors[0]);
+        format!("#domain,#severity\n0.example,silence\nnew.example\nfriend.example\nb*d.example\n{}", ann.gateways[0]);
     assert_eq!(import(&rows), json!({"added": 1, "changed": 1, "skipped": 3}));
     assert_eq!([list(ann, "admin/domain_blocks").len(), list(ann, "admin/domain_allows").len()], [41, 1]);
-    let request = ann.agent.get(format!("http://{}{csv}", ann.doors[0]));
+    let request = ann.agent.get(format!("http://{}{csv}", ann.gateways[0]));
     let mut response = request.header("authorization", format!("Bearer {}", ann.token)).call().unwrap();
     let exported = response.body_mut().read_to_string().unwrap();
     assert_eq!(exported.lines().nth(1), Some("0.example,silence,false,false,,false"));
@@ -154,7 +154,7 @@ async fn a_site_limits_whom_it_hears_how_often_and_for_how_long() {
     block_in_place(|| {
         let (ann, bob) = (admin(&here, "ann"), admin(&there, "bob"));
         assert_eq!(resolve(&ann, "accounts", &format!("@{}", handle(&bob))), None);
-        let rule = json!({"domain": bob.doors[0], "severity": "suspend"});
+        let rule = json!({"domain": bob.gateways[0], "severity": "suspend"});
         let allow = add_rule(&ann, "allow", rule.clone());
         id_of(&bob, &handle(&ann));
         ann.call("DELETE", &allow, "", &Value::Null);

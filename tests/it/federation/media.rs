@@ -50,14 +50,15 @@ async fn remote_media_is_cached_while_its_post_and_the_rules_allow_it() {
         assert_eq!(size(&account["header"]), (64, 32));
 
         let (post, copy) = share(&bob, &ann, &samples::photo());
-        assert!(text(&copy["url"]).starts_with(&format!("http://{}/remote-media/", ann.doors[0])));
+        assert!(text(&copy["url"]).starts_with(&format!("http://{}/remote-media/", ann.gateways[0])));
         std::thread::scope(|scope| {
             for url in [&copy["url"], &copy["preview_url"]].repeat(2) {
                 scope.spawn(move || assert_eq!(size(url), (64, 32)));
             }
         });
         check_headers(&copy);
-        let rule = add_rule(&ann, "block", json!({"domain": bob.doors[0], "severity": "noop", "reject_media": true}));
+        let rule =
+            add_rule(&ann, "block", json!({"domain": bob.gateways[0], "severity": "noop", "reject_media": true}));
         assert_eq!(status(&copy["url"]), 404);
         ann.call("DELETE", &rule, "", &Value::Null);
         until(200, || status(&copy["url"]));
@@ -72,7 +73,7 @@ async fn remote_media_is_cached_while_its_post_and_the_rules_allow_it() {
     there.stop();
     block_in_place(|| {
         assert_eq!([status(&cached), status(&unseen)], [200, 502]);
-        let default = format!("http://{}/avatars/{}.png", ann.doors[0], text(&account["id"]));
+        let default = format!("http://{}/avatars/{}.png", ann.gateways[0], text(&account["id"]));
         assert_eq!(download(&account["avatar"]), download(&default.into()));
     });
     there.start().await;

@@ -34,7 +34,7 @@ pub(crate) fn user(site: &Single, name: &str) -> App {
 
 /// The handle of a user whose site has the address of its first gateway.
 pub(crate) fn handle(user: &App) -> String {
-    format!("{}@{}", user.name, user.doors[0])
+    format!("{}@{}", user.name, user.gateways[0])
 }
 
 /// Waits until `look` returns what is expected.

@@ -21,7 +21,7 @@ fn check_lists([old, new, cat, bob]: [&App; 4]) {
     let follows = download(old, "following_accounts.csv");
     check_counts(&import(new, "name=following_accounts.csv", &follows), [2, 0, 0]);
     until(["bob".to_owned(), handle(cat)], || handles(new, &format!("accounts/{}/following", new.id)));
-    let unknown = format!("no.body@{}\n{}\n", old.doors[0], handle(cat));
+    let unknown = format!("no.body@{}\n{}\n", old.gateways[0], handle(cat));
     check_counts(&import(new, "list=mutes", unknown.as_bytes()), [1, 0, 1]);
     assert_eq!(handles(new, "mutes"), [handle(cat)]);
 

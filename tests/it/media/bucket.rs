@@ -65,7 +65,7 @@ impl Site {
 
     /// The status and body at one of the gateways, which share a disk. Each may have in memory what it has served.
     fn get(&self, post: &Posted, gateway: usize) -> (u16, Vec<u8>) {
-        let url = text(&post.url).replace(&self.app.doors[0], &self.app.doors[gateway]);
+        let url = text(&post.url).replace(&self.app.gateways[0], &self.app.gateways[gateway]);
         let response = block_in_place(|| fetch(&url.into(), &[]));
         (response.status().as_u16(), response.into_body())
     }

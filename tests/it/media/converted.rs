@@ -153,7 +153,7 @@ async fn usual_formats_are_converted_or_ask_for_ffmpeg() {
         let [with, without] = ["A1", "A2"].map(|id| vec![site.gateway(id).to_string()]);
         wait_for_current_version(&App::at(without.clone(), ""));
         let app = App::register(with, "ann");
-        let uploader = Uploader { bare: App { doors: without, ..app.clone() }, app, folder: site.path("") };
+        let uploader = Uploader { bare: App { gateways: without, ..app.clone() }, app, folder: site.path("") };
         uploader.check_profile();
         uploader.check_pictures();
         uploader.check_videos();

@@ -82,7 +82,7 @@ fn check_evidence(admin: &App, ann: &App, bob: &App) {
 async fn a_deleted_post_can_be_redrafted_and_stays_in_its_report() {
     let (_site, anonymous) = start().await;
     block_in_place(|| {
-        let [admin, ann, bob] = ["moe", "ann", "bob"].map(|name| App::register(anonymous.doors.clone(), name));
+        let [admin, ann, bob] = ["moe", "ann", "bob"].map(|name| App::register(anonymous.gateways.clone(), name));
         let admin = with_scopes(&admin, "read+write+admin:read+admin:write");
         admin.call("POST", "/api/gaggle/admin/offer", "", &Value::Null);
         check_redraft(&ann, &bob);

@@ -46,7 +46,7 @@ impl Posted {
 
     /// The URL at a gateway that does not have the file in memory.
     fn uncached(&self, app: &App) -> Value {
-        text(&self.url).replace(&app.doors[0].to_string(), &app.doors[1].to_string()).into()
+        text(&self.url).replace(&app.gateways[0].to_string(), &app.gateways[1].to_string()).into()
     }
 
     /// The number of hosts that have an intact copy.
@@ -68,7 +68,7 @@ pub(super) async fn start() -> (Cluster, App) {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     fs::write(cluster.topology(), cluster.lenss() + "\n[media]\nscrub_seconds = 2\n").unwrap();
     cluster.start_again().await;
-    let app = block_in_place(|| App::register(cluster.doors().to_vec(), "ann"));
+    let app = block_in_place(|| App::register(cluster.gateways().to_vec(), "ann"));
     let probe = || send_form(&app, "POST", "/api/v1/media", &[("file", &samples::gif(1))], &[]).0;
     until("at version 6", async || block_in_place(probe) == 200).await;
     (cluster, app)

@@ -82,7 +82,7 @@ fn check_rejections(app: &App) {
     for (name, value) in [("focus", "2,0".to_owned()), ("description", "x".repeat(1_001))] {
         assert_eq!(send_form(app, "POST", "/api/v1/media", &[("file", &photo)], &[(name, &value)]).0, 422, "{name}");
     }
-    let anonymous = App::at(app.doors.clone(), "");
+    let anonymous = App::at(app.gateways.clone(), "");
     assert_eq!(send_form(&anonymous, "POST", "/api/v1/media", &[("file", &photo)], &[]).0, 401);
 }
 

@@ -36,7 +36,7 @@ pub(crate) fn send_form(
         body.extend([bytes, b"\r\n"].concat());
     }
     body.extend(b"--part--\r\n");
-    let request = Request::builder().method(method).uri(format!("http://{}{path}", app.doors[0]));
+    let request = Request::builder().method(method).uri(format!("http://{}{path}", app.gateways[0]));
     let request = request.header("authorization", format!("Bearer {}", app.token));
     let request = request.header("content-type", "multipart/form-data; boundary=part").body(body).unwrap();
     let mut response = app.agent.run(request).unwrap();
@@ -60,7 +60,7 @@ pub(crate) fn upload(app: &App, file: &[u8]) -> Value {
 
 /// A URL under the public name of a `Site`, at the app's first gateway.
 fn at_gateway(app: &App, url: &Value) -> Value {
-    format!("http://{}/media/{}", app.doors[0], text(url).split_once("/media/").unwrap().1).into()
+    format!("http://{}/media/{}", app.gateways[0], text(url).split_once("/media/").unwrap().1).into()
 }
 
 /// Requests a URL without credentials.
@@ -93,7 +93,7 @@ async fn check_commands(cluster: &Cluster, reader: &App) {
     cluster.gaggle(&["profile", "--avatar", "a.jpg", "--json"]).await.json();
     assert_eq!(cluster.gaggle(&["device", "list", "--json"]).await.json()["this"], true, "no other device is left");
     tokio::task::block_in_place(|| {
-        download(&format!("http://{}{}", reader.doors[0], text(&post["attachments"][0]["path"])).into());
+        download(&format!("http://{}{}", reader.gateways[0], text(&post["attachments"][0]["path"])).into());
         assert!(text(&reader.get("/api/v1/accounts/lookup?acct=cli")["avatar"]).contains("/media/"));
     });
 }
@@ -101,9 +101,9 @@ async fn check_commands(cluster: &Cluster, reader: &App) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn uploads_are_cleaned_attached_served_and_removed() {
     let cluster = Cluster::start(Ups::One).await;
-    let doors = cluster.doors().to_vec();
+    let gateways = cluster.gateways().to_vec();
     let bob = tokio::task::block_in_place(|| {
-        let [ann, bob] = ["ann", "bob"].map(|name| App::register(doors.clone(), name));
+        let [ann, bob] = ["ann", "bob"].map(|name| App::register(gateways.clone(), name));
         // Uploads need cluster version 6, which follows the start by a moment.
         let deadline = Instant::now() + PATIENCE;
         while let (422, error) = send_form(&ann, "POST", "/api/v1/media", &[("file", &samples::photo())], &[]) {

@@ -49,11 +49,11 @@ fn check_uploads(app: &App) {
 }
 
 fn check_streams(app: &App) {
-    let mut events = app.stream(&app.doors[0], "user", &[]).unwrap().map(Result::unwrap);
+    let mut events = app.stream(&app.gateways[0], "user", &[]).unwrap().map(Result::unwrap);
     app.post("through the proxy");
     assert!(events.find(|line| line.starts_with("data:")).unwrap().contains("through the proxy"));
 
-    let mut socket = TcpStream::connect(&app.doors[0]).unwrap();
+    let mut socket = TcpStream::connect(&app.gateways[0]).unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     let request = format!(
         "GET /api/v1/streaming?stream=user&access_token={} HTTP/1.1\r\nhost: {NAME}\r\nconnection: upgrade\r\n\
@@ -73,7 +73,7 @@ async fn the_nginx_recipe_passes_uploads_and_streams() {
     let ((site, anonymous), ports) = (start().await, Ports::reserve());
     let folder = site.path("");
     let root = https::self_signed(&folder, NAME);
-    std::fs::write(site.path("nginx.conf"), configuration(&anonymous.doors[0], &ports)).unwrap();
+    std::fs::write(site.path("nginx.conf"), configuration(&anonymous.gateways[0], &ports)).unwrap();
     let nginx = Up::other(&[program, "-p", folder.to_str().unwrap(), "-c", "nginx.conf"], &folder);
     let ready = || https::get_tls((Ipv4Addr::LOCALHOST, ports.get(1)).into(), NAME, &root, "/api/v2/instance");
     assert_eq!(eventually("nginx", async || ready().map_err(|error| (error, nginx.log_tail()))).await.status, 200);

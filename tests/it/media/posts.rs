@@ -21,10 +21,10 @@ fn check_post_and_edits(ann: &App, bob: &App) {
     assert_ne!(one["url"], two["url"], "a URL does not reveal the content");
     let details = json!({"description": "a flag", "focus": "-0.5,0.25"});
     ann.call("PUT", &format!("/api/v1/media/{}", text(&one["id"])), "", &details);
-    let mut stream = bob.stream(&bob.doors[0], "public?only_media=true", &[]).unwrap().map(Result::unwrap);
+    let mut stream = bob.stream(&bob.gateways[0], "public?only_media=true", &[]).unwrap().map(Result::unwrap);
     ann.post("only text");
 
-    let elsewhere = App { doors: ann.doors[1..].to_vec(), ..ann.clone() };
+    let elsewhere = App { gateways: ann.gateways[1..].to_vec(), ..ann.clone() };
     let new = json!({"media_ids": [one["id"], two["id"]], "sensitive": true});
     let post = elsewhere.call("POST", "/api/v1/statuses", "pictures", &new);
     assert_eq!(ann.call("POST", "/api/v1/statuses", "pictures", &new)["id"], post["id"], "a retry");

@@ -25,7 +25,7 @@ async fn get_when(app: &App, path: &str, is_current: impl Fn(&Value) -> bool) ->
 async fn add(cluster: &Cluster, app: &App, name: &str, file: &[u8]) -> Value {
     std::fs::write(cluster.path("emoji"), file).unwrap();
     let added = cluster.gaggle(&["emoji", "add", name, "emoji", "--json"]).await.json();
-    format!("http://{}{}", app.doors[0], text(&added["path"])).into()
+    format!("http://{}{}", app.gateways[0], text(&added["path"])).into()
 }
 
 /// Adds an emoji and replaces it. Returns its URL and its content.
@@ -96,7 +96,7 @@ async fn check_icon(cluster: &Cluster, app: &App) {
     let instance = get_when(app, "/api/v2/instance", |it| text(&it["thumbnail"]["url"]).ends_with(&path)).await;
     assert_eq!(size(&instance["icon"][0]["src"]), (512, 512));
     assert_eq!(block_in_place(|| app.get("/api/v1/instance"))["thumbnail"], instance["icon"][0]["src"]);
-    let fixed = format!("http://{}/icon.svg", app.doors[0]).into();
+    let fixed = format!("http://{}/icon.svg", app.gateways[0]).into();
     assert_eq!(size(&fixed), (512, 512));
 
     cluster.gaggle(&["icon", "--undo", "--json"]).await.json();

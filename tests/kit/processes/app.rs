@@ -10,10 +10,10 @@ use ureq::http::Request;
 
 use super::{LOOK, PATIENCE};
 
-/// An app of one person. If a door does not answer, it goes to the next one, as behind a load balancer.
+/// An app of one user. If a gateway does not respond, it goes to the next one, as behind a load balancer.
 #[derive(Debug, Clone)]
 pub struct App {
-    pub doors: Vec<String>,
+    pub gateways: Vec<String>,
     pub agent: Agent,
     pub token: String,
     pub name: String,
@@ -22,14 +22,14 @@ pub struct App {
 
 impl App {
     /// An app that has this token, or none yet.
-    pub fn at(doors: Vec<String>, token: &str) -> Self {
+    pub fn at(gateways: Vec<String>, token: &str) -> Self {
         let agent = Agent::config_builder().http_status_as_error(false).timeout_global(Some(PATIENCE)).build().into();
-        Self { doors, agent, token: token.to_owned(), name: String::new(), id: String::new() }
+        Self { gateways, agent, token: token.to_owned(), name: String::new(), id: String::new() }
     }
 
-    /// Registers the name through the first of these doors.
-    pub fn register(doors: Vec<String>, name: &str) -> Self {
-        let mut app = Self { name: name.to_owned(), ..Self::at(doors, "") };
+    /// Registers the name through the first of these gateways.
+    pub fn register(gateways: Vec<String>, name: &str) -> Self {
+        let mut app = Self { name: name.to_owned(), ..Self::at(gateways, "") };
         let client = json!({"client_name": "it", "redirect_uris": "urn:x", "scopes": "read write"});
         let client = app.call("POST", "/api/v1/apps", "", &client);
         let client = json!({"client_id": client["client_id"], "client_secret": client["client_secret"]});
@@ -51,45 +51,52 @@ impl App {
         self.call("POST", "/api/v1/statuses", text, &json!({"status": text}))
     }
 
-    /// Asks until a door answers. An answer that is an error fails the test.
+    /// Asks until a gateway answers. An answer that is an error fails the test.
     pub fn call(&self, method: &str, path: &str, key: &str, body: &Value) -> Value {
         let deadline = Instant::now() + PATIENCE;
-        for door in self.doors.iter().cycle() {
-            match self.send(door, method, path, key, &body.to_string()) {
+        for gateway in self.gateways.iter().cycle() {
+            match self.send(gateway, method, path, key, &body.to_string()) {
                 Ok((status, answer)) => {
                     assert_eq!(status, 200, "{} got it for {method} {path}: {answer}", self.name);
                     return serde_json::from_str(&answer).unwrap();
                 }
-                Err(error) => assert!(Instant::now() < deadline, "no door answers: {error}"),
+                Err(error) => assert!(Instant::now() < deadline, "no gateway answers: {error}"),
             }
             thread::sleep(LOOK);
         }
-        unreachable!("there are doors")
+        unreachable!("there are gateways")
     }
 
-    /// Asks the first door once. The answer may be an error, but must be JSON.
+    /// Asks the first gateway once. The answer may be an error, but must be JSON.
     pub fn ask(&self, method: &str, path: &str, body: &str) -> (u16, Value) {
-        let (status, answer) = self.send(&self.doors[0], method, path, "", body).unwrap();
+        let (status, answer) = self.send(&self.gateways[0], method, path, "", body).unwrap();
         let json = serde_json::from_str(&answer);
         (status, json.unwrap_or_else(|error| panic!("{status} for {method} {path} is no JSON: {error}: {answer:?}")))
     }
 
-    /// The lines of a live stream at a door.
+    /// The lines of a live stream at a gateway.
     pub fn stream(
         &self,
-        door: &str,
+        gateway: &str,
         name: &str,
         headers: &[(&str, &str)],
     ) -> Result<impl Iterator<Item = std::io::Result<String>> + use<>, ureq::Error> {
         let agent: Agent = Agent::config_builder().http_status_as_error(false).build().into();
-        let request = agent.get(format!("http://{door}/api/v1/streaming/{name}"));
+        let request = agent.get(format!("http://{gateway}/api/v1/streaming/{name}"));
         let request = request.header("authorization", format!("Bearer {}", self.token));
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         Ok(BufReader::new(request.call()?.into_body().into_reader()).lines())
     }
 
-    fn send(&self, door: &str, method: &str, path: &str, key: &str, body: &str) -> Result<(u16, String), ureq::Error> {
-        let request = Request::builder().method(method).uri(format!("http://{door}{path}"));
+    fn send(
+        &self,
+        gateway: &str,
+        method: &str,
+        path: &str,
+        key: &str,
+        body: &str,
+    ) -> Result<(u16, String), ureq::Error> {
+        let request = Request::builder().method(method).uri(format!("http://{gateway}{path}"));
         let request = request.header("authorization", format!("Bearer {}", self.token));
         let request = request.header("content-type", "application/json").header("idempotency-key", key);
         let mut answer = self.agent.run(request.body(body.to_owned()).unwrap())?;

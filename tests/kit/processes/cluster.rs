@@ -103,14 +103,14 @@ impl Cluster {
         for port in [6_083, 6_084] {
             text = text.replace(&format!("http = \"127.0.0.1:{port}\"\n"), "");
         }
-        for (number, door) in self.doors().iter().enumerate() {
-            text = text.replace(&format!("127.0.0.1:{}", 6_080 + number), door);
+        for (number, gateway) in self.gateways().iter().enumerate() {
+            text = text.replace(&format!("127.0.0.1:{}", 6_080 + number), gateway);
         }
         text
     }
 
-    /// Where browsers and apps are served: on this machine only, whatever addresses the hosts have.
-    pub fn doors(&self) -> [String; 3] {
+    /// The gateways' HTTP addresses. They are on loopback, whatever addresses the hosts have.
+    pub fn gateways(&self) -> [String; 3] {
         [11, 12, 13].map(|number| format!("{}:{}", Ipv4Addr::LOCALHOST, self.ports.get(number)))
     }
 

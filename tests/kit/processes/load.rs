@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::cluster::{Cluster, HOSTS};
 use super::history::{History, Outcome, Record};
 use super::new_request_id;
-use super::person::{Person, Watcher};
+use super::user::{User, Watcher};
 use super::{LOOK, PATIENCE};
 
 /// The pause between an answer and the next post.
@@ -37,13 +37,13 @@ pub fn is_missing_something(notices: &mut Notices) -> bool {
 #[derive(Debug)]
 pub struct Posting {
     stop: CancellationToken,
-    tasks: JoinSet<(Person, Vec<Record>)>,
+    tasks: JoinSet<(User, Vec<Record>)>,
     posted: Arc<AtomicUsize>,
 }
 
 impl Posting {
     /// They begin.
-    pub fn start(people: Vec<Person>) -> Self {
+    pub fn start(people: Vec<User>) -> Self {
         let (stop, posted, mut tasks) = (CancellationToken::new(), Arc::new(AtomicUsize::new(0)), JoinSet::new());
         for person in people {
             tasks.spawn(post_until(person, stop.clone(), Arc::clone(&posted)));
@@ -61,7 +61,7 @@ impl Posting {
     }
 
     /// Stops them. Nobody saw an error.
-    pub async fn stop(mut self) -> (History, Vec<Person>) {
+    pub async fn stop(mut self) -> (History, Vec<User>) {
         self.stop.cancel();
         let (mut history, mut people) = (History::default(), Vec::new());
         while let Some(joined) = self.tasks.join_next().await {
@@ -86,10 +86,10 @@ impl Load {
     pub async fn start(cluster: &Cluster, count: usize) -> Self {
         let mut people = Vec::new();
         for number in 0..count {
-            people.push(Person::login(cluster, &author_name(number)).await);
+            people.push(User::login(cluster, &author_name(number)).await);
         }
         let names: Vec<String> = people.iter().map(|person| person.name.clone()).collect();
-        let watcher = Watcher::start(Person::login(cluster, "watcher").await, &names).await;
+        let watcher = Watcher::start(User::login(cluster, "watcher").await, &names).await;
         Self { posting: Posting::start(people), watcher }
     }
 
@@ -100,7 +100,7 @@ impl Load {
 
     /// Stops, and checks the history: nobody saw an error, the feed told everything once, and every host shows the
     /// same. Returns the history and the people.
-    pub async fn finish(self, cluster: &Cluster) -> (History, Vec<Person>) {
+    pub async fn finish(self, cluster: &Cluster) -> (History, Vec<User>) {
         let (history, mut people) = self.stop().await;
         let watcher = people.pop().unwrap();
         check_hosts(cluster, &history, &watcher).await;
@@ -108,7 +108,7 @@ impl Load {
     }
 
     /// As `finish`, without a look at the hosts. The last of the people is the one who watched.
-    pub async fn stop(mut self) -> (History, Vec<Person>) {
+    pub async fn stop(mut self) -> (History, Vec<User>) {
         let (history, mut people) = self.posting.stop().await;
         let live = self.watcher.take(&history.acknowledged()).await;
         history.check_feed(&live).unwrap_or_else(|error| panic!("the feed: {error}"));
@@ -118,7 +118,7 @@ impl Load {
 }
 
 /// Every host must come to show this history to somebody who joined all, and all hosts in one order.
-pub async fn check_hosts(cluster: &Cluster, history: &History, reader: &Person) {
+pub async fn check_hosts(cluster: &Cluster, history: &History, reader: &User) {
     let vector = history.vector();
     cluster.wait_converged(&vector).await;
     let mut timelines = Vec::new();
@@ -145,7 +145,7 @@ pub async fn wait_shown(history: &History, host: &str, read: impl AsyncFn() -> V
     }
 }
 
-async fn post_until(person: Person, stop: CancellationToken, posted: Arc<AtomicUsize>) -> (Person, Vec<Record>) {
+async fn post_until(person: User, stop: CancellationToken, posted: Arc<AtomicUsize>) -> (User, Vec<Record>) {
     let mut records: Vec<Record> = Vec::new();
     let (mut notices, mut is_missing) = (person.client.notices(), false);
     while !stop.is_cancelled() {
@@ -167,7 +167,7 @@ async fn post_until(person: Person, stop: CancellationToken, posted: Arc<AtomicU
 }
 
 /// Posts and remembers.
-pub async fn post(person: &Person, text: String) -> Record {
+pub async fn post(person: &User, text: String) -> Record {
     let (id, called) = (new_request_id(), Instant::now());
     let outcome = match person.post(id.clone(), &text).await {
         Ok(written) => Outcome::Acknowledged(Box::new(written)),

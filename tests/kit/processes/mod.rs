@@ -10,13 +10,13 @@ pub mod https;
 pub mod keeper;
 pub mod load;
 pub mod pebble;
-pub mod person;
 pub mod ports;
 pub mod postgres;
 pub mod single;
 pub mod site;
 pub mod status;
 pub mod store;
+pub mod user;
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -26,9 +26,9 @@ pub use cli::Chat;
 pub use cluster::{Cluster, HOSTS, Ups};
 pub use history::History;
 pub use load::Load;
-pub use person::{Person, Watcher};
 pub use postgres::Postgres;
 pub use status::Status;
+pub use user::{User, Watcher};
 
 /// How long any condition is waited for. Only a test that fails waits so long, so that it may be far above what a loaded
 /// machine needs.

@@ -70,7 +70,7 @@ pub(crate) enum Memory {
 /// One person, apart from what it has done and seen ([`super::history::Memory`]).
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of one person, each read by its name")]
 #[derive(Debug)]
-pub(crate) struct Person {
+pub(crate) struct User {
     pub(crate) conn: Option<u64>,
     /// Whether the connection leads to where requests are answered, or only asks the way.
     pub(crate) home: bool,
@@ -106,7 +106,7 @@ impl World {
             if is_member {
                 self.history.privacy.members.insert(format!("person{person}"), UserId::of(&PublicKey(key)));
             }
-            self.people.push(Person {
+            self.people.push(User {
                 conn: None,
                 home: false,
                 call: None,

@@ -26,7 +26,7 @@ use super::load::Load;
 use super::losses::Backup;
 use super::members::ReadFor;
 use super::network::{Datagram, Link};
-use super::people::{Conn, Person};
+use super::people::{Conn, User};
 use super::queue::Queue;
 use super::rollbacks::Rollbacks;
 use super::shape::{Logs, Posts, first_version};
@@ -210,7 +210,7 @@ pub(crate) struct World {
     /// The clocks of each host.
     pub(crate) clocks: Vec<Clocks>,
     pub(crate) links: BTreeMap<(usize, usize), Link>,
-    pub(crate) people: Vec<Person>,
+    pub(crate) people: Vec<User>,
     pub(crate) conns: BTreeMap<u64, Conn>,
     pub(crate) feeds: BTreeMap<FeedId, (u64, usize)>,
     /// What the host held during the last read for each query and stream, until the node sends the result.

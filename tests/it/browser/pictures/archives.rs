@@ -5,9 +5,9 @@ use crate::browser::{PASSWORD, Page, in_browser};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_archive_is_imported_in_settings_and_downloaded_again() {
-    in_browser(|driver, door| {
-        let (folder, ann) = (tempfile::tempdir().unwrap(), Page::register(driver, door, "ann", PASSWORD));
-        ann.open(&format!("{door}/settings"));
+    in_browser(|driver, gateway| {
+        let (folder, ann) = (tempfile::tempdir().unwrap(), Page::register(driver, gateway, "ann", PASSWORD));
+        ann.open(&format!("{gateway}/settings"));
         let import = |name: &str, bytes: &[u8], expected: &str| {
             let path = folder.path().join(name);
             std::fs::write(&path, bytes).unwrap();
@@ -22,7 +22,7 @@ async fn an_archive_is_imported_in_settings_and_downloaded_again() {
         ann.check_accessibility("import");
         ann.ask("fetch(document.querySelector('[data-about=archive] a').href).then((r) => r.text()).then((t) => (window.zip = t))");
         ann.wait_until("window.zip?.startsWith('PK') && zip.includes('media_attachments/')");
-        ann.open(&format!("{door}/@ann"));
+        ann.open(&format!("{gateway}/@ann"));
         ann.wait_until("document.querySelector('main .gallery') && document.body.innerText.includes('first & best')");
     })
     .await;

@@ -18,7 +18,7 @@ use gaggle_engine::wire::client::{FeedFrame, RequestBody, Response, ServerFrame,
 
 use super::history::privacy::{Edge, HostState, Reader};
 use super::history::{CallFacts, Guarantee, Violation};
-use super::people::Person;
+use super::people::User;
 use super::shape::AUDIENCES_SINCE;
 use super::world::World;
 use super::{LOOK_EVERY, WHOLE_WITHIN};
@@ -267,7 +267,7 @@ impl World {
         }
         let deadline = self.clock + WHOLE_WITHIN;
         let is_reading =
-            |person: &Person| person.member.as_ref().is_some_and(|me| person.call.is_some() || !me.unread.is_empty());
+            |person: &User| person.member.as_ref().is_some_and(|me| person.call.is_some() || !me.unread.is_empty());
         while self.failure.is_none() && self.people.iter().any(is_reading) {
             let until = self.clock + LOOK_EVERY / 4;
             while self.step(until) {}

@@ -135,7 +135,7 @@ fn p2_a_host_shows_in_the_end_what_the_entries_say() {
     assert_eq!(shows(&["a"]), Some(Guarantee::P2));
 }
 
-/// Person 1 likes an edited post of person 0, and perhaps does something more, and a host shows the post like this.
+/// User 1 likes an edited post of person 0, and perhaps does something more, and a host shows the post like this.
 fn shows_edited(text: &str, likes: u32, then: Option<UserOp>) -> Option<Guarantee> {
     let mut script = Script::new();
     script.write(0, "a", post("a"), 1);
@@ -272,7 +272,7 @@ fn p7_every_call_is_answered() {
     assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7));
 }
 
-/// Person 0 waits for this.
+/// User 0 waits for this.
 fn call(id: &str) -> (usize, RequestId, String) {
     (0, id.parse().unwrap(), "its timeline".to_owned())
 }

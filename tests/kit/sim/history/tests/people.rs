@@ -7,7 +7,7 @@ use gaggle_engine::service::query::ShownPost;
 use super::super::Session;
 use super::*;
 
-/// Person 1 has joined person 0, who then posts "a"; a timeline has shown it to person 1.
+/// User 1 has joined person 0, who then posts "a"; a timeline has shown it to person 1.
 fn joined_and_shown() -> (Script, ShownPost) {
     let mut script = Script::new();
     script.write(1, "join", UserOp::Join(0), 1);
@@ -144,7 +144,7 @@ fn p3_what_one_writes_comes_after_what_one_saw() {
     assert_eq!(broken_by(2), Some(Guarantee::P3(Session::WritesFollowReads)));
 }
 
-/// Person 1 has joined person 0, who posts "a", and answers it with "b"; both are held everywhere.
+/// User 1 has joined person 0, who posts "a", and answers it with "b"; both are held everywhere.
 fn answered() -> (Script, ShownPost, ShownPost) {
     let mut script = Script::new();
     script.write(1, "join", UserOp::Join(0), 1);
@@ -225,7 +225,7 @@ fn p8_nobody_is_shown_an_error_that_is_not_its_own() {
     }
 }
 
-/// Person 0 has posted so many times.
+/// User 0 has posted so many times.
 fn posted(count: u64) -> (Script, Vec<ShownPost>) {
     let mut script = Script::new();
     let posts = (1..=count).map(|seq| {

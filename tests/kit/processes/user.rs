@@ -1,4 +1,4 @@
-//! People, over the client library.
+//! Users of the client library.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,18 +13,18 @@ use tokio::time::timeout;
 use super::PATIENCE;
 use super::cluster::Cluster;
 
-/// A repeated post may come behind the last new one: so long a feed must be silent before it has told everything.
+/// A repeated post may follow the last new one, so a stream counts as complete only after this silence.
 const SILENCE: Duration = Duration::from_millis(200);
 
-/// Somebody who is logged in.
+/// A user who is logged in.
 #[derive(Debug)]
-pub struct Person {
+pub struct User {
     pub name: String,
     pub client: Client,
     identity: Identity,
 }
 
-impl Person {
+impl User {
     /// Registers the name, at whichever host the cluster says.
     pub async fn login(cluster: &Cluster, name: &str) -> Self {
         Self::login_with(cluster.options(), name).await
@@ -103,17 +103,17 @@ impl Person {
     }
 }
 
-/// Somebody who joined others and watches their posts live.
+/// A user who follows others, and streams their posts.
 #[derive(Debug)]
 pub struct Watcher {
-    pub person: Person,
+    pub person: User,
     shown: mpsc::UnboundedReceiver<ShownPost>,
     /// Ends with the watcher.
     _task: JoinSet<()>,
 }
 
 impl Watcher {
-    pub async fn start(person: Person, joined: &[String]) -> Self {
+    pub async fn start(person: User, joined: &[String]) -> Self {
         for name in joined {
             person.join(name).await;
         }
