@@ -12,7 +12,7 @@ use crate::replica::payload::{Action, Carrier, KnownRevision, Lifetime, Payload}
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table};
 use crate::replica::snapshot::{self, Chunk, Part};
-use crate::replica::{cutoff, entry, keys, meta, request_age};
+use crate::replica::{cutoff, entry, erasure, keys, meta, request_age};
 use gaggle_base::id::VersionVector;
 
 /// Gets the table, the key and the value of a row.
@@ -159,6 +159,7 @@ fn request_in<P: Payload>(table: Table, key: &[u8], value: &[u8]) -> Option<(Vec
 /// Whether a [merge](super::merge::merge) would add an entry of this request to a replica.
 fn is_lacked<P: Payload>(replica: &dyn Rows, key: &[u8], row: &RequestRow<P>) -> bool {
     let Some((user, id)) = keys::parse_request(key) else { return false };
+    let Some(row) = &erasure::remainder(replica, &id, row.clone()) else { return false };
     let (trim, lifetime) = (meta::trim(replica), row.lifetime());
     let is_new = RequestRow::<P>::get(replica, user, &id).is_none_or(|old| {
         if old.lifetime() != lifetime {

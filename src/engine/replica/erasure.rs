@@ -9,10 +9,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::replica::keys;
 use crate::replica::payload::{Carrier, EntrySet, Payload, Scope};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::replica::{keys, meta};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Origin, RequestId, Seq, UserId};
 use gaggle_base::time::Hlc;
@@ -161,7 +161,8 @@ pub(super) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
         return;
     }
     let mut missing = Vec::new();
-    if P::may_have_erasable(rows) {
+    // An unfinished snapshot may lack the rows that would tell.
+    if P::may_have_erasable(rows) || meta::has_unheld(rows) {
         rows.ascend(Table::Requests, &[], &[], &mut |key, value| {
             if let Some((user, id)) = keys::parse_request(key) {
                 missing.extend(index_keys((user, &id), rows::decode::<RequestRow<P>>(value).as_ref()));

@@ -73,7 +73,7 @@ fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Re
         Correction::Value(value) => (Purpose::Correction.id(key(&value)), value),
         Correction::Rejection(follow) => {
             reject(commit, user, &last.record.key, follow)?;
-            (Purpose::Rejection.id(key(&Value::Off)), Value::Off)
+            (Purpose::Rejection.id(follow), Value::Off)
         }
     };
     commit.create_own(user, id, Payload::Record(Record { value, ..last.record }))
@@ -105,7 +105,7 @@ fn correction(rows: &dyn Rows, user: UserId, subject: &[u8]) -> Option<((Timesta
     let value = if collection == Collection::Vote {
         Value::of(&all_choices(rows, &writes)?)
     } else {
-        let activities = activities(rows, user, &writes);
+        let activities = activities(rows, user, collection, &writes);
         match activities.iter().position(|(_, is_undone)| !is_undone) {
             None => Value::Off,
             // Servers repeat a follow under a new id, and undo only the last. That looks like an old follow that arrives
@@ -121,22 +121,30 @@ fn correction(rows: &dyn Rows, user: UserId, subject: &[u8]) -> Option<((Timesta
 
 /// The keys of the activities that have turned a toggle on, the newest first, and whether each is undone.
 ///
-/// They are those after the last write that has ended all earlier ones: the removal of a follower, or the undo of an
-/// activity that never arrived. Some servers name another id in an undo than the activity had.
-fn activities(rows: &dyn Rows, user: UserId, writes: &Writes) -> Vec<(UserId, bool)> {
+/// They are those after the last write that has ended all earlier ones: the removal of a follower, a rejected follow,
+/// or the undo of an activity that never arrived. Some servers name another id in an undo than the activity had.
+fn activities(rows: &dyn Rows, user: UserId, collection: Collection, writes: &Writes) -> Vec<(UserId, bool)> {
     let request = |purpose: Purpose, key| RequestRow::<Payload>::get(rows, user, &purpose.id(key));
     // Version 11 stored an early undo under the id of its activity.
     let has_rival = |row: RequestRow<Payload>| row.entries.windows(2).any(|pair| pair[0].content != pair[1].content);
     let is_undone =
         |key| request(Purpose::Undo, key).is_some() || request(Purpose::Activity, key).is_some_and(has_rival);
-    let mut found = Vec::new();
+    let (is_follow, mut found) = (collection == Collection::Follow, Vec::new());
     for (_, write) in writes {
         match (activity_id::parse(&write.cause.request), write.is_on()) {
-            (Some((Purpose::Correction, _)), _) => {}
-            (Some((Purpose::Undo, key)), false) if request(Purpose::Activity, key).is_some() => {}
-            (_, false) => break,
+            (Some((Purpose::Correction | Purpose::Rejection, _)), _) => {}
+            (Some((Purpose::Undo, key)), false) => {
+                let Some(activity) = request(Purpose::Activity, key) else { break };
+                // A follow that has only a marker takes the place of its undo.
+                found.extend(
+                    (is_follow && activity.subject != write.record.key.subject(collection)).then_some((key, true)),
+                );
+            }
+            (Some((Purpose::Activity, key)), false) if is_follow => found.push((key, true)),
+            (Some((_, key)), true) if request(Purpose::Rejection, key).is_some() => break,
             (Some((_, key)), true) => found.push((key, is_undone(key))),
             (None, true) => found.push((UserId::NOBODY, false)),
+            (_, false) => break,
         }
     }
     found

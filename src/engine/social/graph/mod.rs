@@ -27,7 +27,7 @@ pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refu
         (ErrorCode::Blocked, format!("you have blocked {0}: unblock {0} first", name()))
     } else if moderation::is_suspended(cx.rows, followee) {
         (ErrorCode::UnknownUser, format!("the account {} is deleted or suspended", name()))
-    } else if Follows::new(cx.view()).is_pending(cx.user, followee) {
+    } else if Follows::new(cx.view()).is_pending(cx.user, followee) && !cx.is_remote() {
         (ErrorCode::AlreadyJoined, format!("you have already requested to follow {}", name()))
     } else {
         return Ok(());

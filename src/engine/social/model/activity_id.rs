@@ -11,7 +11,7 @@ pub(crate) enum Purpose {
     Undo,
     /// A write that makes a record agree with the known activities.
     Correction,
-    /// The end of a follow that this site has rejected.
+    /// The end of the follow with the same key, which this site has rejected, and of all earlier ones.
     Rejection,
 }
 

@@ -10,7 +10,7 @@ type Row = (Table, Vec<u8>, Vec<u8>);
 /// Small enough for several ranges.
 const RANGE_BYTES: usize = 400;
 
-fn rows_of(host: &Host) -> Vec<Row> {
+pub(super) fn rows_of(host: &Host) -> Vec<Row> {
     let of = |table| host.rows.table(table).into_iter().map(move |(key, value)| (table, key, value));
     Table::ALL.into_iter().flat_map(of).collect()
 }
@@ -38,7 +38,7 @@ fn history() -> (Host, Host, Vec<Row>) {
 }
 
 /// Merges what a host lacks, and returns the number of those requests.
-fn salvage(host: &mut Host, rows: &[Row]) -> u64 {
+pub(super) fn salvage(host: &mut Host, rows: &[Row]) -> u64 {
     let (mut at, mut count) = (Vec::new(), 0);
     loop {
         let carved = carve(rows, &at, Wanted::LackedBy(&host.rows));

@@ -80,8 +80,14 @@ fn has_arrived(sender: Sender<'_>, purpose: Purpose, key: UserId) -> bool {
 
 fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) {
     let key = key_of(uri);
-    if has_arrived(sender, Purpose::Undo, key) {
-        return plan.push_as(Purpose::Activity.id(key), marker(sender), Condition::UnlessDone);
+    if let Some(undo) = RequestRow::<Payload>::get(sender.view.rows, sender.user, &Purpose::Undo.id(key)) {
+        let (collection, target) = record(toggle);
+        let last = sender.view.record(sender.user, collection, &target).filter(|(_, last)| last.is_on());
+        // This may have repeated the follow that held when its undo arrived.
+        let is_repeat = collection == Collection::Follow
+            && last.is_some_and(|(at, _)| undo.entries.first().is_some_and(|undo| at < undo.timestamp()));
+        let op = if is_repeat { set(toggle, Value::Off) } else { marker(sender) };
+        return plan.push_as(Purpose::Activity.id(key), op, Condition::UnlessDone);
     }
     plan.push_as(Purpose::Activity.id(key), set(toggle, Value::On), Condition::UnlessDone);
     match toggle {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 
+use super::super::salvage;
 use super::expiry::{expire, expire_before};
 use super::*;
 use crate::replica::commit::Commit;
@@ -97,6 +98,15 @@ fn an_old_replica_brings_back_neither_an_expired_nor_a_deleted_post() {
     assert_eq!(old.store_state().digest, host.store_state().digest);
     assert_eq!(old.sees(ANN, Timeline::Remote), ["kept", "fetched again"]);
     assert_eq!(counts::verify(&old.rows), Some(Vec::new()));
+}
+
+#[test]
+fn a_salvage_does_not_wait_for_what_is_erased() {
+    let mut host = connected();
+    host.store(EVE, "expired", |_| {});
+    let free_pages = salvage::rows_of(&host);
+    expire(&mut host);
+    assert_eq!(salvage::salvage(&mut host, &free_pages), 0);
 }
 
 #[test]

@@ -48,8 +48,8 @@ fn a_late_undo_does_not_end_the_next_activity() {
         for order in ["aAb", "abA", "Aab", "Aba", "bAa", "baA", "a1b", "ab1", "1ab", "1ba", "b1a", "ba1", "aAbAa"] {
             let mut host = current("b", Some(&first));
             arrive(&mut host, &one.0, order);
-            // This order cannot be told from a repeated follow that is undone.
-            let is_rejected = one.1 == Collection::Follow && order.starts_with("ba");
+            // These orders cannot be told from a repeated follow that is undone.
+            let is_rejected = one.1 == Collection::Follow && order.starts_with('b');
             let expected = (!is_rejected, is_rejected.then(|| FAY.url("b")));
             assert_eq!((is_on(&host, &one), rejected(&host)), expected, "{:?} {order}", one.1);
             arrive(&mut host, &one.0, "B");
@@ -140,4 +140,30 @@ fn a_reject_that_still_waits_does_not_end_the_next_follow() {
     assert_eq!(host.inboxes(&reject), [FAY.url("inbox")]);
     arrive(&mut host, &follow.0, "c");
     assert!(is_on(&host, &follow) && host.inboxes(&reject).is_empty());
+}
+
+#[test]
+fn a_repeated_request_is_the_one_that_an_undo_names() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    host.run(ANN, lock(Value::On));
+    arrive(&mut host, &follow.0, "ba");
+    host.run(ANN, Operation::approve_follower(FAY.handle()));
+    arrive(&mut host, &follow.0, "1");
+    assert!(!is_on(&host, &follow));
+}
+
+#[test]
+fn a_rejection_does_not_end_a_concurrent_follow() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    arrive(&mut host, &follow.0, "ba");
+    let mut other = current("b", Some(&host));
+    arrive(&mut other, &follow.0, "c");
+    host.wall.0 += 1_000_000;
+    arrive(&mut host, &follow.0, "A");
+    merge(&mut host, &mut other);
+    assert!(is_on(&host, &follow));
+    arrive(&mut host, &follow.0, "C");
+    assert!(!is_on(&host, &follow));
 }
