@@ -405,8 +405,10 @@ async fn a_data_folder_of_version_10_opens_with_its_derived_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_data_folder_of_version_11_opens_whole() {
-    let mut cluster = unpack("host-version-11.txt");
-    start(&mut cluster).await;
-    check_club(&cluster).await;
+async fn data_folders_of_versions_11_and_12_open_whole() {
+    for fixture in ["host-version-11.txt", "host-version-12.txt"] {
+        let mut cluster = unpack(fixture);
+        start(&mut cluster).await;
+        check_club(&cluster).await;
+    }
 }

@@ -44,6 +44,9 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-11.txt", "eb866c82b488117a109c9d48f592bd8fa82d034da4a6652c5f6682483350649c"),
     ("disk-11.txt", "50bc4cfd80a2490dde8e0fa4edcb903acac125e12022c9fef6a787f4e4f87a5b"),
     ("host-version-11.txt", "7540783f31b54cacc918b9dd60798c6be461316cc001cdbdd4f10bb4a8a774e1"),
+    ("wire-12.txt", "0d0a7649e1bf1ed68f3c54ebe4f9f32cdd848c40821a824dc54e8d3dbd973de5"),
+    ("disk-12.txt", "42fc7352e4f9d165ff0474c8d174544c74a1e59f8e51012dfbeb33f6cd25340e"),
+    ("host-version-12.txt", "2f9b62cf96960db867f0460ed36feb71f82d6604edbb072cfc48e6de6a1334e9"),
 ];
 
 #[test]
