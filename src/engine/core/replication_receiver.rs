@@ -68,6 +68,8 @@ enum Place {
 struct SnapshotSource {
     relay: ProcessId,
     heard_at: Instant,
+    /// Its log starts after this. A host that holds so much needs no snapshot.
+    cut: VersionVector,
 }
 
 /// All streams into this host.
@@ -201,7 +203,7 @@ impl ReplicationReceiver {
             claimed.merge(cursor.map_or(&VersionVector::new(), |cursor| &cursor.vector));
             let at = cursor.filter(|_| claimed.covers(&cut)).map(|cursor| cursor.at.clone()).unwrap_or_default();
             stream.send(*from, ReceiverMessage::SnapshotRequest(at), out);
-            self.snapshot_from = Some(SnapshotSource { relay: *from, heard_at: now });
+            self.snapshot_from = Some(SnapshotSource { relay: *from, heard_at: now, cut });
             return;
         }
     }
@@ -257,6 +259,8 @@ impl ReplicationReceiver {
                 Health::Broken => self.close(now, from, out),
             }
         }
+        // Another relay's log may have brought what was missing. The source may have lost its duty, and never say so.
+        self.snapshot_from.take_if(|source| self.held.covers(&source.cut));
         // The sender's next part could not come before there was room for it.
         if let Some(source) = self.snapshot_from.as_mut().filter(|_| self.parts_at_store.len() < parts_before) {
             source.heard_at = now;

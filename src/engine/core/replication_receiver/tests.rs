@@ -249,6 +249,16 @@ fn a_silent_sender_is_given_up_when_another_offers() {
 }
 
 #[test]
+fn a_snapshot_ends_once_another_log_has_brought_what_it_was_for() {
+    let mut rig = Rig::new(None);
+    rig.offer(1, 5);
+    rig.wrote(77, WriteOutcome::Done, 4);
+    assert!(!rig.receiver.has_no_snapshot());
+    rig.wrote(78, WriteOutcome::Done, 5);
+    assert!(rig.receiver.has_no_snapshot(), "its sender may never continue, and indexing waits for it");
+}
+
+#[test]
 fn writes_of_others_are_no_sign_of_life_of_a_sender() {
     let mut rig = Rig::new(None);
     rig.offer(1, 5);
