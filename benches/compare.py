@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Compares the HTTP rates of two builds.
 
-A virtual machine's speed varies more between turns than two builds do. So both clusters are loaded at the same time, and
-share the cores and that noise. Each turn starts new clusters, which place their duties and their memory anew.
+A virtual machine's speed varies more between turns than two builds do. So both clusters are loaded at the same time,
+and share the cores and that noise. Each turn starts new clusters, which place their duties and their memory anew.
 It needs wrk. With TMPDIR on a tmpfs, the disk does not hide a difference in CPU time.
 """
 

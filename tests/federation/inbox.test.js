@@ -272,7 +272,7 @@ const CHECKS = {
 
   async "a delivery that the kill of its host interrupts is repeated under the same id"({ ann, pat, peer, site }) {
     await deliver(pat, pat.activity("Follow", ann.uri));
-    await present(() => peer.received.find((one) => one.type === "Accept"));
+    await present(() => peer.received.find((one) => one.type === "Accept" && one.object.actor === pat.id));
     const accept = peer.respond;
     const held = new Promise((resolve) => (peer.respond = resolve));
     const posts = [await ann.post("interrupted"), await ann.post("queued behind it")];
