@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use gaggle_base::id::RequestId;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 
@@ -21,6 +21,11 @@ pub(crate) fn forgotten_at(id: &RequestId) -> Option<Hlc> {
 /// The time before which no host accepts an id, if all clocks show about `now`.
 pub(crate) fn horizon(now: Wall) -> Wall {
     Wall(now.0.saturating_sub(micros(limits::REQUEST_MEMORY + limits::REQUEST_MEMORY_MARGIN)))
+}
+
+/// A UUIDv7 with this time, whose other bits come from a hash.
+pub(crate) fn timed(now: Wall, UserId([unique @ .., _, _, _, _, _, _]): UserId) -> RequestId {
+    uuid::Builder::from_unix_timestamp_millis(now.0 / 1_000, &unique).into_uuid().into()
 }
 
 /// When an id was made; `None` if a user chose it.

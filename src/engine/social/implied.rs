@@ -4,11 +4,10 @@
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
 //! them, and no host sees a file released before it sees the new reference.
 
-use crate::replica::rows;
+use crate::replica::{request_age, rows};
 use crate::social::context::Context;
 use crate::social::federation::outbox;
 use crate::social::model::collection::Collection;
-use crate::social::model::federation::Outgoing;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::{Change, Revision};
@@ -19,7 +18,6 @@ use crate::social::uploads::redraft;
 use crate::social::{evidence, graph, withdrawal};
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
-use gaggle_base::time::{Hlc, Wall};
 
 /// What the primary writes along with a request.
 pub(crate) struct Implied {
@@ -58,35 +56,18 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         (_, _) => return Vec::new(),
     };
     let implied = |(index, payload): (usize, Payload)| {
-        let request = timed_id(cx.wall, key_of(rows::encode(&(next, index))));
+        let request = request_age::timed(cx.wall, key_of(rows::encode(&(next, index))));
         let fixed = withdrawal::REQUEST.parse().ok().filter(|_| matches!(payload, Payload::Revision(_)));
         Implied { owner, request: fixed.unwrap_or(request), payload }
     };
     payloads.into_iter().enumerate().map(implied).collect()
 }
 
-/// A UUIDv7 with this time.
-pub(super) fn timed_id(now: Wall, UserId([unique @ .., _, _, _, _, _, _]): UserId) -> RequestId {
-    uuid::Builder::from_unix_timestamp_millis(now.0 / 1_000, &unique).into_uuid().into()
-}
-
 /// The records of the outbox for an entry.
 pub(super) fn activities(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
     let all = (0..).zip(outbox::activities(cx, (entry.user, &entry.request), &entry.payload));
-    all.map(|(index, outgoing)| outbox_record((entry.id, entry.hlc), index, &outgoing)).collect()
-}
-
-/// The record of one of an entry's activities. Its key starts with the entry's timestamp, so that they are sent in order.
-pub(super) fn outbox_record((entry, at): (EntryId, Hlc), index: u32, outgoing: &Outgoing) -> Implied {
-    let mut key = key_of(rows::encode(&entry));
-    key.0[..8].copy_from_slice(&at.0.to_be_bytes());
-    key.0[8..12].copy_from_slice(&index.to_be_bytes());
-    let record = Record { collection: Collection::Outbox, key: RecordKey::Id(key), value: Value::of(outgoing) };
-    Implied {
-        owner: operator_id(),
-        request: timed_id(outgoing.written, key_of(key.0)),
-        payload: Payload::Record(record),
-    }
+    let records = all.map(|(index, outgoing)| outbox::record((entry.id, entry.hlc), index, &outgoing));
+    records.map(|(request, payload)| Implied { owner: operator_id(), request, payload }).collect()
 }
 
 /// Ties a restricted post or edit to its author's exclusions. Returns the records that this needs.

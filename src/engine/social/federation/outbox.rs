@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::replica::rows::Rows;
+use crate::replica::request_age;
+use crate::replica::rows::{self, Rows};
 use crate::social::context::Context;
 use crate::social::model::admin::Report;
 use crate::social::model::collection::Collection;
@@ -21,8 +22,9 @@ use crate::social::tables::follows::Follows;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::{names, records, remote};
 use crate::social::withdrawal;
-use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
 
 /// The collections that an actor document shows.
 const PROFILE: [Collection; 8] = [
@@ -62,6 +64,16 @@ pub(crate) fn activities(cx: Context<'_>, (owner, id): (UserId, &RequestId), pay
         }
         Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => Vec::new(),
     }
+}
+
+/// The operators' request that stores one of an entry's activities. Its key starts with the entry's timestamp, so that
+/// they are sent in order.
+pub(crate) fn record((entry, at): (EntryId, Hlc), index: u32, outgoing: &Outgoing) -> (RequestId, Payload) {
+    let mut key = key_of(rows::encode(&entry));
+    key.0[..8].copy_from_slice(&at.0.to_be_bytes());
+    key.0[8..12].copy_from_slice(&index.to_be_bytes());
+    let record = Record { collection: Collection::Outbox, key: RecordKey::Id(key), value: Value::of(outgoing) };
+    (request_age::timed(outgoing.written, key_of(key.0)), Payload::Record(record))
 }
 
 fn is_sent(collection: Collection) -> bool {

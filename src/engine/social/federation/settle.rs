@@ -7,18 +7,19 @@
 
 use std::collections::BTreeSet;
 
+use super::outbox;
 use crate::replica::commit::Commit;
 use crate::replica::fork::Conflict;
 use crate::replica::keys::{self, Timestamp};
+use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::implied::{self, Implied};
 use crate::social::model::activity_id::{self, Purpose};
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Activity, Outgoing};
 use crate::social::model::payload::Payload;
 use crate::social::model::poll::Vote;
-use crate::social::model::record::{Record, RecordKey, Value, key_of};
+use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::posts::polls;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
@@ -87,14 +88,14 @@ fn reject(commit: &mut Commit<'_, Payload>, follower: UserId, key: &RecordKey, f
         let record = Record { collection: Collection::FollowActivity, key: key.clone(), value };
         commit.create_own(
             follower,
-            implied::timed_id(commit.wall, key_of(rows::encode(&next))),
+            request_age::timed(commit.wall, key_of(rows::encode(&next))),
             Payload::Record(record),
         )?;
     }
     let (activity, to, written) = (Activity::Reject, vec![follower], commit.wall);
     let outgoing = Outgoing { actor: *actor, activity, to, to_followers: false, written, servers: None };
-    let Implied { owner, request, payload } = implied::outbox_record((next, commit.meta().hlc), 0, &outgoing);
-    commit.create_own(owner, request, payload)
+    let (request, payload) = outbox::record((next, commit.meta().hlc), 0, &outgoing);
+    commit.create_own(operator_id(), request, payload)
 }
 
 /// The last write of a record, and what must follow it.

@@ -3,7 +3,6 @@
 mod late;
 
 use super::*;
-use crate::replica::meta::Meta;
 use crate::service::repair::{Finding, RepairQuery, RepairRequest, Span};
 use crate::service::rows::{RowsMut, Table};
 use crate::social::model::record::Record;
@@ -121,8 +120,8 @@ fn overtaken((narrowing, route): (usize, usize), version: u16) -> (Branch, Branc
     let concurrent = ours.run(ANN, post(Visibility::Private, "concurrent"));
     ours.pad_to(&theirs);
     theirs.pad_to(&ours);
-    let before = Meta::load(&theirs.rows);
-    Meta { version, ..before.clone() }.save(&before, &mut theirs.rows);
+    // No write lowers the version.
+    theirs.rows.put(Table::Meta, b"kinds", &gaggle_base::convert::encode(&version));
     let (cursor, secret) = (ours.held(), theirs.run(ANN, post(Visibility::Private, "secret")));
     ROUTES[route](&mut ours, &theirs, &secret);
     (ours, theirs, concurrent, cursor, secret)
