@@ -159,8 +159,8 @@ fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<S
     let may_get = |user: &UserId| {
         let viewer = Viewer::new(view, *user, Scope::All);
         // A decision names the latest request, and a waiting `Reject` is older than that.
-        let is_outdated = outgoing.activity == Activity::Reject && follows.requested_at(*user, actor).is_some();
-        !is_outdated
+        let is_current = outgoing.activity != Activity::Reject || follows.requested_at(*user, actor).is_none();
+        is_current
             && !moderation::is_suspended(rows, *user)
             && audience.as_ref().is_none_or(|(author, audience)| viewer.may_know(*author, audience.as_ref()))
             && !(is_blockable && viewer.is_blocked_by(actor))
