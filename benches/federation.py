@@ -6,6 +6,7 @@ so the cost of TLS handshakes is not included.
 """
 
 import argparse
+import http.client
 import os
 import shutil
 import socket
@@ -17,7 +18,7 @@ import time
 import urllib.parse
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, closing
 from pathlib import Path
 
 from api import CLIENTS, FOLLOWED, REQUESTS, Site, prepare_cluster
@@ -65,8 +66,15 @@ def deliver(cluster: Cluster, requests: Iterable[bytes]) -> None:
 
 def actor_of(cluster: Cluster, name: str) -> str:
     """The URI of a local account. It is published once every host knows it."""
-    time.sleep(1)
-    links = cluster.request(f"/.well-known/webfinger?resource=acct:{name}@{DOMAIN}")["links"]
+    path = f"/.well-known/webfinger?resource=acct:{name}@{DOMAIN}"
+
+    def is_published() -> bool:
+        with closing(http.client.HTTPConnection("127.0.0.1", cluster.port, timeout=120)) as connection:
+            connection.request("GET", path)
+            return connection.getresponse().status != 503
+
+    wait_until(f"the account {name}", is_published)
+    links = cluster.request(path)["links"]
     return next(link["href"] for link in links if link["rel"] == "self")
 
 
