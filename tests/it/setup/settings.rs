@@ -145,7 +145,12 @@ async fn a_host_moves_with_its_data_while_it_runs_or_is_down() {
     wait_at(&b, "127.0.0.6:").await;
     b.gaggle("host set-address a 127.0.0.1").await.json();
     wait_at(&a, "127.0.0.1:").await;
-    a.gaggle("post after --via a").await.json();
+    // The status has the new addresses before the last process has restarted, and until then a post may get one copy.
+    eventually("two copies", async || {
+        let posted = a.gaggle("post after --via a --id after").await;
+        if posted.status == Some(0) && posted.json()["copies"] == 2 { Ok(()) } else { Err(posted) }
+    })
+    .await;
     assert_eq!(a.gaggle("profile ann --via b").await.json()["posts"], 2);
     assert_eq!(a.read("certs/b-master.pub"), key);
     assert!(!(a.read("topology.toml") + &b.read("topology.toml")).contains("Not applied"));
