@@ -20,5 +20,7 @@ pub const DELIVERY_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 3_600);
 pub const FEDERATION_ACCOUNTS_SCANNED: usize = 1_000;
 /// Remote posts and activities that one step of their expiry visits. All other writes wait meanwhile.
 pub const REMOTE_POSTS_SCANNED: usize = 256;
+/// An activity whose id arrives again within this time is a retry. That covers Mastodon's first five.
+pub const ACTIVITY_RETRY_WINDOW: Duration = Duration::from_secs(600);
 /// The newest writes of a remote account's like, boost, follow, block or vote that decide its value.
 pub const REMOTE_WRITES_SETTLED: usize = 64;

@@ -4,13 +4,14 @@
 //! command's id and from what the step writes, not from its position. A retry there finds those steps, and adds the rest.
 
 use crate::social::auth::credentials::derived_id;
+use crate::social::model::activity_id::Purpose;
 use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::Collection;
 use crate::social::model::command::{Outcome, PostRef};
 use crate::social::model::operation::Operation;
 use crate::social::model::poll::Poll;
 use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::model::response::PostView;
 use crate::social::model::tagged;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -120,6 +121,11 @@ impl Plan {
     /// Adds a step that never has the command's id, because a retry may plan other steps before it.
     pub(super) fn push_derived(&mut self, op: Operation, condition: Condition) {
         self.steps.push(Step { id: self.id_of(&op), op, condition });
+    }
+
+    /// [`Self::push_derived`] for a record of a remote account, which must have an id that expiry can erase.
+    pub(super) fn push_erasable(&mut self, op: Operation, condition: Condition) {
+        self.push_as(Purpose::Activity.id(key_of(self.id_of(&op).as_str())), op, condition);
     }
 
     /// Adds a step whose id follows from its cause, and not from the command.

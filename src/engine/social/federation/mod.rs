@@ -6,11 +6,13 @@
 //! | `posts::federated` | decides whether a post leaves the site |
 //! | [`outbox`] | adds an activity to the transaction of each write that other servers must learn of |
 //! | [`reads`] | what gateways need to send, verify and serve |
+//! | [`arrivals`] | tells a retried activity from a new one with the same id |
 //! | [`settle`] | makes likes, boosts, follows, blocks and votes agree with activities that arrive in any order |
 //! | [`expiry`] | finds the remote posts and activities that nobody here needs any more |
 //! | [`size`] | keeps responses with long remote posts and profiles within a frame |
 //! | `jobs::delivery` | decides what is sent when |
 
+pub(crate) mod arrivals;
 pub(crate) mod expiry;
 pub(crate) mod outbox;
 pub(crate) mod reads;

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeSet;
 
+use super::arrivals::Arrivals;
 use super::outbox;
 use crate::replica::commit::Commit;
 use crate::replica::fork::Conflict;
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::social::model::activity_id::{self, Purpose};
@@ -23,29 +23,29 @@ use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id
 use crate::social::posts::polls;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
-use gaggle_base::id::UserId;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 
 /// The prefix in Meta of the records that wait for the end of a snapshot; the owner and the subject follow.
 const WAITING: &[u8] = b"q";
 
 /// The writes of a record, the newest first.
-type Writes = [(Timestamp, RecordRow)];
+pub(super) type Writes = [(Timestamp, RecordRow)];
 
 /// What a record needs.
 enum Correction {
     Value(Value),
-    /// The end of a follow, although the activity with this key is not undone.
-    Rejection(UserId),
+    /// The end of a follow, although this activity is not undone.
+    Rejection(Turned),
 }
 
 /// Corrects the records that these requests have a bearing on.
 pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
     let mut records = BTreeSet::new();
     for Conflict { user, request, subject } in conflicts.iter().filter(|one| names::is_remote(&commit.rows, one.user)) {
-        let ids = activity_id::parse(request).map(|(_, key)| [Purpose::Activity.id(key), Purpose::Undo.id(key)]);
-        let related = ids.iter().flatten().filter_map(|id| RequestRow::<Payload>::get(&commit.rows, *user, id));
-        records.extend(related.map(|row| row.subject).chain([subject.clone()]).map(|subject| (*user, subject)));
+        let arrivals = activity_id::parse(request).map(|(_, key)| Arrivals::load(&commit.rows, *user, key));
+        let related = arrivals.iter().flat_map(Arrivals::subjects);
+        records.extend(related.chain([&subject[..]]).map(|subject| (*user, subject.to_vec())));
     }
     let key = |(user, subject): &(UserId, Vec<u8>)| [WAITING, &user.0, subject].concat();
     // During a snapshot, a record may lack some of its activities.
@@ -73,8 +73,8 @@ fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Re
     let (id, value) = match correction {
         Correction::Value(value) => (Purpose::Correction.id(key(&value)), value),
         Correction::Rejection(follow) => {
-            reject(commit, user, &last.record.key, follow)?;
-            (Purpose::Rejection.id(follow), Value::Off)
+            reject(commit, user, &last.record.key, follow.key)?;
+            (follow.rejection(), Value::Off)
         }
     };
     commit.create_own(user, id, Payload::Record(Record { value, ..last.record }))
@@ -86,11 +86,7 @@ fn reject(commit: &mut Commit<'_, Payload>, follower: UserId, key: &RecordKey, f
     let mut uris = records::history(&commit.rows, follower, Collection::FollowActivity, key).into_iter();
     if let Some((_, value)) = uris.find(|(_, uri)| uri.get::<String>().is_some_and(|uri| key_of(uri) == follow)) {
         let record = Record { collection: Collection::FollowActivity, key: key.clone(), value };
-        commit.create_own(
-            follower,
-            request_age::timed(commit.wall, key_of(rows::encode(&next))),
-            Payload::Record(record),
-        )?;
+        commit.create_own(follower, Purpose::Activity.id(key_of(rows::encode(&next))), Payload::Record(record))?;
     }
     let (activity, to, written) = (Activity::Reject, vec![follower], commit.wall);
     let outgoing = Outgoing { actor: *actor, activity, to, to_followers: false, written, servers: None };
@@ -106,13 +102,12 @@ fn correction(rows: &dyn Rows, user: UserId, subject: &[u8]) -> Option<((Timesta
     let value = if collection == Collection::Vote {
         Value::of(&all_choices(rows, &writes)?)
     } else {
-        let activities = activities(rows, user, collection, &writes);
-        match activities.iter().position(|(_, is_undone)| !is_undone) {
+        match activities(rows, user, collection, &writes).into_iter().enumerate().find(|(_, one)| !one.is_undone) {
             None => Value::Off,
             // Servers repeat a follow under a new id, and undo only the last. That looks like an old follow that arrives
             // late and is then undone. Private posts must not go to a former follower, so the follow ends in both cases.
-            Some(index) if index > 0 && collection == Collection::Follow => {
-                return Some((last, Correction::Rejection(activities[index].0)));
+            Some((1.., follow)) if collection == Collection::Follow => {
+                return Some((last, Correction::Rejection(follow)));
             }
             Some(_) => Value::On,
         }
@@ -120,31 +115,50 @@ fn correction(rows: &dyn Rows, user: UserId, subject: &[u8]) -> Option<((Timesta
     (value != last.1.record.value).then_some((last, Correction::Value(value)))
 }
 
-/// The keys of the activities that have turned a toggle on, the newest first, and whether each is undone.
+/// A write that has turned a toggle on.
+pub(super) struct Turned {
+    pub(super) at: Timestamp,
+    /// The key of its activity.
+    key: UserId,
+    pub(super) is_undone: bool,
+}
+
+impl Turned {
+    /// The id of the write that rejects this follow.
+    fn rejection(&self) -> RequestId {
+        Purpose::Rejection.id(key_of(rows::encode(&(self.key, self.at))))
+    }
+}
+
+/// The activities that have turned a toggle on, the newest first.
 ///
 /// They are those after the last write that has ended all earlier ones: the removal of a follower, a rejected follow,
 /// or the undo of an activity that never arrived. Some servers name another id in an undo than the activity had.
-fn activities(rows: &dyn Rows, user: UserId, collection: Collection, writes: &Writes) -> Vec<(UserId, bool)> {
-    let request = |purpose: Purpose, key| RequestRow::<Payload>::get(rows, user, &purpose.id(key));
-    // Version 11 stored an early undo under the id of its activity.
-    let has_rival = |row: RequestRow<Payload>| row.entries.windows(2).any(|pair| pair[0].content != pair[1].content);
-    let is_undone =
-        |key| request(Purpose::Undo, key).is_some() || request(Purpose::Activity, key).is_some_and(has_rival);
+pub(super) fn activities(rows: &dyn Rows, user: UserId, collection: Collection, writes: &Writes) -> Vec<Turned> {
     let (is_follow, mut found) = (collection == Collection::Follow, Vec::new());
-    for (_, write) in writes {
+    for (at, write) in writes {
+        let turned = |key, is_undone| Turned { at: *at, key, is_undone };
         match (activity_id::parse(&write.cause.request), write.is_on()) {
             (Some((Purpose::Correction | Purpose::Rejection, _)), _) => {}
             (Some((Purpose::Undo, key)), false) => {
-                let Some(activity) = request(Purpose::Activity, key) else { break };
+                let arrivals = Arrivals::load(rows, user, key);
+                let (known, subject) = (arrivals.of(Purpose::Activity), write.record.key.subject(collection));
+                if known.is_empty() {
+                    break;
+                }
                 // A follow that has only a marker takes the place of its undo.
-                found.extend(
-                    (is_follow && activity.subject != write.record.key.subject(collection)).then_some((key, true)),
-                );
+                let is_marker = known.iter().all(|(_, row)| row.subject != subject);
+                found.extend((is_follow && is_marker).then(|| turned(key, true)));
             }
-            (Some((Purpose::Activity, key)), false) if is_follow => found.push((key, true)),
-            (Some((_, key)), true) if request(Purpose::Rejection, key).is_some() => break,
-            (Some((_, key)), true) => found.push((key, is_undone(key))),
-            (None, true) => found.push((UserId::NOBODY, false)),
+            (Some((Purpose::Activity, key)), false) if is_follow => found.push(turned(key, true)),
+            (Some((_, key)), true) => {
+                let one = turned(key, Arrivals::load(rows, user, key).is_undone(at.hlc.wall()));
+                if is_follow && RequestRow::<Payload>::get(rows, user, &one.rejection()).is_some() {
+                    break;
+                }
+                found.push(one);
+            }
+            (None, true) => found.push(turned(UserId::NOBODY, false)),
             (_, false) => break,
         }
     }

@@ -1,17 +1,18 @@
 //! The request ids of remote accounts' activities. They derive from URIs, so every host chooses the same.
 
+use super::record::key_of;
 use gaggle_base::id::{RequestId, UserId};
 
 /// Why a remote account has a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// A post, or an activity such as a like.
+    /// A post, an activity such as a like, or a part of the account itself.
     Activity,
     /// The undo of the activity with the same key.
     Undo,
     /// A write that makes a record agree with the known activities.
     Correction,
-    /// The end of the follow with the same key, which this site has rejected, and of all earlier ones.
+    /// The end of a follow that this site has rejected, and of all earlier ones.
     Rejection,
 }
 
@@ -29,18 +30,32 @@ impl Purpose {
 
     /// The id for a key, which is usually the hash of a URI.
     pub(crate) fn id(self, key: UserId) -> RequestId {
-        self.with_suffix(key, "")
+        valid(&format!("{}{key}", self.prefix()))
     }
 
-    /// One of several ids for the same key.
-    pub(crate) fn repeated(self, key: UserId, UserId([a, b, c, d, ..]): UserId) -> RequestId {
-        self.with_suffix(key, &format!("-{:x}", u32::from_be_bytes([a, b, c, d])))
+    /// A further id of an account for the same key.
+    pub(crate) fn repeated(self, key: UserId, user: UserId, unique: UserId) -> RequestId {
+        valid(&format!("{}{}", self.prefix_of_repeats(key, user), short(unique)))
     }
 
-    #[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
-    fn with_suffix(self, key: UserId, suffix: &str) -> RequestId {
-        format!("{}{key}{suffix}", self.prefix()).parse().expect("a derived id is valid")
+    /// How all those ids begin. Requests are stored by id, so this keeps other accounts' out of a scan.
+    pub(crate) fn prefix_of_repeats(self, key: UserId, user: UserId) -> String {
+        format!("{}{key}-{}", self.prefix(), short(user))
     }
+}
+
+/// The id of the registration of a remote account that may expire.
+pub(crate) fn registration() -> RequestId {
+    Purpose::Activity.id(key_of("registration"))
+}
+
+fn short(UserId([a, b, c, d, ..]): UserId) -> String {
+    format!("{:08x}", u32::from_be_bytes([a, b, c, d]))
+}
+
+#[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
+fn valid(id: &str) -> RequestId {
+    id.parse().expect("a derived id is valid")
 }
 
 /// The purpose and the key of an id. A local user can choose such an id too.

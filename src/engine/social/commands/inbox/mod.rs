@@ -15,12 +15,11 @@ pub(crate) use steps::Sender;
 use steps::name;
 
 use super::plan::{Condition, Plan};
-use crate::replica::requests::RequestRow;
+use crate::social::federation::arrivals::Arrivals;
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
 use crate::social::model::record::{RecordKey, Value, key_of};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{RequestId, UserId};
@@ -69,38 +68,33 @@ fn set(toggle: &Toggle, value: Value) -> Operation {
     Operation::set(collection, key, value)
 }
 
-/// A write without an effect. Its id says that an activity or an undo has arrived.
-fn marker(sender: Sender<'_>) -> Operation {
-    Operation::set_account(Collection::FollowActivity, name(sender.user), Value::Off)
-}
-
-fn has_arrived(sender: Sender<'_>, purpose: Purpose, key: UserId) -> bool {
-    RequestRow::<Payload>::get(sender.view.rows, sender.user, &purpose.id(key)).is_some()
-}
-
 fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) {
-    let key = key_of(uri);
-    if let Some(undo) = RequestRow::<Payload>::get(sender.view.rows, sender.user, &Purpose::Undo.id(key)) {
-        let (collection, target) = record(toggle);
-        let last = sender.view.record(sender.user, collection, &target).filter(|(_, last)| last.is_on());
+    let (Sender { view, user, now, .. }, (collection, target)) = (sender, record(toggle));
+    let arrivals = Arrivals::load(view.rows, user, key_of(uri));
+    let (is_first, is_retry) = (arrivals.of(Purpose::Activity).is_empty(), arrivals.is_retry(Purpose::Activity, now));
+    let mut store = |value: Option<Value>| {
+        let id = arrivals.id(Purpose::Activity, value.is_none(), now);
+        plan.push_as(id, value.map_or_else(|| marker(user), |value| set(toggle, value)), Condition::UnlessDone);
+    };
+    let on_at = view.record(user, collection, &target).filter(|(_, last)| last.is_on()).map(|(at, _)| at.hlc);
+    if (is_first || is_retry) && arrivals.is_undone(now) {
         // This may have repeated the follow that held when its undo arrived.
-        let is_repeat = collection == Collection::Follow
-            && last.is_some_and(|(at, _)| undo.entries.first().is_some_and(|undo| at < undo.timestamp()));
-        let op = if is_repeat { set(toggle, Value::Off) } else { marker(sender) };
-        return plan.push_as(Purpose::Activity.id(key), op, Condition::UnlessDone);
+        let ends_follow = collection == Collection::Follow && on_at.is_some() && on_at < arrivals.last_undo();
+        return store(ends_follow.then_some(Value::Off));
     }
-    plan.push_as(Purpose::Activity.id(key), set(toggle, Value::On), Condition::UnlessDone);
+    // A second write would notify again. But the other side of a partition may have an undo, so the arrival is stored.
+    store((is_first || on_at.is_none()).then_some(Value::On));
     match toggle {
         // Each write of this is accepted again: a server repeats a follow if it has lost the response.
-        Toggle::Follow(user) => {
-            let op = Operation::set_account(Collection::FollowActivity, name(*user), Value::of(&uri));
-            plan.push_derived(op, Condition::Always);
+        Toggle::Follow(followee) => {
+            let op = Operation::set_account(Collection::FollowActivity, name(*followee), Value::of(&uri));
+            plan.push_erasable(op, Condition::Always);
         }
         // The other server has ended the follows in both directions.
-        Toggle::Block(user) if !has_arrived(sender, Purpose::Activity, key) => {
-            plan.push_derived(Operation::RemoveFollower(name(*user)), Condition::UnlessDone);
-            if sender.view.is_on(sender.user, Collection::Follow, &RecordKey::Account(*user)) {
-                plan.push_derived(Operation::unfollow(name(*user)), Condition::UnlessDone);
+        Toggle::Block(blocked) if !is_retry => {
+            plan.push_derived(Operation::RemoveFollower(name(*blocked)), Condition::UnlessDone);
+            if view.is_on(user, Collection::Follow, &target) {
+                plan.push_derived(Operation::unfollow(name(*blocked)), Condition::UnlessDone);
             }
         }
         Toggle::Block(_) | Toggle::Like(_) | Toggle::Boost(_) => {}
@@ -108,17 +102,23 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) {
 }
 
 /// Stores the undo of the activity with this key. If that activity is unknown, the toggle that the undo names goes off.
-fn undo(sender: Sender<'_>, plan: &mut Plan, key: UserId, toggle: Option<&Toggle>) {
-    let Some(toggle) = toggle.filter(|_| !has_arrived(sender, Purpose::Activity, key)) else {
-        return plan.push_as(Purpose::Undo.id(key), marker(sender), Condition::UnlessDone);
+fn undo(Sender { view, user, now, .. }: Sender<'_>, plan: &mut Plan, key: UserId, toggle: Option<&Toggle>) {
+    let arrivals = Arrivals::load(view.rows, user, key);
+    let Some(toggle) = toggle.filter(|_| arrivals.of(Purpose::Activity).is_empty()) else {
+        return plan.push_as(arrivals.id(Purpose::Undo, true, now), marker(user), Condition::UnlessDone);
     };
     let (collection, target) = record(toggle);
-    let id = match sender.view.record(sender.user, collection, &target) {
+    let id = match view.record(user, collection, &target) {
         // A server that does not remember its activity's id may name the same one in every undo.
-        Some((_, last)) if last.is_on() && has_arrived(sender, Purpose::Undo, key) => {
-            Purpose::Undo.repeated(key, key_of(last.cause.request.as_str()))
+        Some((_, last)) if last.is_on() && !arrivals.of(Purpose::Undo).is_empty() => {
+            Purpose::Undo.repeated(key, user, key_of(last.cause.request.as_str()))
         }
-        Some(_) | None => Purpose::Undo.id(key),
+        Some(_) | None => arrivals.id(Purpose::Undo, false, now),
     };
     plan.push_as(id, set(toggle, Value::Off), Condition::UnlessDone);
+}
+
+/// A write without an effect. Its id says that an activity or an undo has arrived.
+fn marker(user: UserId) -> Operation {
+    Operation::set_account(Collection::FollowActivity, name(user), Value::Off)
 }

@@ -30,7 +30,8 @@ use gaggle_base::time::{Hlc, Wall};
 
 const BASE: &str = "https://here.example";
 const NOW: u64 = 1_780_000_000_000_000;
-const DAY: u64 = 86_400_000_000;
+const HOUR: u64 = 3_600_000_000;
+const DAY: u64 = 24 * HOUR;
 
 /// A remote account, by its name. Each has a server of its own.
 #[derive(Debug, Clone, Copy)]

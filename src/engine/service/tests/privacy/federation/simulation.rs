@@ -16,6 +16,7 @@ use gaggle_base::convert::to_usize;
 
 const SEEDS: u64 = 8;
 const HOSTS: usize = 3;
+const HOURS: usize = 4;
 const ACTORS: [Remote<'static>; 3] = [EVE, FAY, Remote("gus")];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,6 +33,8 @@ enum Mutant {
     ArrivalOrder,
     /// A host takes no care while it is cut off.
     NeverCutOff,
+    /// An id that has arrived before always counts as a retry.
+    KnownIdIgnored,
 }
 
 /// What Ann sees.
@@ -52,7 +55,8 @@ struct World {
     sides: [u64; HOSTS],
     /// Ann's poll.
     poll: PostId,
-    arrivals: Vec<(Remote<'static>, Received)>,
+    /// What arrives in each hour.
+    arrivals: [Vec<(Remote<'static>, Received)>; HOURS],
     expected: Seen,
 }
 
@@ -71,11 +75,15 @@ impl World {
         self.random.next_u64() % below
     }
 
-    /// Lets an activity arrive once or twice, at random places in the order.
     fn send(&mut self, actor: Remote<'static>, received: &Received) {
+        self.send_in(0, actor, received);
+    }
+
+    /// Lets an activity arrive once or twice, at random places in the order of an hour.
+    fn send_in(&mut self, hour: usize, actor: Remote<'static>, received: &Received) {
         for _ in 0..=self.roll(2) {
-            let place = to_usize(self.roll(self.arrivals.len() as u64 + 1));
-            self.arrivals.insert(place, (actor, received.clone()));
+            let place = to_usize(self.roll(self.arrivals[hour].len() as u64 + 1));
+            self.arrivals[hour].insert(place, (actor, received.clone()));
         }
     }
 
@@ -93,15 +101,18 @@ impl World {
         self.expected.notifications.push(format!("Mention {}", actor.handle()));
     }
 
-    /// Turns a toggle on and off, each time under a new URI. Returns 1 if it stays on.
+    /// Turns a toggle on and off. Gus uses one URI and takes an hour for each step. Returns 1 if it stays on.
     fn toggle(&mut self, actor: Remote<'static>, kind: &str, toggle: &Toggle) -> u32 {
-        let (undone, stays_on) = (self.roll(3), self.roll(2));
+        let has_one_uri = actor.0 == "gus";
+        let (stays_on, hours) = (self.roll(2), if has_one_uri { 2 } else { 0 });
+        let undone = self.roll(3 - stays_on * u64::from(has_one_uri));
         for round in 0..undone + stays_on {
-            let uri = actor.url(&format!("{kind}{round}"));
-            self.send(actor, &Received::Toggle(uri.clone(), toggle.clone()));
+            let (uri, hour) =
+                (actor.url(&format!("{kind}{}", if has_one_uri { 0 } else { round })), to_usize(round) * hours);
+            self.send_in(hour, actor, &Received::Toggle(uri.clone(), toggle.clone()));
             if round < undone {
                 let is_named = self.roll(2) == 0;
-                self.send(actor, &Received::Undo(uri, is_named.then(|| toggle.clone())));
+                self.send_in(hour + hours / 2, actor, &Received::Undo(uri, is_named.then(|| toggle.clone())));
             }
         }
         self.expected.notifications.extend((stays_on == 1).then(|| format!("{kind} {}", actor.handle())));
@@ -168,6 +179,7 @@ impl World {
             (Some(Mutant::EarlyDeleteIgnored), Received::Delete(uri)) if host.lookup(uri).is_none() => return,
             (Some(Mutant::UnrelatedUndo), Received::Undo(uri, Some(_))) => uri.push('!'),
             (Some(Mutant::BareUndoIgnored), Received::Undo(_, None)) if is_split => return,
+            (Some(Mutant::KnownIdIgnored), Received::Toggle(..)) if number * 1_000 > HOUR => return,
             (_, _) => {}
         }
         if host.lookup(&actor.url("actor")).is_none() {
@@ -192,8 +204,10 @@ impl World {
 fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<(), String> {
     let mut world = World::new(seed, mutant);
     world.plan();
-    for (number, (actor, received)) in (1..).zip(std::mem::take(&mut world.arrivals)) {
-        world.arrive(number, actor, received);
+    for (hour, arrivals) in (0..).zip(std::mem::take(&mut world.arrivals)) {
+        for (number, (actor, received)) in (hour * HOUR / 1_000 + 1..).zip(arrivals) {
+            world.arrive(number, actor, received);
+        }
     }
     world.sides = [0; HOSTS];
     world.replicate();
@@ -218,8 +232,9 @@ fn each_activity_has_one_effect_in_any_order_and_partition() {
 
 #[test]
 fn the_simulation_catches_its_mutants() {
-    use Mutant::{ArrivalOrder, BareUndoIgnored, EarlyDeleteIgnored, FreshIds, NeverCutOff, UnrelatedUndo};
-    for mutant in [FreshIds, EarlyDeleteIgnored, UnrelatedUndo, BareUndoIgnored, ArrivalOrder, NeverCutOff] {
+    use Mutant::*;
+    let mutants = [FreshIds, EarlyDeleteIgnored, UnrelatedUndo, BareUndoIgnored, ArrivalOrder, NeverCutOff];
+    for mutant in mutants.into_iter().chain([KnownIdIgnored]) {
         let caught = (0..SEEDS).find(|seed| simulate(*seed, Some(mutant)).is_err());
         println!("{mutant:?}: seed {caught:?}");
         assert!(caught.is_some(), "{mutant:?} survives");

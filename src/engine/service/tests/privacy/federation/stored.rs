@@ -69,11 +69,13 @@ fn a_store_of_version_12_keeps_what_it_has_erased_and_undone() {
     let rows = parse(include_str!("../../../../../../tests/formats/disk-12.txt"));
     let mut stored = Host { rows, requests: 2_000, ..Host::new("a", NOW + 4 * DAY) };
     stored.apply(&snapshot_parts(&Host { rows: rows_of_version_11(), ..Host::new("a", NOW) }));
-    stored
-        .receive(EVE, Received::Toggle(EVE.url("like"), Toggle::Like(stored.views(ANN, Timeline::Home)[0].post_id())));
     assert_eq!(stored.sees(CAT, Timeline::Remote), ["new"]);
     assert_eq!(stored.notifiers(ANN), [(NotificationKind::Follow, EVE.handle())]);
     assert_eq!(stored.notifiers(BOB), [(NotificationKind::Mention, FAY.handle())]);
+    // The stored undo does not end a like that is days later, although that has the same id.
+    let liked = stored.views(ANN, Timeline::Home)[0].post_id();
+    stored.receive(EVE, Received::Toggle(EVE.url("like"), Toggle::Like(liked.clone())));
+    assert_eq!(stored.view(ANN, &liked).unwrap().details.likes, 1);
     super::expiry::expire(&mut stored);
     assert!(stored.sees(CAT, Timeline::Remote).is_empty());
     assert_eq!(counts::verify(&stored.rows), Some(Vec::new()));

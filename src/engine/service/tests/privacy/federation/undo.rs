@@ -5,7 +5,7 @@ use crate::social::model::poll::Poll;
 use crate::social::tables::{records, remote};
 
 /// Ann's post, and each toggle of Fay's with its record.
-fn toggles(host: &mut Host) -> [(Toggle, Collection, RecordKey); 4] {
+pub(super) fn toggles(host: &mut Host) -> [(Toggle, Collection, RecordKey); 4] {
     let post = host.publish(ANN, NewPost::new(text("hello")));
     host.drain();
     [
@@ -17,8 +17,13 @@ fn toggles(host: &mut Host) -> [(Toggle, Collection, RecordKey); 4] {
 }
 
 /// Lets Fay's activities arrive: `a` and `b` turn a toggle on, `A` and `B` undo those, and `1` undoes `a` by its URI alone.
-fn arrive(host: &mut Host, toggle: &Toggle, order: &str) {
+/// At `.` an hour passes, and at `:` nine days.
+pub(super) fn arrive(host: &mut Host, toggle: &Toggle, order: &str) {
     for step in order.chars() {
+        if matches!(step, '.' | ':') {
+            host.wall.0 += if step == '.' { HOUR } else { 9 * DAY };
+            continue;
+        }
         let uri = FAY.url(&step.to_lowercase().to_string());
         host.receive(
             FAY,
@@ -31,7 +36,7 @@ fn arrive(host: &mut Host, toggle: &Toggle, order: &str) {
     }
 }
 
-fn is_on(host: &Host, (_, collection, key): &(Toggle, Collection, RecordKey)) -> bool {
+pub(super) fn is_on(host: &Host, (_, collection, key): &(Toggle, Collection, RecordKey)) -> bool {
     records::is_on(&host.rows, FAY.id(), *collection, key)
 }
 
@@ -166,4 +171,66 @@ fn a_rejection_does_not_end_a_concurrent_follow() {
     assert!(is_on(&host, &follow));
     arrive(&mut host, &follow.0, "C");
     assert!(!is_on(&host, &follow));
+}
+
+/// Some servers derive the id from the two accounts, or from the account and the post.
+#[test]
+fn an_id_counts_again_once_it_cannot_be_a_retry() {
+    let mut first = connected();
+    for one in toggles(&mut first) {
+        for (order, expected) in [
+            ("aAa", false),
+            ("A.a", false),
+            ("a.Aa", true),
+            ("aA.a", true),
+            ("Aa.a", true),
+            ("a.1a1", false),
+            ("aA.aAa", false),
+            ("aA.aA.a", true),
+            ("a.a.aA", false),
+            ("A:a", true),
+            ("A:a1", false),
+        ] {
+            let mut host = current("b", Some(&first));
+            arrive(&mut host, &one.0, order);
+            assert_eq!(is_on(&host, &one), expected, "{:?} {order}", one.1);
+            assert_eq!(current("c", Some(&host)).store_state().digest, host.store_state().digest);
+        }
+    }
+}
+
+#[test]
+fn a_late_repeat_does_not_notify_again() {
+    let mut first = connected();
+    for one in toggles(&mut first) {
+        let mut host = current("b", Some(&first));
+        let written = |host: &Host| records::history(&host.rows, FAY.id(), one.1, &one.2).len();
+        arrive(&mut host, &one.0, "a.a.a");
+        assert_eq!((is_on(&host, &one), written(&host)), (true, 1), "{:?}", one.1);
+    }
+}
+
+#[test]
+fn a_removed_follower_can_follow_again_under_the_same_id() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    arrive(&mut host, &follow.0, "a");
+    host.run(ANN, Operation::RemoveFollower(FAY.handle()));
+    arrive(&mut host, &follow.0, "a");
+    assert!(!is_on(&host, &follow));
+    host.drain();
+    arrive(&mut host, &follow.0, ".a");
+    assert!(is_on(&host, &follow));
+    assert_eq!(host.drain(), [(Activity::Accept, vec![FAY.url("inbox")])]);
+}
+
+#[test]
+fn a_rejected_follow_can_be_sent_and_rejected_again() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    for (order, expected) in [("baA", false), (".b", true), (".cC", false)] {
+        arrive(&mut host, &follow.0, order);
+        merge(&mut current("b", Some(&host)), &mut host);
+        assert_eq!(is_on(&host, &follow), expected, "{order}");
+    }
 }

@@ -1,0 +1,114 @@
+//! When an activity with one id, and its undo, have arrived.
+//!
+//! Most servers give each activity a new id. Some derive it from the two accounts, so that a follow after an unfollow has
+//! the id of the first. Nothing in such an activity tells it from a retry, except time: a server retries soon if it has
+//! lost our response. So an id that arrives again after [`limits::ACTIVITY_RETRY_WINDOW`] is a new activity.
+
+use crate::replica::keys;
+use crate::replica::request_age;
+use crate::replica::requests::RequestRow;
+use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::social::model::activity_id::Purpose;
+use crate::social::model::calendar::Calendar;
+use crate::social::model::payload::Payload;
+use crate::social::model::record::key_of;
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall, micros};
+
+/// A stored request with its id.
+pub(crate) type Stored = (RequestId, RequestRow<Payload>);
+
+/// The requests of one account for one key.
+pub(crate) struct Arrivals<'a> {
+    rows: &'a dyn Rows,
+    user: UserId,
+    key: UserId,
+    /// Each list is in the order of arrival.
+    activities: Vec<Stored>,
+    undos: Vec<Stored>,
+}
+
+impl<'a> Arrivals<'a> {
+    pub(crate) fn load(rows: &'a dyn Rows, user: UserId, key: UserId) -> Self {
+        let [activities, undos] = [Purpose::Activity, Purpose::Undo].map(|purpose| {
+            let (first, repeats) = (purpose.id(key), purpose.prefix_of_repeats(key, user).into_bytes());
+            let mut found = Vec::from_iter(RequestRow::<Payload>::get(rows, user, &first).map(|row| (first, row)));
+            rows.ascend(Table::Requests, &repeats, &keys::end(&repeats), &mut |key, row| {
+                let id = keys::parse_request(key).filter(|(owner, _)| *owner == user);
+                found.extend(id.map(|(_, id)| id).zip(rows::decode(row)));
+                Walk::On
+            });
+            found.sort_by_key(|(_, row)| row.entries.first().map(|entry| entry.timestamp()));
+            found
+        });
+        Self { rows, user, key, activities, undos }
+    }
+
+    /// The stored activities or undos, the oldest first.
+    pub(crate) fn of(&self, purpose: Purpose) -> &[Stored] {
+        if purpose == Purpose::Undo { &self.undos } else { &self.activities }
+    }
+
+    /// The subjects of the records that they have written.
+    pub(crate) fn subjects(&self) -> impl Iterator<Item = &[u8]> {
+        self.activities.iter().chain(&self.undos).map(|(_, row)| &row.subject[..])
+    }
+
+    /// The timestamps of all arrivals. Each side of a partition may have stored one under the same request id.
+    fn times(&self, purpose: Purpose) -> Vec<Hlc> {
+        let mut all = Vec::from_iter(self.of(purpose).iter().flat_map(|(_, row)| &row.entries).map(|entry| entry.hlc));
+        all.sort_unstable();
+        all
+    }
+
+    /// When the last undo arrived.
+    pub(crate) fn last_undo(&self) -> Option<Hlc> {
+        // Version 11 stored an early undo under the id of its activity.
+        let has_rival = |(_, row): &&Stored| row.entries.windows(2).any(|pair| pair[0].content != pair[1].content);
+        let rival = || Some(self.activities.first().filter(has_rival)?.1.entries.last()?.hlc);
+        self.times(Purpose::Undo).pop().or_else(rival)
+    }
+
+    /// Whether the latest activity is undone. If none has arrived: whether one that arrives at `now` is.
+    pub(crate) fn is_undone(&self, now: Wall) -> bool {
+        let Some(undo) = self.last_undo() else { return false };
+        let (calendar, times) = (Calendar::load(self.rows), self.times(Purpose::Activity));
+        let is_retry = |first: Hlc, next: Hlc| is_within_window(calendar.date(first), calendar.date(next));
+        let latest = times.iter().copied().reduce(|first, next| if is_retry(first, next) { first } else { next });
+        // An undo overtakes an activity only if no attempt to deliver that has succeeded, and those end after a week.
+        let first_ids = [false, true].map(|is_marker| self.first_id(Purpose::Activity, is_marker));
+        let is_first = latest == times.first().copied() && self.activities.iter().all(|(id, _)| first_ids.contains(id));
+        let is_overtaken = calendar.date(undo) >= request_age::horizon(latest.map_or(now, |at| calendar.date(at)));
+        latest.is_some_and(|at| at <= undo) || (is_first && is_overtaken)
+    }
+
+    /// Whether an activity or an undo that arrives at `now` only repeats the last one.
+    pub(crate) fn is_retry(&self, purpose: Purpose, now: Wall) -> bool {
+        self.times(purpose).pop().is_some_and(|last| {
+            let is_superseded = purpose == Purpose::Undo && self.times(Purpose::Activity).pop() > Some(last);
+            !is_superseded && is_within_window(Calendar::load(self.rows).date(last), now)
+        })
+    }
+
+    /// The request id for an activity or an undo that arrives at `now`. Hosts that know the same arrivals choose the same.
+    ///
+    /// A marker never has the id of a write, because of two requests with different lifetimes the merge keeps only one.
+    pub(crate) fn id(&self, purpose: Purpose, is_marker: bool, now: Wall) -> RequestId {
+        let known = self.of(purpose);
+        let Some((last, _)) = known.last() else { return self.first_id(purpose, is_marker) };
+        let mut id = last.clone();
+        while !self.is_retry(purpose, now) && known.iter().any(|(used, _)| *used == id) {
+            id = purpose.repeated(self.key, self.user, key_of(rows::encode(&(&id, is_marker))));
+        }
+        id
+    }
+
+    fn first_id(&self, purpose: Purpose, is_marker: bool) -> RequestId {
+        if is_marker { purpose.repeated(self.key, self.user, UserId::NOBODY) } else { purpose.id(self.key) }
+    }
+}
+
+fn is_within_window(first: Wall, next: Wall) -> bool {
+    next.0.saturating_sub(first.0) <= micros(limits::ACTIVITY_RETRY_WINDOW)
+}
