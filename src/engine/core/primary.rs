@@ -150,6 +150,11 @@ impl Primary {
         self.room == Room::Enough
     }
 
+    /// Whether other servers' posts and activities are stored. They must not take the last space of the site's own users.
+    fn takes_remote_writes(&self) -> bool {
+        self.store_state.disk.free >= limits::DISK_RESERVE * 2
+    }
+
     /// What other hosts have taken may use half of the reserve.
     fn takes_entries(&self) -> bool {
         self.is_writable() || self.store_state.disk.free >= limits::DISK_RESERVE / 2
@@ -164,7 +169,9 @@ impl Primary {
 
     /// The disk has so much free space now. When that is little, the store says with each commit what its rows can use.
     pub(crate) fn on_disk(&mut self, free: u64, out: &mut Outputs) {
-        if self.can_make_room() && (self.room == Room::Reserve || free < limits::DISK_RESERVE) {
+        if self.can_make_room()
+            && (self.room == Room::Reserve || free < limits::DISK_RESERVE || !self.takes_remote_writes())
+        {
             self.ask_store(out);
         }
     }

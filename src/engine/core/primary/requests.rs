@@ -10,6 +10,7 @@ use crate::service::query::Query;
 use crate::social::model::command::Action;
 use crate::social::model::query::Scope;
 use crate::social::model::record::operator_key;
+use crate::social::model::remote::is_remote_key;
 use crate::social::model::tagged;
 use crate::wire::client::{Request, RequestBody};
 use gaggle_base::convert;
@@ -51,7 +52,7 @@ impl Primary {
             self.refuse(client, number, Reason::OldCluster.into(), out);
         } else if let Err(refusal) = within_budget {
             self.refuse(client, number, refusal, out);
-        } else if !self.is_writable() && self.needs_room(&request.request.body) {
+        } else if self.lacks_room(&request) {
             self.refuse(client, number, self.disk_full(), out);
         } else if is_shown && self.has_begun() && (is_probe || !self.waiting.has_any_of(client)) {
             self.perform(request, out);
@@ -64,10 +65,13 @@ impl Primary {
         }
     }
 
-    /// Whether this is a write for which the reserve is not meant.
-    fn needs_room(&self, body: &RequestBody) -> bool {
-        let frees_space = body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space));
-        frees_space.is_some_and(|frees_space| !frees_space || self.room != Room::Reserve || !self.has_begun())
+    /// Whether this is a write for which the free space is not meant.
+    fn lacks_room(&self, ClientRequest { key, request: Request { body, .. }, .. }: &ClientRequest) -> bool {
+        let frees_space = || body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space));
+        if self.is_writable() {
+            return is_remote_key(key) && !self.takes_remote_writes() && frees_space() == Some(false);
+        }
+        frees_space().is_some_and(|frees_space| !frees_space || self.room != Room::Reserve || !self.has_begun())
     }
 
     /// Hands a request whose token is satisfied to the store.

@@ -453,7 +453,7 @@ fn the_last_room_on_a_disk_is_for_what_makes_room() {
         let is_written = matches!(write(&mut primary, 1, op)[..], [Output::Persist { .. }]);
         let mut out = Outputs::new();
         primary.on_disk(1 << 40, &mut out);
-        assert_eq!(out.is_empty(), primary.is_writable(), "the store is asked how much room there is now");
+        assert_eq!(out.is_empty(), free >= limits::DISK_RESERVE * 2, "the store is asked how much room there is now");
         (is_written, primary.is_writable())
     };
     let post = || WriteOp::post("hello".parse().unwrap());
@@ -536,4 +536,20 @@ fn a_forwarded_entry_does_not_count_as_a_copy_at_its_maker() {
         primary.progress.count(entry)
     };
     assert_eq!([copies(b), copies(c)], [2, 1]);
+}
+
+#[test]
+fn other_servers_cannot_take_the_last_space_of_local_users() {
+    let is_written = |free: u64, key: PublicKey| {
+        let mut primary = alone();
+        let state = StoreState { disk: StoreDisk { free, ..StoreDisk::default() }, ..primary.store_state().clone() };
+        primary.on_persisted(at(1), committed(Vec::new(), state), &mut Outputs::new());
+        let (op, mut out) = (WriteOp::post("hello".parse().unwrap()), Outputs::new());
+        let body = RequestBody::Write { id: "r".parse().unwrap(), op, ack: None };
+        primary.handle_request(at(1), ClientRequest { key, ..ask(1, 1, 3, body) }, &mut out);
+        matches!(out[..], [Output::Persist { .. }])
+    };
+    let keys = [PublicKey([1; 32]), crate::social::model::remote::remote_key("https://eve.example/actor")];
+    assert_eq!(keys.map(|key| is_written(limits::DISK_RESERVE * 2, key)), [true, true]);
+    assert_eq!(keys.map(|key| is_written(limits::DISK_RESERVE * 2 - 1, key)), [true, false]);
 }
