@@ -19,7 +19,7 @@ use crate::replica::payload::Payload;
 use crate::replica::rows::{self, RowsMut, Table};
 use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::trim::{self, RetentionLimits};
-use crate::replica::{erasure, fork, keys, merge, sweep};
+use crate::replica::{erasure, fork, keys, merge, request_age, sweep};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -148,9 +148,20 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Creates an entry that no client requested, if the log has begun and every process understands it.
     pub(crate) fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), String> {
+        self.create_dated(user, request, payload, None)
+    }
+
+    /// [`Self::create_own`] for an effect that may have an earlier timestamp.
+    pub(crate) fn create_dated(
+        &mut self,
+        user: UserId,
+        request: RequestId,
+        payload: P,
+        backdated: Option<Hlc>,
+    ) -> Result<(), String> {
         if let Some(id) = self.next_id().filter(|_| payload.since() <= self.meta.version) {
             let hlc = self.meta.hlc.max(self.floor).tick_at(self.wall, id.origin);
-            let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated: None };
+            let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated };
             self.create(entry).map_err(|error| error.to_string())?;
         }
         Ok(())
@@ -276,9 +287,8 @@ impl<'a, P: Payload> Commit<'a, P> {
     pub(crate) fn erase(&mut self, requests: &BTreeSet<erasure::Request>) -> Result<(), String> {
         for scope in erasure::sets_for::<P>(&self.rows, requests).into_iter().map(Scope::Entries) {
             let hash = blake3::hash(&rows::encode(&scope));
-            let unique = std::array::from_fn(|index| hash.as_bytes()[index]);
-            let id = uuid::Builder::from_unix_timestamp_millis(self.wall.0 / 1_000, &unique);
-            self.create_cutoff(&scope, id.into_uuid())?;
+            let id = request_age::timed(self.wall, UserId(std::array::from_fn(|index| hash.as_bytes()[index])));
+            self.create_own(scope.owner(), id, P::cutoff(&scope))?;
         }
         Ok(())
     }

@@ -14,6 +14,7 @@ use crate::replica::keys;
 use crate::replica::memory_tables::Changes;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use gaggle_base::id::Digest;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
 /// The first bytes of the keys in Topics that depend on a build's Unicode tables, and so may differ between hosts.
@@ -108,6 +109,8 @@ pub struct Digested<'a> {
     watched: Table,
     /// The timestamps of its rows that were written or removed.
     touched: Vec<Hlc>,
+    /// The permanent requests that were [erased](super::erasure), each with its encoded row and payload.
+    pub(super) erased: Vec<(UserId, RequestId, Vec<u8>)>,
     undo: Option<UndoLog>,
 }
 
@@ -121,7 +124,7 @@ struct UndoLog {
 
 impl<'a> Digested<'a> {
     pub(crate) fn new(rows: &'a mut dyn RowsMut, watched: Table) -> Self {
-        Self { rows, delta: 0, watched, touched: Vec::new(), undo: None }
+        Self { rows, delta: 0, watched, touched: Vec::new(), erased: Vec::new(), undo: None }
     }
 
     /// Records changes from now on, until they are kept or undone.
@@ -156,6 +159,11 @@ impl<'a> Digested<'a> {
     /// Takes the timestamps of the watched table's rows that changed through this view.
     pub(crate) fn take_touched(&mut self) -> Vec<Hlc> {
         std::mem::take(&mut self.touched)
+    }
+
+    /// Takes the permanent requests that were erased through this view.
+    pub(crate) fn take_erased(&mut self) -> Vec<(UserId, RequestId, Vec<u8>)> {
+        std::mem::take(&mut self.erased)
     }
 
     /// A row is about to change.

@@ -82,6 +82,7 @@ fn erase<P: Payload>(rows: &mut Digested<'_>, trim: Hlc, set: &EntrySet) {
     erasure::complete_index::<P>(rows);
     for (user, id) in set.requests(rows) {
         if let Some(row) = RequestRow::<P>::get(rows, user, &id).map(|row| row.with_payload(rows, user)) {
+            rows.erased.extend((!row.is_forgettable()).then(|| (user, id.clone(), rows::encode(&row))));
             remove(rows, user, &id, &row);
             merge(rows, trim, user, &id, row);
         }

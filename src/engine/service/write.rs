@@ -19,7 +19,7 @@ use crate::social::auth::devices;
 use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source, bad_request};
-use crate::social::federation::settle;
+use crate::social::federation::{accounts, settle};
 use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Scope;
@@ -246,6 +246,7 @@ impl Writer<'_> {
         let mut revealed = revealed_posts::by_prerequisites(&self.commit.rows, &held, &gained.prerequisites);
         revealed.retain(|write| !gained.missed.contains(write));
         repair_notices::create(&mut self.commit, &[gained.missed, revealed].concat());
+        accounts::restore(&mut self.commit);
         settle::after(&mut self.commit, &gained.conflicts);
         outcome
     }

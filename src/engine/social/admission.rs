@@ -152,7 +152,7 @@ pub(crate) fn admit(
     }
     let after = VersionVector::new();
     let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated };
-    implied.extend(implied::activities(cx, &entry));
+    implied.extend(implied::for_federation(cx, &entry));
     Ok(Admitted::New(Box::new(entry), caller, implied))
 }
 

@@ -1,12 +1,13 @@
 //! The writes that an admitted request implies: the evidence of a report, the uploads that a delete keeps, the
-//! withdrawal of a scheduled post, the exclusions that a restricted post names, and the activities for other servers.
+//! withdrawal of a scheduled post, the exclusions that a restricted post names, the activities for other servers, and
+//! the holds on remote accounts.
 //!
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
 //! them, and no host sees a file released before it sees the new reference.
 
 use crate::replica::{request_age, rows};
 use crate::social::context::Context;
-use crate::social::federation::outbox;
+use crate::social::federation::{accounts, outbox};
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
@@ -63,11 +64,15 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
     payloads.into_iter().enumerate().map(implied).collect()
 }
 
-/// The records of the outbox for an entry.
-pub(super) fn activities(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
-    let all = (0..).zip(outbox::activities(cx, (entry.user, &entry.request), &entry.payload));
-    let records = all.map(|(index, outgoing)| outbox::record((entry.id, entry.hlc), index, &outgoing));
-    records.map(|(request, payload)| Implied { owner: operator_id(), request, payload }).collect()
+/// The records of the outbox for an entry, and the holds on the remote accounts that it names.
+pub(super) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
+    let all = outbox::activities(cx, (entry.user, &entry.request), &entry.payload);
+    let addressed = all.iter().flat_map(|outgoing| outgoing.to.iter().copied());
+    let may_hold = !cx.is_remote() && cx.version >= limits::VERSION_11;
+    let holds = if may_hold { accounts::holds(cx.rows, &entry.payload, addressed) } else { Vec::new() };
+    let records = (0..).zip(&all).map(|(index, outgoing)| outbox::record((entry.id, entry.hlc), index, outgoing));
+    let records = records.map(|(request, payload)| (operator_id(), request, payload));
+    holds.into_iter().chain(records).map(|(owner, request, payload)| Implied { owner, request, payload }).collect()
 }
 
 /// Ties a restricted post or edit to its author's exclusions. Returns the records that this needs.

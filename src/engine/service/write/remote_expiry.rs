@@ -26,6 +26,8 @@ impl Writer<'_> {
             let view = View::new(&commit.rows, &commit.meta().vector);
             let (expired, next) = Expiry::new(view, before.wall(), commit.wall).step(from);
             commit.erase(&expired).map_err(bad_request)?;
+            // Only what another host has erased may need to be restored.
+            commit.rows.take_erased();
             match next {
                 Some(next) => commit.rows.put(Table::Meta, POSITION, &rows::encode(&next)),
                 None => commit.rows.delete(Table::Meta, POSITION),

@@ -15,11 +15,11 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
 /// Whether a collection's overwritten values still decide something, such as which follows needed approval. Cutoffs
-/// replace each other, and the results of remote polls expire.
+/// replace each other, and the parts and poll results of remote posts expire.
 pub(super) fn keeps_history(collection: Collection) -> bool {
     use Collection::{AuditLog, Device, Evidence, Locked, NotificationPolicy, Report, ReportTriage, Upload};
     matches!(collection, AuditLog | Device | Evidence | Locked | NotificationPolicy | Report | ReportTriage | Upload)
-        || matches!(collection, Collection::Cutoff | Collection::RemoteTally)
+        || matches!(collection, Collection::Cutoff | Collection::RemotePart | Collection::RemoteTally)
 }
 
 /// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.

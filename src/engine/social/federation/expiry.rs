@@ -4,13 +4,15 @@
 
 use std::collections::BTreeSet;
 
+use super::arrivals::Arrivals;
+use super::{accounts, history};
 use crate::replica::erasure::{self, Request};
 use crate::replica::keys::Timestamp;
-use crate::replica::payload::Carrier;
+use crate::replica::payload::{Carrier, Payload as _};
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Walk};
-use crate::social::model::activity_id::{self, Purpose};
+use crate::social::model::activity_id;
 use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
@@ -54,7 +56,7 @@ impl<'a> Expiry<'a> {
                 let row = RequestRow::<Payload>::get(rows, user, &id);
                 let is_recent = |one: &Carrier| one.id() == entry && !self.is_before(one.hlc, self.before);
                 is_new &= row.iter().flat_map(RequestRow::carriers).any(is_recent);
-                if let Some(row) = row.filter(|_| names::is_remote(rows, user)) {
+                if let Some(row) = row.filter(|_| is_foreign(rows, user)) {
                     expired.extend(self.expiring_with(user, id, row));
                 }
             }
@@ -73,13 +75,19 @@ impl<'a> Expiry<'a> {
         let (rows, post) = (self.view.rows, PostId { author: user, request: id.clone() });
         let (ids, limit) = match row.with_payload(rows, user).payload {
             Some(Payload::Record(record)) => self.of_record(user, id, &record),
+            Some(Payload::Register(_)) => {
+                let profile = accounts::unneeded_profile(rows, user).filter(|_| id == activity_id::registration());
+                (profile.map_or(Vec::new(), |ids| [ids, vec![id]].concat()), self.before)
+            }
             Some(_) | None => self.of_post(&post),
         };
-        let is_old = |id: &RequestId| {
-            let row = RequestRow::<Payload>::get(rows, user, id);
-            row.is_some_and(|row| row.carriers().all(|entry| self.is_before(entry.hlc, limit)))
+        let can_go = |id: &RequestId| {
+            RequestRow::<Payload>::get(rows, user, id).is_some_and(|row| {
+                Payload::is_erasable(id, row.kind, &row.subject)
+                    && row.carriers().all(|entry| self.is_before(entry.hlc, limit))
+            })
         };
-        if ids.iter().all(is_old) { ids.into_iter().map(|id| (user, id)).collect() } else { Vec::new() }
+        if ids.iter().all(can_go) { ids.into_iter().map(|id| (user, id)).collect() } else { Vec::new() }
     }
 
     /// A post and its parts, and the time before which all must be written.
@@ -92,7 +100,8 @@ impl<'a> Expiry<'a> {
             return if expires { (vec![post.request.clone()], self.retried_since) } else { stays };
         };
         let is_needed = |row: PostRow<'_>| {
-            row.extension.federated.as_ref().and_then(|one| one.fetched) >= Some(self.before)
+            !row.extension.is_remote()
+                || row.extension.federated.as_ref().and_then(|one| one.fetched) >= Some(self.before)
                 || concerns_local_account(rows, &row)
         };
         if PostRow::decode(&row).is_none_or(is_needed) || self.has_replies(post) || self.is_touched(post) {
@@ -104,21 +113,27 @@ impl<'a> Expiry<'a> {
     }
 
     /// The same for a write of a record.
-    fn of_record(
-        &self,
-        user: UserId,
-        id: RequestId,
-        Record { collection, key, .. }: &Record,
-    ) -> (Vec<RequestId>, Wall) {
-        let (rows, stays) = (self.view.rows, (Vec::new(), self.before));
+    fn of_record(&self, user: UserId, id: RequestId, record: &Record) -> (Vec<RequestId>, Wall) {
+        let (Record { collection, key, .. }, rows, stays) = (record, self.view.rows, (Vec::new(), self.before));
         let Some((_, last)) = records::last(rows, user, *collection, key) else { return stays };
+        let is_overwritten = last.cause.request != id;
         match (collection, key) {
             (_, RecordKey::Post(post)) if is_gone(rows, post) => (vec![id], self.before),
-            (Collection::RemoteTally, _) if last.cause.request != id => (vec![id], self.before),
-            (Collection::Like | Collection::Boost, _) if last.record.value == Value::Off => {
-                (write_ids(rows, user, *collection, key), self.retried_since)
+            (Collection::Like | Collection::Boost | Collection::Follow | Collection::Block, _) => {
+                let is_old = |at: Timestamp| self.is_before(at.hlc, self.retried_since);
+                (history::unneeded(rows, user, record, is_old), self.retried_since)
             }
-            (Collection::FollowActivity, _) if is_lone_marker(rows, user, &id) => (vec![id], self.retried_since),
+            (Collection::FollowActivity, RecordKey::Account(own)) if *own == user => {
+                if is_marker_needed(rows, user, &id) { stays } else { (vec![id], self.retried_since) }
+            }
+            // A rejection may have to name an earlier follow.
+            (Collection::FollowActivity, _) if is_overwritten => (vec![id], self.retried_since),
+            // The parts of a profile are stored before their account, which may not follow.
+            (Collection::RemotePart, _) if last.record.value == Value::Off || !names::is_remote(rows, user) => {
+                (write_ids(rows, user, *collection, key), self.before)
+            }
+            (Collection::Locked | Collection::Vote, _) => stays,
+            (_, _) if is_overwritten => (vec![id], self.before),
             (_, _) => stays,
         }
     }
@@ -129,8 +144,8 @@ impl<'a> Expiry<'a> {
         Merged::new(self.view, &replies, None).next().is_some()
     }
 
-    /// Whether its author has pinned a post, anybody has boosted it lately, or a local account has marked it, voted in it
-    /// or quoted it. A post that moderators have removed stays too, so that they can restore it.
+    /// Whether its author has pinned a post, anybody has boosted it lately, or a local account has marked it, voted in it,
+    /// quoted it or scheduled a reply. A post that moderators have removed stays too, so that they can restore it.
     fn is_touched(&self, post: &PostId) -> bool {
         use Collection::{Bookmark, Boost, Like, Pin, Remove, Vote};
         let (rows, key) = (self.view.rows, RecordKey::Post(post.clone()));
@@ -147,6 +162,7 @@ impl<'a> Expiry<'a> {
             found
         };
         [Like, Bookmark, Boost, Vote, Pin, Remove].into_iter().any(is_marked)
+            || accounts::is_post_held(rows, post)
             || Merged::new(self.view, &[Source::all(Topic::QuotesOf(post.clone()))], None)
                 .any(|item| is_local(item.user))
     }
@@ -162,13 +178,18 @@ fn is_gone(rows: &dyn Rows, post: &PostId) -> bool {
     posts::find(rows, post).is_none() && (names::is_remote(rows, post.author) || posts::request(rows, post).is_some())
 }
 
-/// Whether no toggle has a write that this marker undoes or explains.
-fn is_lone_marker(rows: &dyn Rows, user: UserId, id: &RequestId) -> bool {
-    let is_toggle = |purpose: Purpose| {
-        let row = activity_id::parse(id).and_then(|(_, key)| RequestRow::<Payload>::get(rows, user, &purpose.id(key)));
-        row.is_some_and(|row| row.subject.first() != Some(&(Collection::FollowActivity as u8)))
-    };
-    !is_toggle(Purpose::Activity) && !is_toggle(Purpose::Undo)
+/// Whether a marker is the latest of its kind, and undoes or explains a write of a toggle.
+fn is_marker_needed(rows: &dyn Rows, user: UserId, id: &RequestId) -> bool {
+    activity_id::parse(id).is_some_and(|(purpose, key)| {
+        let arrivals = Arrivals::load(rows, user, key);
+        arrivals.of(purpose).last().is_some_and(|(last, _)| last == id)
+            && arrivals.subjects().any(|subject| subject.first() != Some(&(Collection::FollowActivity as u8)))
+    })
+}
+
+/// Whether an account is a remote one, or has expired.
+fn is_foreign(rows: &dyn Rows, user: UserId) -> bool {
+    names::registration(rows, user).is_none_or(|(_, row)| row.is_remote())
 }
 
 /// Whether a post mentions, addresses, replies to or quotes a local account.

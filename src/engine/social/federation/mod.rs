@@ -9,11 +9,14 @@
 //! | [`arrivals`] | tells a retried activity from a new one with the same id |
 //! | [`settle`] | makes likes, boosts, follows, blocks and votes agree with activities that arrive in any order |
 //! | [`expiry`] | finds the remote posts and activities that nobody here needs any more |
+//! | [`accounts`], `history` | which remote accounts, and which old writes of their toggles, are still needed |
 //! | [`size`] | keeps responses with long remote posts and profiles within a frame |
 //! | `jobs::delivery` | decides what is sent when |
 
+pub(crate) mod accounts;
 pub(crate) mod arrivals;
 pub(crate) mod expiry;
+mod history;
 pub(crate) mod outbox;
 pub(crate) mod reads;
 pub(crate) mod settle;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::replica::cutoff::Scope;
-use crate::replica::keys;
+use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Carrier;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
@@ -13,6 +13,7 @@ use crate::social::model::payload::Payload;
 use crate::social::model::post::Post;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::tables::follows::Follows;
+use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::id::{RequestId, UserId};
@@ -47,7 +48,7 @@ pub(crate) fn of_record(rows: &dyn Rows, owner: UserId, last: &RecordRow) -> Opt
         }
         // It matters after a new follow too, which may be a request.
         (Collection::Follow, RecordKey::Account(author), _) => {
-            Some((*author, unfollow(owner, last_unfollow(rows, owner, key)?)))
+            Some((*author, unfollow(owner, last_tombstone(rows, owner, Collection::Follow, key)?.1)))
         }
         (Collection::Cutoff, _, Value::Typed(bytes)) => {
             let Scope::Writes(follower, subject) = rows::decode(bytes)? else { return None };
@@ -58,10 +59,16 @@ pub(crate) fn of_record(rows: &dyn Rows, owner: UserId, last: &RecordRow) -> Opt
     }
 }
 
-fn last_unfollow(rows: &dyn Rows, follower: UserId, key: &RecordKey) -> Option<RequestId> {
-    let (prefix, mut found) = (records::prefix(follower, Collection::Follow, key), None);
-    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |_, value| {
-        found = rows::decode::<RecordRow>(value).filter(|row| !row.is_on()).map(|row| row.cause.request);
+/// The last write that has turned a toggle off.
+fn last_tombstone(
+    rows: &dyn Rows,
+    owner: UserId,
+    collection: Collection,
+    key: &RecordKey,
+) -> Option<(Timestamp, RequestId)> {
+    let (prefix, mut found) = (records::prefix(owner, collection, key), None);
+    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
+        found = RecordRow::parse(key, value).filter(|(_, row)| !row.is_on()).map(|(at, row)| (at, row.cause.request));
         if found.is_some() { Walk::Stop } else { Walk::On }
     });
     found
@@ -102,26 +109,40 @@ pub(crate) fn are_stored(rows: &dyn Rows, author: UserId, root: UserId, reader: 
         }
     };
     let has_all = |account| {
-        let is_missing = |one: &Exclusion| one.account == account && !is_stored(rows, author, one);
-        leaf(rows, root, account).is_some_and(|all| !all.iter().any(|one| is_missing(one) && concerns_reader(one)))
+        dated_leaf(rows, root, account).is_some_and(|(written, all)| {
+            let is_missing = |one: &&Exclusion| one.account == account && !is_stored(rows, author, one);
+            !all.iter().filter(is_missing).any(|one| concerns_reader(one) && !is_superseded(rows, author, one, written))
+        })
     };
     // The author's leaf has the lock.
     has_all(reader) && (role == Role::Recipient || has_all(author))
 }
 
 /// The exclusions in the leaf for an account; `None` if a node on the way is missing.
-pub(crate) fn leaf(rows: &dyn Rows, mut hash: UserId, account: UserId) -> Option<Vec<Exclusion>> {
+pub(crate) fn leaf(rows: &dyn Rows, hash: UserId, account: UserId) -> Option<Vec<Exclusion>> {
+    dated_leaf(rows, hash, account).map(|(_, exclusions)| exclusions)
+}
+
+/// [`leaf`] with its timestamp, which is later than those of its exclusions.
+fn dated_leaf(rows: &dyn Rows, mut hash: UserId, account: UserId) -> Option<(Timestamp, Vec<Exclusion>)> {
     let mut path = exclusion::path(account).into_iter();
     loop {
-        let node = node(rows, hash)?;
-        let Some(child) = path.next().and_then(|at| *node.children.get(at)?) else { return Some(node.exclusions) };
-        hash = child;
+        let (written, node) = dated_node(rows, hash)?;
+        match path.next().and_then(|at| *node.children.get(at)?) {
+            Some(child) => hash = child,
+            None => return Some((written, node.exclusions)),
+        }
     }
 }
 
 /// The node with a hash, if it is stored.
 pub(crate) fn node(rows: &dyn Rows, hash: UserId) -> Option<ExclusionNode> {
-    records::last(rows, operator_id(), Collection::Exclusions, &RecordKey::Id(hash))?.1.record.value.get()
+    dated_node(rows, hash).map(|(_, node)| node)
+}
+
+fn dated_node(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, ExclusionNode)> {
+    let (written, row) = records::last(rows, operator_id(), Collection::Exclusions, &RecordKey::Id(hash))?;
+    Some((written, row.record.value.get()?))
 }
 
 /// The hashes of a root and of the children of each node that `find` returns.
@@ -157,4 +178,10 @@ fn is_stored(rows: &dyn Rows, author: UserId, exclusion: &Exclusion) -> bool {
     let (owner, collection, key) = exclusion.record(author);
     rows.get(Table::Requests, &keys::request(owner, &exclusion.request)).is_some()
         || Scope::Writes(owner, key.subject(collection)).has_passed::<Payload>(rows, &exclusion.request)
+}
+
+/// Whether a remote account has turned the record off after this time. Its earlier writes then decide nothing, and expire.
+fn is_superseded(rows: &dyn Rows, author: UserId, exclusion: &Exclusion, after: Timestamp) -> bool {
+    let (owner, collection, key) = exclusion.record(author);
+    names::is_remote(rows, owner) && last_tombstone(rows, owner, collection, &key).is_some_and(|(at, _)| at > after)
 }

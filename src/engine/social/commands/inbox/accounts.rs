@@ -1,8 +1,9 @@
 //! Creates and updates remote accounts.
 
-use super::steps::{Sender, id_of, remove_parts};
+use super::steps::{Sender, remove_parts};
 use crate::social::commands::plan::{Condition, Plan};
 use crate::social::context::bad_request;
+use crate::social::model::activity_id::{self, Purpose};
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::ActorDraft;
 use crate::social::model::operation::Operation;
@@ -20,9 +21,13 @@ pub(super) fn store(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, draf
     let Some(name) = name.and_then(|(name, _)| registered_name(name)).filter(|_| remote_id(&actor.uri) == user) else {
         return Err(bad_request("a remote account needs its own URI and a handle"));
     };
-    plan.push_as(id_of("register", &actor.uri), Operation::register(name), Condition::Always);
+    plan.push_as(activity_id::registration(), Operation::register(name), Condition::Always);
     // A follow of a remote account is a request until its server accepts it.
-    plan.push_as(id_of("lock", &actor.uri), Operation::set_own(Collection::Locked, Value::On), Condition::UnlessDone);
+    plan.push_as(
+        Purpose::Activity.id(key_of("lock")),
+        Operation::set_own(Collection::Locked, Value::On),
+        Condition::UnlessDone,
+    );
     let (before, toggle) = (remote::actor(view.rows, user), |is_on| if is_on { Value::On } else { Value::Off });
     let handle = |handle: &str| RecordKey::Id(key_of(handle));
     let mut records = vec![
@@ -37,7 +42,7 @@ pub(super) fn store(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, draf
     for (collection, key, value) in records {
         if view.value(user, collection, &key) != value {
             let key = key.try_map(|_| Err(bad_request("these records name no account")))?;
-            plan.push_derived(Operation::set(collection, key, value), Condition::UnlessDone);
+            plan.push_erasable(Operation::set(collection, key, value), Condition::UnlessDone);
         }
     }
     let old_parts = before.into_iter().flat_map(|before| before.profile.parts);

@@ -21,11 +21,16 @@ use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{RecordKey, Value, key_of};
-use gaggle_base::error::Refusal;
+use crate::social::tables::names;
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 
 /// Plans the command with this id.
 pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> Result<Plan, Refusal> {
+    // The gateway has found the account a moment ago. Its server must retry, so that it is fetched again.
+    if !matches!(received, Received::Actor(_)) && names::registration(sender.view.rows, sender.user).is_none() {
+        return Err(Refusal::new(ErrorCode::Busy, "this account has just expired: try again"));
+    }
     let mut plan = Plan::new(id.clone());
     match received {
         Received::Actor(draft) => accounts::store(sender, &mut plan, draft)?,

@@ -123,10 +123,10 @@ pub(super) fn pin(sender: Sender<'_>, plan: &mut Plan, pinned: &[PostId]) {
         if let RecordKey::Post(post) = key
             && !pinned.contains(&post)
         {
-            plan.push_derived(set(&post, Value::Off), Condition::UnlessGone);
+            plan.push_erasable(set(&post, Value::Off), Condition::UnlessGone);
         }
     }
     for post in pinned.iter().filter(|post| post.author == sender.user).take(limits::PINNED_MAX) {
-        plan.push_derived(set(post, Value::On), Condition::UnlessGone);
+        plan.push_erasable(set(post, Value::On), Condition::UnlessGone);
     }
 }

@@ -1,12 +1,11 @@
 //! What the plans of all activities share.
 
-use crate::social::auth::credentials::derived_id;
 use crate::social::commands::plan::{Condition, Plan};
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
-use crate::social::model::record::{RecordKey, Value, key_of};
+use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::view::View;
-use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 
 /// The account whose activity is planned, and all that the host holds.
@@ -17,11 +16,6 @@ pub(crate) struct Sender<'a> {
     pub(crate) now: Wall,
     /// Whether another host is unreachable.
     pub(crate) is_cut_off: bool,
-}
-
-/// The id of a step that an activity or object with this URI causes.
-pub(super) fn id_of(purpose: &'static str, uri: &str) -> RequestId {
-    derived_id(purpose, key_of(uri))
 }
 
 /// An account as operations name it.

@@ -15,7 +15,7 @@ use crate::social::model::poll::Poll;
 use crate::social::model::remote::RemoteTally;
 
 /// The number and the bytes of all rows except the log and its digests.
-fn size(host: &Host) -> (usize, usize) {
+pub(super) fn size(host: &Host) -> (usize, usize) {
     let rows = Table::ALL.into_iter().filter(|table| *table != Table::Log).flat_map(|table| host.rows.table(table));
     let digests = Vec::from_iter(host.rows.table(Table::Meta).into_iter().filter(|(key, _)| key.starts_with(b"b")));
     let rows = rows.filter(|row| !digests.contains(row));
@@ -25,6 +25,7 @@ fn size(host: &Host) -> (usize, usize) {
 /// Posts and activities that concern no local user for long.
 fn traffic(host: &mut Host, own: &PostId, round: usize) {
     let path = |name: &str| format!("{name}{round}");
+    host.meet(FAY);
     let plain = host.store(EVE, &path("plain"), |_| {});
     host.store(FAY, &path("reply"), |draft| draft.parent = Some(plain.clone()));
     host.store(EVE, &path("plain"), |draft| draft.post.updated = Some(Wall(NOW)));
@@ -48,7 +49,7 @@ fn traffic(host: &mut Host, own: &PostId, round: usize) {
 }
 
 /// Lets everything become old. A pass removes what the previous one has left without a purpose.
-fn expire_all(host: &mut Host) {
+pub(super) fn expire_all(host: &mut Host) {
     host.wall.0 += 9 * DAY;
     (0..3).for_each(|_| expire(host));
 }

@@ -1,5 +1,6 @@
 //! Received activities, the outbox and the expiry of remote posts, as a gateway drives them.
 
+mod accounts;
 mod erasure;
 mod expiry;
 mod inbox;
