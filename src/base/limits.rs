@@ -171,16 +171,18 @@ pub const FEED_SUSPENDED_POSTS_MIN: usize = 40;
 pub const FRAME_BYTES_MAX: usize = 4 << 20;
 /// Bytes of one frame from a client: room for a post, a session token and a cursor. For a longer one the connection is
 /// closed.
-pub const CLIENT_FRAME_BYTES_MAX: usize = 32 << 10;
-/// Bytes of what a client asks for, without the token: the rest of its frame. The client library refuses more, because the server
-/// would close a connection that many people may share.
-pub const CLIENT_BODY_BYTES_MAX: usize = CLIENT_FRAME_BYTES_MAX - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
-/// Origins in a session token or cursor: sixteen for each host. While a request waits, each is looked up at every
-/// commit. More are refused.
+pub const CLIENT_FRAME_BYTES_MAX: usize = 64 << 10;
+/// Bytes of a request without its token. With a token, it fits into the 32 KiB that earlier releases accept. The client
+/// library rejects more, because the server would close a connection that many users may share.
+pub const CLIENT_BODY_BYTES_MAX: usize = (32 << 10) - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
+/// The same in a cluster with more than [`TOKEN_ORIGINS_MAX`] origins, whose cursors are longer.
+pub const LONG_BODY_BYTES_MAX: usize = CLIENT_FRAME_BYTES_MAX - CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
+/// Origins that a session token or cursor may have in any cluster, and that one entry may depend on. A waiting request
+/// keeps its token in memory, so a longer one is rejected unless the cluster has nearly as many.
 pub const TOKEN_ORIGINS_MAX: usize = 16 * HOSTS_MAX;
-/// A longer vector is not even put in order: thousands of origins take a millisecond.
+/// A longer vector is not decoded, because sorting it would take too long. Released clients have the same limit.
 pub const DECODED_ORIGINS_MAX: usize = 4 * TOKEN_ORIGINS_MAX;
-/// An alarm is raised when a token has space for only so many more origins.
+/// An alarm is raised when only so many more machines can be added.
 pub const ORIGINS_ALARM: usize = TOKEN_ORIGINS_MAX / 8;
 /// Bytes of one encoded origin and its sequence number: a host's name, an incarnation and the number.
 const ORIGIN_BYTES_MAX: usize = 17 + 5 + 10;
@@ -570,7 +572,7 @@ const _: () = assert!(
 );
 const _: () =
     assert!(POST_CHARS_MAX * 4 <= TEXT_BYTES_MAX && TEXT_BYTES_MAX + POST_RECIPIENTS_MAX * 17 < POST_BYTES_MAX);
-const _: () = assert!(2 * TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX + ENTRY_BYTES_MAX < CLIENT_FRAME_BYTES_MAX);
+const _: () = assert!(CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 1_024 < LONG_BODY_BYTES_MAX);
 const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (TEXT_BYTES_MAX + 1_024) < FRAME_BYTES_MAX);
 // Two heartbeats in a row may be lost.

@@ -156,7 +156,9 @@ impl Client {
     }
 
     async fn exchange(&self, body: RequestBody, deadline: Instant) -> Result<Response, ClientError> {
-        if convert::encode(&body).len() > limits::CLIENT_BODY_BYTES_MAX {
+        let bytes = convert::encode(&body).len();
+        let has_long_cursors = || self.token().vector.len() > limits::TOKEN_ORIGINS_MAX;
+        if bytes > limits::LONG_BODY_BYTES_MAX || (bytes > limits::CLIENT_BODY_BYTES_MAX && !has_long_cursors()) {
             return Err(ClientError::Invalid("the request is too large".to_owned()));
         }
         let permit = timeout_at(deadline, Arc::clone(&self.session.permits).acquire_owned()).await;

@@ -38,6 +38,7 @@ mod intruders;
 mod kills;
 mod media;
 mod operators;
+mod origins;
 mod polls;
 mod previews;
 mod private_exports;

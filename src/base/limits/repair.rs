@@ -20,10 +20,20 @@ pub const FORK_CHECK_ENTRIES: u64 = 4;
 pub const EXCLUSION_LEAF_MAX: usize = 16;
 /// A host with so many origins returns to the one that it left at its start, if its peers confirm that in time.
 pub const HOST_ORIGINS_MAX: usize = 8;
-/// Half of what a token holds. With so many origins, a host returns to any of its own that all peers confirm.
+/// With so many origins, a host returns to any of its own that all peers confirm.
 pub const CROWDED_ORIGINS: usize = 128;
 /// With so many origins, a host continues a retired one without confirmation. The rest are for new hosts.
 pub const EXHAUSTED_ORIGINS: usize = 192;
+/// The origins for which frames have space.
+pub const CLUSTER_ORIGINS_MAX: usize = 1_000;
+/// With so many origins, a host that has none takes no writes. The rest are for hosts that have not heard of the others.
+pub const CLOSED_ORIGINS: usize = CLUSTER_ORIGINS_MAX - super::HOSTS_MAX;
+/// With so many origins, no machine is enrolled.
+pub const ENROLMENT_ORIGINS_MAX: usize = CLOSED_ORIGINS - super::HOSTS_MAX;
+/// Origins in one record of a checkpoint of jobs. A longer vector is spread over [`CHECKPOINT_PARTS`] records.
+pub const CHECKPOINT_ORIGINS_MAX: usize = 128;
+/// See [`CHECKPOINT_ORIGINS_MAX`].
+pub const CHECKPOINT_PARTS: u8 = 16;
 /// A new primary keeps the logs of retired origins this long: jobs and streams from before a restart still read them.
 pub const RETIRED_LOG_KEPT: Duration = Duration::from_secs(600);
 /// Two starts of one process that are both heard for this long run on two machines. No packet is that late.

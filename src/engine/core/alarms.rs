@@ -318,10 +318,10 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
 /// Hosts continue retired origins long before this. But nobody continues those of a host that was removed.
 fn origins_alarm(hosts: &[HostView]) -> Option<String> {
     let origins = hosts.iter().map(|view| view.record.vector.len()).max().unwrap_or(0);
-    (origins + limits::ORIGINS_ALARM >= limits::TOKEN_ORIGINS_MAX).then(|| {
+    (origins + limits::ORIGINS_ALARM >= limits::ENROLMENT_ORIGINS_MAX).then(|| {
         format!(
-            "removed hosts and lost disks have left {origins} origins: with more than {}, client requests are rejected",
-            limits::TOKEN_ORIGINS_MAX
+            "removed hosts and lost disks have left {origins} origins: from {}, no machine can be added",
+            limits::ENROLMENT_ORIGINS_MAX
         )
     })
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use super::turns::{Backoff, Turns};
 use crate::social::model::job::{Checkpoint, Job, JobPage};
+use crate::social::model::record::key_of;
 use gaggle_base::id::{ProcessId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
@@ -75,6 +76,27 @@ pub struct Plan {
 pub struct Batch {
     pub jobs: Vec<Job>,
     pub checkpoint: Checkpoint,
+    /// How far the stored checkpoints reach.
+    stored: VersionVector,
+}
+
+impl Batch {
+    /// The records to write, by their keys. A long vector is spread over several, and only those that advance are written.
+    pub fn checkpoints(&self) -> Vec<(UserId, Checkpoint)> {
+        let Checkpoint { by, upto } = &self.checkpoint;
+        if upto.len() <= limits::CHECKPOINT_ORIGINS_MAX {
+            return vec![(key_of(by.to_string()), self.checkpoint.clone())];
+        }
+        let mut parts = BTreeMap::<u8, VersionVector>::new();
+        for (origin, seq) in upto.iter() {
+            parts.entry(key_of(origin.to_string()).0[0] % limits::CHECKPOINT_PARTS).or_default().set(origin, seq);
+        }
+        parts.retain(|_, part| !self.stored.covers(part));
+        parts
+            .into_iter()
+            .map(|(number, upto)| (key_of(format!("{by} {number}")), Checkpoint { by: *by, upto }))
+            .collect()
+    }
 }
 
 fn after(time: Wall, pause: Duration) -> Wall {
@@ -181,7 +203,7 @@ impl Scheduler {
         for job in caused.iter_mut().filter(|job| !self.wait(now, job).is_zero()) {
             job.due = job.due.max(after(now, TURN));
         }
-        Some(Batch { jobs: caused, checkpoint: Checkpoint { by: self.turns.me, upto: reached } })
+        Some(Batch { jobs: caused, checkpoint: Checkpoint { by: self.turns.me, upto: reached }, stored: checkpoint })
     }
 }
 

@@ -126,9 +126,23 @@ impl<'a, P: Payload> Commit<'a, P> {
         self.meta.snapshot.is_none() && self.meta.vector.covers(&self.meta.unheld.vector) && self.meta.origin.is_some()
     }
 
-    /// The id of this host's next entry; `None` before its log has begun.
+    /// The id of this host's next entry; `None` before its log has begun, or if vectors have no space for its origin.
     pub(crate) fn next_id(&self) -> Option<EntryId> {
-        self.meta.origin.map(|origin| EntryId { origin, seq: self.meta.vector.get(origin).next() })
+        let next = self.meta.origin.map(|origin| EntryId { origin, seq: self.meta.vector.get(origin).next() });
+        next.filter(|next| next.seq > Seq(1) || self.meta.vector.len() < limits::CLOSED_ORIGINS)
+    }
+
+    /// Moves dependencies into entries without an effect, until the next entry has space for the rest. Call this before
+    /// choosing that entry's id.
+    pub(crate) fn shorten_dependencies(&mut self) -> Result<(), String> {
+        while self.meta.news.len() > limits::TOKEN_ORIGINS_MAX && self.next_id().is_some() {
+            let rest = self.meta.news.iter().skip(limits::TOKEN_ORIGINS_MAX).collect();
+            self.meta.news = self.meta.news.iter().take(limits::TOKEN_ORIGINS_MAX).collect();
+            let created = self.create_next(UserId::NOBODY, RequestId::of_trim(), P::trim(Hlc::ZERO), None);
+            self.meta.news.merge(&rest);
+            created?;
+        }
+        Ok(())
     }
 
     /// Logs and applies a new entry of this host, after all that has arrived since the previous one. An entry that other
@@ -159,7 +173,21 @@ impl<'a, P: Payload> Commit<'a, P> {
         payload: P,
         backdated: Option<Hlc>,
     ) -> Result<(), String> {
-        if let Some(id) = self.next_id().filter(|_| payload.since() <= self.meta.version) {
+        if payload.since() > self.meta.version {
+            return Ok(());
+        }
+        self.shorten_dependencies()?;
+        self.create_next(user, request, payload, backdated)
+    }
+
+    fn create_next(
+        &mut self,
+        user: UserId,
+        request: RequestId,
+        payload: P,
+        backdated: Option<Hlc>,
+    ) -> Result<(), String> {
+        if let Some(id) = self.next_id() {
             let hlc = self.meta.hlc.max(self.floor).tick_at(self.wall, id.origin);
             let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated };
             self.create(entry).map_err(|error| error.to_string())?;

@@ -252,12 +252,14 @@ impl Writer<'_> {
     }
 
     fn request(&mut self, request: &OperationRequest) -> AdmissionResult {
+        self.commit.shorten_dependencies().map_err(bad_request)?;
         let commit = &self.commit;
         let Some(next) = commit.next_id() else {
-            return Err(Refusal::new(
-                ErrorCode::NotServing,
-                "this host has not begun its log yet: try another host, or again in a moment",
-            ));
+            let message = match commit.meta().origin {
+                Some(_) => "former hosts have left too many origins for this one to write: try another host",
+                None => "this host has not begun its log yet: try another host, or again in a moment",
+            };
+            return Err(Refusal::new(ErrorCode::NotServing, message));
         };
         let meta = commit.meta();
         let host = AdmissionContext {

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 use crate::retry::Retry;
 use crate::server::state::Gateway;
 use gaggle_base::id::ProcessId;
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_engine::jobs::{Batch, Job, RUN_MAX, Reach, Scheduler, Task, Turns, begin, fail};
 use push::Pusher;
@@ -129,9 +129,11 @@ impl Runner {
         let results = join_all(batch.jobs.iter().map(|job| self.run_caused(job))).await;
         results.into_iter().collect::<Result<(), _>>()?;
         scheduler.handled(batch);
-        let key = RecordKey::Id(key_of(self.me.to_string()));
-        let op = Operation::set(Collection::JobCheckpoint, key, Value::of(&batch.checkpoint));
-        self.gateway.client().write(op).await.map(drop)
+        for (key, checkpoint) in batch.checkpoints() {
+            let op = Operation::set(Collection::JobCheckpoint, RecordKey::Id(key), Value::of(&checkpoint));
+            self.gateway.client().write(op).await?;
+        }
+        Ok(())
     }
 
     /// Returns once a job from the log is done or stored.

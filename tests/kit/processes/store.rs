@@ -61,3 +61,16 @@ pub fn fill_log(
     writes.extend((host == origin.host.to_string()).then_some(Write::SetOrigin(origin)));
     store.commit(epoch, Wall(0), (1..).map(WriteId).zip(writes).collect()).unwrap();
 }
+
+/// Commits one entry from each of so many former hosts with long names. The first is ann's name, and the rest her posts.
+pub fn fill_origins(cluster: &Cluster, host: &str, count: usize) {
+    let store = open(cluster, host);
+    let mark = WriterMark { process: "W0".parse().unwrap(), pid: std::process::id(), version: 1 };
+    let epoch = store.take_epoch(&mark).unwrap().epoch;
+    let batch = |number: u64| {
+        let origin = Origin { host: format!("former-host-{number:04}").parse().unwrap(), incarnation: u32::MAX };
+        let entry = Entry { id: EntryId { origin, seq: Seq(1) }, ..entry(origin, number, "old") };
+        (WriteId(number), Write::Batch(EntryBatch { origin, from: Seq(1), entries: vec![entry.encode()] }))
+    };
+    store.commit(epoch, Wall(0), (1..).take(count).map(batch).collect()).unwrap();
+}

@@ -18,14 +18,6 @@ use gaggle_base::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionV
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now};
 
-/// Refuses tokens and cursors that no cluster gives out.
-fn check_length(vector: &VersionVector) -> Result<(), Refusal> {
-    let (length, max) = (vector.len(), limits::TOKEN_ORIGINS_MAX);
-    let refusal =
-        || Refusal::new(ErrorCode::BadRequest, format!("a token or cursor names {length} origins, more than {max}"));
-    if length <= max { Ok(()) } else { Err(refusal()) }
-}
-
 fn respond(client: ClientId, number: u64, result: Result<Response, Refusal>, out: &mut Outputs) {
     let frame = ServerFrame::Response { number, token: SessionToken::default(), result };
     out.push(Output::Reply { client, frame });
@@ -77,7 +69,7 @@ impl Node {
         out: &mut Outputs,
     ) -> Result<(), Refusal> {
         self.check_refilled()?;
-        check_length(&request.token.vector)?;
+        self.check_length(&request.token.vector)?;
         if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
         | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = &mut request.body
         {
@@ -88,7 +80,7 @@ impl Node {
         let (query, is_import) = (request.body.query(), request.body.is_import());
         let (query, op) = (query.as_deref(), request.body.operation().filter(|_| !is_import));
         if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
-            check_length(since)?;
+            self.check_length(since)?;
         }
         if (is_import || query.is_some_and(Query::is_for_operators)) && !self.sessions.is_operator(client) {
             let message =
@@ -123,6 +115,23 @@ impl Node {
         guess.map_or(Ok(()), |password| self.sessions.show_second_factor(now.mono, password))?;
         primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request }, out);
         Ok(())
+    }
+
+    /// Rejects a token or cursor that is far longer than any vector of this cluster.
+    fn check_length(&self, vector: &VersionVector) -> Result<(), Refusal> {
+        let length = vector.len();
+        if length <= limits::TOKEN_ORIGINS_MAX {
+            return Ok(());
+        }
+        let own = self.serving.primary().map(|primary| primary.store_state().vector.len());
+        let known = self.members.views().map(|view| view.record.vector.len()).chain(own).max().unwrap_or(0);
+        let max = limits::TOKEN_ORIGINS_MAX.max(known + limits::TOKEN_ORIGINS_MAX / 2);
+        if length <= max {
+            return Ok(());
+        }
+        let message = format!("a token or cursor names {length} origins, more than {max}");
+        // Another process than the primary may not know the origins.
+        Err(own.map_or_else(|| self.not_serving(), |_| Refusal::new(ErrorCode::BadRequest, message)))
     }
 
     fn not_serving(&self) -> Refusal {
@@ -232,7 +241,8 @@ impl Node {
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,
     ) {
-        let checked = check_length(&token.vector).and_then(|()| check_length(&since)).and(self.check_refilled());
+        let checked =
+            self.check_length(&token.vector).and_then(|()| self.check_length(&since)).and(self.check_refilled());
         let speaker = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
         let refusal = match (speaker, self.serving.open_primary()) {
             (Ok((key, share)), Some(primary)) => {

@@ -1,6 +1,7 @@
 //! The fence, runs, cuts, and reading the log.
 
 use super::*;
+use crate::replica::trim::Trim;
 use crate::service::commit::{Fenced, writer};
 use crate::service::digest_of;
 use crate::service::entry::EntryError;
@@ -286,4 +287,37 @@ fn a_login_that_one_host_takes_is_taken_by_the_others() {
     assert_eq!(b.write(Write::Snapshot(part)), WriteOutcome::Done);
     b.register(2, "ann");
     c.pull(&b);
+}
+
+/// A host that holds one entry from each of so many origins.
+fn with_origins(count: usize) -> Host {
+    let mut host = Host::new("a", 1_000);
+    let trim = |number: u32| {
+        let origin = Origin { incarnation: u32::MAX - number, ..origin("former-host-name") };
+        let (id, after) = (EntryId { origin, seq: Seq(1) }, VersionVector::new());
+        let (request, payload) = (RequestId::of_trim(), Payload::Trim(Trim { before: Hlc::ZERO }));
+        let entry = Entry { id, hlc: Hlc(1), user: UserId::NOBODY, request, after, payload };
+        Write::Batch(EntryBatch { origin, from: id.seq, entries: vec![entry.encode()] })
+    };
+    host.commit((0..).take(count).map(trim).collect());
+    host
+}
+
+#[test]
+fn dependencies_that_do_not_fit_into_an_entry_precede_it() {
+    let mut host = with_origins(limits::CLOSED_ORIGINS - 1);
+    let (held, mut dependencies) = (host.store_state().vector, VersionVector::new());
+    host.register(1, "ann");
+    for bytes in &crate::service::log::read_log(&host.rows, &[(host.origin, Seq::ZERO)], usize::MAX).batches[0].entries
+    {
+        dependencies.merge(&Entry::decode(bytes).unwrap().after);
+    }
+    assert_eq!(dependencies, held);
+}
+
+#[test]
+fn a_new_host_adds_no_origin_to_full_vectors() {
+    let mut host = with_origins(limits::CLOSED_ORIGINS);
+    let error = host.try_ask(1, "r", WriteOp::register("ann".parse().unwrap())).unwrap_err();
+    assert_eq!((error.code, host.store_state().vector.len()), (ErrorCode::NotServing, limits::CLOSED_ORIGINS));
 }

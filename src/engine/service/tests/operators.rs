@@ -293,7 +293,7 @@ fn the_end_of_a_popular_person_fits_into_a_frame() {
         posts.iter().for_each(|post| host.set(who, Setting::Boost, post, Value::On));
     }
     let lost = |number| (Origin { incarnation: number, ..host.origin }, Seq(1));
-    let lost = (1_000_000_000..).map(lost).take(limits::TOKEN_ORIGINS_MAX - 1);
+    let lost = (1_000_000_000..).map(lost).take(limits::CLUSTER_ORIGINS_MAX - 1);
     let mut from: VersionVector = lost.collect();
     from.merge(&host.store_state().vector);
     host.suspend("carl", Value::On);

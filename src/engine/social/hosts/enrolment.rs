@@ -40,9 +40,9 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     Ok(record)
 }
 
-/// Rejects a new machine if its origin could make tokens too long. The site would then reject its own clients.
+/// Rejects a new machine that might not get an origin, and could then take no writes.
 pub(super) fn check_origins(roster: &Roster, member: &Member, origins: usize) -> Result<(), Refusal> {
-    if origins + limits::HOSTS_MAX < limits::TOKEN_ORIGINS_MAX || roster.enrolled.contains_key(&member.id()) {
+    if origins < limits::ENROLMENT_ORIGINS_MAX || roster.enrolled.contains_key(&member.id()) {
         return Ok(());
     }
     Err(bad_request(format!(

@@ -93,7 +93,7 @@ fn no_machine_is_added_once_tokens_have_space_for_only_the_present_hosts() {
     let (old, new) = (member(0, 0, 1), member(1, 1, 2));
     let roster = Roster::new([old.clone()], []);
     let is_admitted = |member, origins| check_origins(&roster, member, origins).is_ok();
-    assert_eq!([is_admitted(&new, 239), is_admitted(&new, 240), is_admitted(&old, 240)], [true, false, true]);
+    assert_eq!([is_admitted(&new, 967), is_admitted(&new, 968), is_admitted(&old, 968)], [true, false, true]);
 }
 
 #[test]

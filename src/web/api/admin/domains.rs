@@ -34,7 +34,7 @@ const RULES_MAX: usize = 20_000;
 /// The most bytes of a comment. A rule with two of them fits into a record.
 const COMMENT_BYTES_MAX: usize = 1_800;
 /// The most bytes of the rules in one request to the cluster.
-const BATCH_BYTES_MAX: usize = limits::CLIENT_FRAME_BYTES_MAX / 2;
+const BATCH_BYTES_MAX: usize = limits::CLIENT_BODY_BYTES_MAX * 2 / 3;
 
 /// The two lists that the API makes of the rules.
 #[derive(Clone, Copy, PartialEq)]
