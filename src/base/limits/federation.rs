@@ -22,5 +22,7 @@ pub const FEDERATION_ACCOUNTS_SCANNED: usize = 1_000;
 pub const REMOTE_POSTS_SCANNED: usize = 256;
 /// An activity whose id arrives again within this time is a retry. That covers Mastodon's first five.
 pub const ACTIVITY_RETRY_WINDOW: Duration = Duration::from_secs(600);
+/// How often one account's activity with one id counts anew within the retention. A further one is rejected.
+pub const ACTIVITY_REPEATS_MAX: usize = 32;
 /// The newest writes of a remote account's like, boost, follow, block or vote that decide its value.
 pub const REMOTE_WRITES_SETTLED: usize = 64;

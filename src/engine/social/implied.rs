@@ -68,7 +68,7 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
 pub(super) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
     let all = outbox::activities(cx, (entry.user, &entry.request), &entry.payload);
     let addressed = all.iter().flat_map(|outgoing| outgoing.to.iter().copied());
-    let may_hold = !cx.is_remote() && cx.version >= limits::VERSION_11;
+    let may_hold = !cx.is_remote() && cx.version >= limits::VERSION_12;
     let holds = if may_hold { accounts::holds(cx.rows, &entry.payload, addressed) } else { Vec::new() };
     let records = (0..).zip(&all).map(|(index, outgoing)| outbox::record((entry.id, entry.hlc), index, outgoing));
     let records = records.map(|(request, payload)| (operator_id(), request, payload));

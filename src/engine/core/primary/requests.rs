@@ -30,6 +30,11 @@ fn quota_key(body: &RequestBody, key: PublicKey) -> PublicKey {
     if matches!(body.action(), Some(Action::Moderate(..))) { operator_key() } else { key }
 }
 
+/// `None` if this is not a write.
+fn frees_space(body: &RequestBody) -> Option<bool> {
+    body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space))
+}
+
 impl Primary {
     /// Takes a client's read or write.
     pub(crate) fn handle_request(&mut self, now: Now, mut request: ClientRequest, out: &mut Outputs) {
@@ -52,8 +57,12 @@ impl Primary {
             self.refuse(client, number, Reason::OldCluster.into(), out);
         } else if let Err(refusal) = within_budget {
             self.refuse(client, number, refusal, out);
-        } else if self.lacks_room(&request) {
+        } else if !self.is_writable() && self.needs_room(&request.request.body) {
             self.refuse(client, number, self.disk_full(), out);
+        } else if self.is_unaffordable(&request) {
+            // `DiskFull` would move the gateway's session, which local users share.
+            let message = "this site is short of disk space, and stores nothing more from other servers for now";
+            self.refuse(client, number, Refusal::new(ErrorCode::OverBudget, message), out);
         } else if is_shown && self.has_begun() && (is_probe || !self.waiting.has_any_of(client)) {
             self.perform(request, out);
         } else if !self.waiting.has_room(request.share) {
@@ -65,13 +74,14 @@ impl Primary {
         }
     }
 
-    /// Whether this is a write for which the free space is not meant.
-    fn lacks_room(&self, ClientRequest { key, request: Request { body, .. }, .. }: &ClientRequest) -> bool {
-        let frees_space = || body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space));
-        if self.is_writable() {
-            return is_remote_key(key) && !self.takes_remote_writes() && frees_space() == Some(false);
-        }
-        frees_space().is_some_and(|frees_space| !frees_space || self.room != Room::Reserve || !self.has_begun())
+    /// Whether this is a write for which the reserve is not meant.
+    fn needs_room(&self, body: &RequestBody) -> bool {
+        frees_space(body).is_some_and(|frees_space| !frees_space || self.room != Room::Reserve || !self.has_begun())
+    }
+
+    /// Whether this is a write of another server for which there is too little space.
+    fn is_unaffordable(&self, ClientRequest { key, request, .. }: &ClientRequest) -> bool {
+        is_remote_key(key) && !self.takes_remote_writes() && frees_space(&request.body) == Some(false)
     }
 
     /// Hands a request whose token is satisfied to the store.

@@ -5,6 +5,7 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::commands::stored::Performed;
 use crate::social::context::{AdmissionRules, bad_request};
 use crate::social::federation::expiry::Expiry;
+use crate::social::model::activity_id;
 use crate::social::model::command::Outcome;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
@@ -25,7 +26,9 @@ impl Writer<'_> {
             let from = commit.rows.get(Table::Meta, POSITION).and_then(|row| rows::decode(&row));
             let view = View::new(&commit.rows, &commit.meta().vector);
             let (expired, next) = Expiry::new(view, before.wall(), commit.wall).step(from);
-            commit.erase(&expired).map_err(bad_request)?;
+            // Registrations go first, so that no host lets a user follow an account whose lock is gone.
+            let (accounts, rest) = expired.into_iter().partition(|(_, id)| *id == activity_id::registration());
+            [accounts, rest].iter().try_for_each(|requests| commit.erase(requests)).map_err(bad_request)?;
             // Only what another host has erased may need to be restored.
             commit.rows.take_erased();
             match next {

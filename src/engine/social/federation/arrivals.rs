@@ -10,6 +10,7 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::calendar::Calendar;
+use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::record::key_of;
 use gaggle_base::id::{RequestId, UserId};
@@ -83,22 +84,34 @@ impl<'a> Arrivals<'a> {
         latest.is_some_and(|at| at <= undo) || (is_first && is_overtaken)
     }
 
-    /// Whether an activity or an undo that arrives at `now` only repeats the last one.
-    pub(crate) fn is_retry(&self, purpose: Purpose, now: Wall) -> bool {
-        self.times(purpose).pop().is_some_and(|last| {
-            let is_superseded = purpose == Purpose::Undo && self.times(Purpose::Activity).pop() > Some(last);
-            !is_superseded && is_within_window(Calendar::load(self.rows).date(last), now)
-        })
+    /// Whether an activity that arrives at `now` only repeats the last one.
+    pub(crate) fn is_retry(&self, now: Wall) -> bool {
+        let last = self.times(Purpose::Activity).pop();
+        last.is_some_and(|last| is_within_window(Calendar::load(self.rows).date(last), now))
     }
 
-    /// The request id for an activity or an undo that arrives at `now`. Hosts that know the same arrivals choose the same.
+    /// Whether a further undo is stored. It may be meant for an activity that only another host knows so far.
+    pub(crate) fn takes_undo(&self) -> bool {
+        self.undos.len() < limits::ACTIVITY_REPEATS_MAX || self.times(Purpose::Activity).pop() > self.last_undo()
+    }
+
+    /// Whether any of these requests has written another toggle. One key must not tie many records together, because
+    /// each arrival settles them all.
+    pub(crate) fn has_other_toggle(&self, purpose: Purpose, subject: &[u8]) -> bool {
+        self.of(purpose).iter().any(|(_, row)| !is_marker(&row.subject) && row.subject != subject)
+    }
+
+    /// The id of the last stored request, for an arrival that adds nothing. Its acknowledgement waits for that request.
+    pub(crate) fn last_id(&self, purpose: Purpose) -> Option<RequestId> {
+        self.of(purpose).last().map(|(id, _)| id.clone())
+    }
+
+    /// The request id for a further arrival. Hosts that know the same arrivals choose the same.
     ///
     /// A marker never has the id of a write, because of two requests with different lifetimes the merge keeps only one.
-    pub(crate) fn id(&self, purpose: Purpose, is_marker: bool, now: Wall) -> RequestId {
-        let known = self.of(purpose);
-        let Some((last, _)) = known.last() else { return self.first_id(purpose, is_marker) };
-        let mut id = last.clone();
-        while !self.is_retry(purpose, now) && known.iter().any(|(used, _)| *used == id) {
+    pub(crate) fn next_id(&self, purpose: Purpose, is_marker: bool) -> RequestId {
+        let mut id = self.last_id(purpose).unwrap_or_else(|| self.first_id(purpose, is_marker));
+        while self.of(purpose).iter().any(|(used, _)| *used == id) {
             id = purpose.repeated(self.key, self.user, key_of(rows::encode(&(&id, is_marker))));
         }
         id
@@ -111,4 +124,9 @@ impl<'a> Arrivals<'a> {
 
 fn is_within_window(first: Wall, next: Wall) -> bool {
     next.0.saturating_sub(first.0) <= micros(limits::ACTIVITY_RETRY_WINDOW)
+}
+
+/// Whether a request with this subject only says that something has arrived.
+pub(crate) fn is_marker(subject: &[u8]) -> bool {
+    subject.first() == Some(&(Collection::FollowActivity as u8))
 }

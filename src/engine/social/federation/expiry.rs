@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::arrivals::Arrivals;
+use super::arrivals::{Arrivals, is_marker};
 use super::{accounts, history};
 use crate::replica::erasure::{self, Request};
 use crate::replica::keys::Timestamp;
@@ -182,8 +182,7 @@ fn is_gone(rows: &dyn Rows, post: &PostId) -> bool {
 fn is_marker_needed(rows: &dyn Rows, user: UserId, id: &RequestId) -> bool {
     activity_id::parse(id).is_some_and(|(purpose, key)| {
         let arrivals = Arrivals::load(rows, user, key);
-        arrivals.of(purpose).last().is_some_and(|(last, _)| last == id)
-            && arrivals.subjects().any(|subject| subject.first() != Some(&(Collection::FollowActivity as u8)))
+        arrivals.of(purpose).last().is_some_and(|(last, _)| last == id) && !arrivals.subjects().all(is_marker)
     })
 }
 

@@ -1,6 +1,8 @@
 //! Creates and updates remote accounts.
 
 use super::steps::{Sender, remove_parts};
+use crate::replica::meta;
+use crate::social::auth::credentials::derived_id;
 use crate::social::commands::plan::{Condition, Plan};
 use crate::social::context::bad_request;
 use crate::social::model::activity_id::{self, Purpose};
@@ -21,7 +23,10 @@ pub(super) fn store(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, draf
     let Some(name) = name.and_then(|(name, _)| registered_name(name)).filter(|_| remote_id(&actor.uri) == user) else {
         return Err(bad_request("a remote account needs its own URI and a handle"));
     };
-    plan.push_as(activity_id::registration(), Operation::register(name), Condition::Always);
+    // Earlier processes leave no hold on an account that their users name.
+    let may_expire = meta::version(view.rows) >= limits::VERSION_12;
+    let id = if may_expire { activity_id::registration() } else { derived_id("register", key_of(&actor.uri)) };
+    plan.push_as(id, Operation::register(name), Condition::Always);
     // A follow of a remote account is a request until its server accepts it.
     plan.push_as(
         Purpose::Activity.id(key_of("lock")),

@@ -15,6 +15,8 @@ pub(crate) use steps::Sender;
 use steps::name;
 
 use super::plan::{Condition, Plan};
+use crate::replica::rows;
+use crate::social::context::bad_request;
 use crate::social::federation::arrivals::Arrivals;
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
@@ -24,6 +26,7 @@ use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::tables::names;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
 
 /// Plans the command with this id.
 pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> Result<Plan, Refusal> {
@@ -36,7 +39,7 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
         Received::Actor(draft) => accounts::store(sender, &mut plan, draft)?,
         Received::Post(draft) => posts::store(sender, &mut plan, draft),
         Received::Delete(uri) => posts::delete(sender, &mut plan, key_of(uri)),
-        Received::Toggle(uri, toggle) => turn_on(sender, &mut plan, uri, toggle),
+        Received::Toggle(uri, toggle) => turn_on(sender, &mut plan, uri, toggle)?,
         Received::Undo(uri, toggle) => undo(sender, &mut plan, key_of(uri), toggle.as_ref()),
         Received::Accept(follower) => {
             // A request that this host does not know is an error, because another host may.
@@ -73,22 +76,32 @@ fn set(toggle: &Toggle, value: Value) -> Operation {
     Operation::set(collection, key, value)
 }
 
-fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) {
+fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> Result<(), Refusal> {
     let (Sender { view, user, now, .. }, (collection, target)) = (sender, record(toggle));
     let arrivals = Arrivals::load(view.rows, user, key_of(uri));
-    let (is_first, is_retry) = (arrivals.of(Purpose::Activity).is_empty(), arrivals.is_retry(Purpose::Activity, now));
+    let known = arrivals.of(Purpose::Activity).len();
+    let on_at = view.record(user, collection, &target).filter(|(_, last)| last.is_on()).map(|(at, _)| at.hlc);
+    // Repeats of what is on leave space for those that follow an undo.
+    let is_retry = arrivals.is_retry(now) || (on_at.is_some() && known >= limits::ACTIVITY_REPEATS_MAX / 2);
+    if arrivals.has_other_toggle(Purpose::Activity, &target.subject(collection)) {
+        return Err(bad_request("the id of this activity was used for another object"));
+    }
+    if known >= limits::ACTIVITY_REPEATS_MAX && !is_retry {
+        return Err(bad_request("the id of this activity was used too often"));
+    }
     let mut store = |value: Option<Value>| {
-        let id = arrivals.id(Purpose::Activity, value.is_none(), now);
+        let last = arrivals.last_id(Purpose::Activity).filter(|_| is_retry);
+        let id = last.unwrap_or_else(|| arrivals.next_id(Purpose::Activity, value.is_none()));
         plan.push_as(id, value.map_or_else(|| marker(user), |value| set(toggle, value)), Condition::UnlessDone);
     };
-    let on_at = view.record(user, collection, &target).filter(|(_, last)| last.is_on()).map(|(at, _)| at.hlc);
-    if (is_first || is_retry) && arrivals.is_undone(now) {
+    if (known == 0 || is_retry) && arrivals.is_undone(now) {
         // This may have repeated the follow that held when its undo arrived.
         let ends_follow = collection == Collection::Follow && on_at.is_some() && on_at < arrivals.last_undo();
-        return store(ends_follow.then_some(Value::Off));
+        store(ends_follow.then_some(Value::Off));
+        return Ok(());
     }
     // A second write would notify again. But the other side of a partition may have an undo, so the arrival is stored.
-    store((is_first || on_at.is_none()).then_some(Value::On));
+    store((known == 0 || on_at.is_none()).then_some(Value::On));
     match toggle {
         // Each write of this is accepted again: a server repeats a follow if it has lost the response.
         Toggle::Follow(followee) => {
@@ -104,21 +117,27 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) {
         }
         Toggle::Block(_) | Toggle::Like(_) | Toggle::Boost(_) => {}
     }
+    Ok(())
 }
 
 /// Stores the undo of the activity with this key. If that activity is unknown, the toggle that the undo names goes off.
-fn undo(Sender { view, user, now, .. }: Sender<'_>, plan: &mut Plan, key: UserId, toggle: Option<&Toggle>) {
+fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, toggle: Option<&Toggle>) {
     let arrivals = Arrivals::load(view.rows, user, key);
+    let id = |is_marker| {
+        let last = arrivals.last_id(Purpose::Undo).filter(|_| !arrivals.takes_undo());
+        last.unwrap_or_else(|| arrivals.next_id(Purpose::Undo, is_marker))
+    };
     let Some(toggle) = toggle.filter(|_| arrivals.of(Purpose::Activity).is_empty()) else {
-        return plan.push_as(arrivals.id(Purpose::Undo, true, now), marker(user), Condition::UnlessDone);
+        return plan.push_as(id(true), marker(user), Condition::UnlessDone);
     };
     let (collection, target) = record(toggle);
-    let id = match view.record(user, collection, &target) {
-        // A server that does not remember its activity's id may name the same one in every undo.
-        Some((_, last)) if last.is_on() && !arrivals.of(Purpose::Undo).is_empty() => {
-            Purpose::Undo.repeated(key, user, key_of(last.cause.request.as_str()))
-        }
-        Some(_) | None => arrivals.id(Purpose::Undo, false, now),
+    let subject = target.subject(collection);
+    // A server that does not remember its activity's id may name the same one in every undo.
+    let id = if arrivals.has_other_toggle(Purpose::Undo, &subject) || !arrivals.takes_undo() {
+        let last_on = view.record(user, collection, &target).filter(|(_, last)| last.is_on());
+        Purpose::Undo.id(key_of(rows::encode(&(key, subject, last_on.map(|(at, _)| at)))))
+    } else {
+        id(false)
     };
     plan.push_as(id, set(toggle, Value::Off), Condition::UnlessDone);
 }

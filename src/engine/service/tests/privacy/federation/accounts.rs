@@ -184,3 +184,13 @@ fn an_approved_follower_keeps_older_private_posts_when_the_history_shrinks() {
     let response = host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(FAY.id(), post)));
     assert!(matches!(response, Ok(QueryResponse::Posts { posts, .. }) if posts.len() == 1));
 }
+
+#[test]
+fn an_account_that_an_earlier_process_may_have_named_stays() {
+    let mut host = Host { rows: super::stored::rows_of_version_11(), requests: 1_000, ..Host::new("a", NOW + DAY) };
+    host.meet(Remote("gus"));
+    host.write(Write::RaiseVersion(limits::VERSION_12));
+    host.meet(Remote("hal"));
+    expire_all(&mut host);
+    assert_eq!(["gus", "hal"].map(|name| is_known(&host, Remote(name))), [true, false]);
+}

@@ -1,7 +1,9 @@
 //! Undos and votes that arrive in any order, and on different sides of a partition.
 
 use super::*;
+use crate::social::federation::arrivals::Arrivals;
 use crate::social::model::poll::Poll;
+use crate::social::model::record::key_of;
 use crate::social::tables::{records, remote};
 
 /// Ann's post, and each toggle of Fay's with its record.
@@ -232,5 +234,39 @@ fn a_rejected_follow_can_be_sent_and_rejected_again() {
         arrive(&mut host, &follow.0, order);
         merge(&mut current("b", Some(&host)), &mut host);
         assert_eq!(is_on(&host, &follow), expected, "{order}");
+    }
+}
+
+#[test]
+fn an_undo_counts_at_a_host_that_lacks_the_repeated_follow() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    arrive(&mut host, &follow.0, "a.A");
+    let mut other = current("b", Some(&host));
+    arrive(&mut host, &follow.0, "a");
+    other.wall.0 += 60_000_000;
+    arrive(&mut other, &follow.0, "A");
+    merge(&mut other, &mut host);
+    assert!(!is_on(&host, &follow));
+}
+
+/// Each arrival reads all that is stored for its id.
+#[test]
+fn few_requests_are_stored_for_one_id() {
+    let mut host = connected();
+    let stored = |host: &Host, path| Arrivals::load(&host.rows, FAY.id(), key_of(FAY.url(path))).subjects().count();
+    for name in 'b'..='k' {
+        let [like, ..] = toggles(&mut host);
+        arrive(&mut host, &like.0, &format!("{name}X"));
+        assert!(!is_on(&host, &like));
+    }
+    assert_eq!(stored(&host, "x"), 1);
+    let [like, boost, ..] = toggles(&mut host);
+    arrive(&mut host, &like.0, &("a.".repeat(40) + &"A".repeat(40) + &".aA".repeat(16)));
+    assert_eq!((is_on(&host, &like), stored(&host, "a")), (false, limits::ACTIVITY_REPEATS_MAX * 5 / 2));
+    host.wall.0 += HOUR;
+    for (path, toggle) in [("a", like.0), ("b", boost.0)] {
+        let error = host.perform(FAY.key(), Action::Receive(Received::Toggle(FAY.url(path), toggle))).unwrap_err();
+        assert_eq!(error.code, ErrorCode::BadRequest);
     }
 }
