@@ -171,11 +171,11 @@ pub const FEED_SUSPENDED_POSTS_MIN: usize = 40;
 pub const FRAME_BYTES_MAX: usize = 4 << 20;
 /// Bytes of one frame from a client: room for a post, a session token and a cursor. For a longer one the connection is
 /// closed.
-pub const CLIENT_FRAME_BYTES_MAX: usize = 64 << 10;
+pub const CLIENT_FRAME_BYTES_MAX: usize = 96 << 10;
 /// Bytes of a request without its token. With a token, it fits into the 32 KiB that earlier releases accept. The client
 /// library rejects more, because the server would close a connection that many users may share.
 pub const CLIENT_BODY_BYTES_MAX: usize = (32 << 10) - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
-/// The same in a cluster with more than [`TOKEN_ORIGINS_MAX`] origins, whose cursors are longer.
+/// The same in a cluster with more than [`TOKEN_ORIGINS_MAX`] origins, whose cursors are longer. An export's has two vectors.
 pub const LONG_BODY_BYTES_MAX: usize = CLIENT_FRAME_BYTES_MAX - CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
 /// Origins that a session token or cursor may have in any cluster, and that one entry may depend on. A waiting request
 /// keeps its token in memory, so a longer one is rejected unless the cluster has nearly as many.
@@ -572,7 +572,7 @@ const _: () = assert!(
 );
 const _: () =
     assert!(POST_CHARS_MAX * 4 <= TEXT_BYTES_MAX && TEXT_BYTES_MAX + POST_RECIPIENTS_MAX * 17 < POST_BYTES_MAX);
-const _: () = assert!(CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 1_024 < LONG_BODY_BYTES_MAX);
+const _: () = assert!(2 * CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 1_024 < LONG_BODY_BYTES_MAX);
 const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (TEXT_BYTES_MAX + 1_024) < FRAME_BYTES_MAX);
 // Two heartbeats in a row may be lost.

@@ -30,6 +30,8 @@ pub const CLUSTER_ORIGINS_MAX: usize = 1_000;
 pub const CLOSED_ORIGINS: usize = CLUSTER_ORIGINS_MAX - super::HOSTS_MAX;
 /// With so many origins, no machine is enrolled.
 pub const ENROLMENT_ORIGINS_MAX: usize = CLOSED_ORIGINS - super::HOSTS_MAX;
+/// A cursor with so many origins takes as much memory as the rest of a stream's event.
+pub const EVENT_ORIGINS: usize = 32;
 /// Origins in one record of a checkpoint of jobs. A longer vector is spread over [`CHECKPOINT_PARTS`] records.
 pub const CHECKPOINT_ORIGINS_MAX: usize = 128;
 /// See [`CHECKPOINT_ORIGINS_MAX`].

@@ -45,7 +45,6 @@ pub(crate) fn alarms(
     network_alarms(hosts, &files, &mut alarms);
     difference_alarms(hosts, differences, &mut alarms);
     alarms.extend(date_alarm(&cluster.hosts, hosts).map(|text| ActiveAlarm::new("dates", text)));
-    alarms.extend(origins_alarm(&cluster.hosts).map(|text| ActiveAlarm::new("origins", text)));
     alarms
 }
 
@@ -313,17 +312,6 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
     } else {
         None
     }
-}
-
-/// Hosts continue retired origins long before this. But nobody continues those of a host that was removed.
-fn origins_alarm(hosts: &[HostView]) -> Option<String> {
-    let origins = hosts.iter().map(|view| view.record.vector.len()).max().unwrap_or(0);
-    (origins + limits::ORIGINS_ALARM >= limits::ENROLMENT_ORIGINS_MAX).then(|| {
-        format!(
-            "removed hosts and lost disks have left {origins} origins: from {}, no machine can be added",
-            limits::ENROLMENT_ORIGINS_MAX
-        )
-    })
 }
 
 /// Places where hosts differ that should be the same.

@@ -123,15 +123,13 @@ impl Node {
         if length <= limits::TOKEN_ORIGINS_MAX {
             return Ok(());
         }
-        let own = self.serving.primary().map(|primary| primary.store_state().vector.len());
-        let known = self.members.views().map(|view| view.record.vector.len()).chain(own).max().unwrap_or(0);
+        let Some(primary) = self.serving.primary() else { return Err(self.not_serving()) };
+        // A host that is being refilled has few origins yet.
+        let others = self.config.topology.hosts.iter().filter_map(|host| primary.held_by(host.id));
+        let known = others.chain([&primary.store_state().vector]).map(VersionVector::len).max().unwrap_or(0);
         let max = limits::TOKEN_ORIGINS_MAX.max(known + limits::TOKEN_ORIGINS_MAX / 2);
-        if length <= max {
-            return Ok(());
-        }
         let message = format!("a token or cursor names {length} origins, more than {max}");
-        // Another process than the primary may not know the origins.
-        Err(own.map_or_else(|| self.not_serving(), |_| Refusal::new(ErrorCode::BadRequest, message)))
+        if length <= max { Ok(()) } else { Err(Refusal::new(ErrorCode::BadRequest, message)) }
     }
 
     fn not_serving(&self) -> Refusal {

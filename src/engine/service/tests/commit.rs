@@ -316,6 +316,15 @@ fn dependencies_that_do_not_fit_into_an_entry_precede_it() {
 }
 
 #[test]
+fn long_cursors_displace_no_reply_of_a_thread() {
+    let mut host = with_origins(limits::CLOSED_ORIGINS - 1);
+    host.register(1, "ann");
+    let root = host.say(1, "root", None);
+    (0..50).for_each(|_| _ = host.say(1, "reply", Some(&root)));
+    assert_eq!(host.texts(1, PostList::Thread(root)).len(), 51);
+}
+
+#[test]
 fn a_new_host_adds_no_origin_to_full_vectors() {
     let mut host = with_origins(limits::CLOSED_ORIGINS);
     let error = host.try_ask(1, "r", WriteOp::register("ann".parse().unwrap())).unwrap_err();

@@ -285,6 +285,7 @@ fn what_operators_hide_leaves_the_screens_with_its_boosts() {
 #[test]
 fn the_end_of_a_popular_person_fits_into_a_frame() {
     let mut host = posts::three_people();
+    (0..limits::FEED_SUSPENDED_POSTS_MAX).for_each(|_| _ = host.say(3, "earlier", None));
     let posts: Vec<PostId> = (0..10).map(|_| host.say(3, "hello", None)).collect();
     for who in 10..250 {
         let name = format!("fan{who}");
@@ -292,7 +293,7 @@ fn the_end_of_a_popular_person_fits_into_a_frame() {
         host.join(1, &name);
         posts.iter().for_each(|post| host.set(who, Setting::Boost, post, Value::On));
     }
-    let lost = |number| (Origin { incarnation: number, ..host.origin }, Seq(1));
+    let lost = |number| (Origin { incarnation: number, ..origin("former-host-name") }, Seq(1));
     let lost = (1_000_000_000..).map(lost).take(limits::CLUSTER_ORIGINS_MAX - 1);
     let mut from: VersionVector = lost.collect();
     from.merge(&host.store_state().vector);

@@ -53,7 +53,7 @@ pub(super) fn walk_entries(
         };
         bytes += walk.pass(&entry);
         if bytes >= limits::FEED_BYTES_MAX
-            || walk.delivered >= limits::FEEDS_ITEMS_MAX
+            || walk.delivered >= walk.scaled(limits::FEEDS_ITEMS_MAX)
             || before - counted.left() >= max.lookups
         {
             break;

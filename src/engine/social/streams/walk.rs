@@ -62,6 +62,11 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// A limit on events, lowered if their cursors are long: each event has a copy.
+    pub(super) fn scaled(&self, events: usize) -> usize {
+        events.div_ceil(1 + self.reached.len() / limits::EVENT_ORIGINS)
+    }
+
     /// Passes one entry. Returns the most bytes that its events take in one stream's frame.
     pub(super) fn pass(&mut self, entry: &Entry) -> usize {
         let origin = entry.id.origin;
@@ -316,8 +321,9 @@ impl<'a> Walk<'a> {
         if !moderation::is_suspended(view.rows, user) || self.first_arrival(entry).is_none() {
             return 0;
         }
-        let count = limits::FEEDS_ITEMS_MAX / self.subscribers.all.len().max(1);
-        let count = count.clamp(limits::FEED_SUSPENDED_POSTS_MIN, limits::FEED_SUSPENDED_POSTS_MAX);
+        let count = self.scaled(limits::FEEDS_ITEMS_MAX) / self.subscribers.all.len().max(1);
+        let count = count.clamp(self.scaled(limits::FEED_SUSPENDED_POSTS_MIN), limits::FEED_SUSPENDED_POSTS_MAX);
+        let count = count.min(limits::ANSWER_BYTES_MAX / self.event_bytes(0));
         let (posts, boosts): (Vec<Item>, Vec<Item>) = lists::newest_after(view, Topic::By(user), None, count)
             .into_iter()
             .partition(|item| item.kind == Kind::Post);
@@ -357,7 +363,8 @@ impl<'a> Walk<'a> {
                 }
             }
         }
-        let (mut bytes, events_max) = (deleted.len() * self.event_bytes(0), self.delivered + limits::FEEDS_ITEMS_MAX);
+        let mut bytes = deleted.len() * self.event_bytes(0);
+        let events_max = self.delivered + self.scaled(limits::FEEDS_ITEMS_MAX);
         for key in deleted.iter().rev().cloned().map(RecordKey::Post) {
             for (by, at) in boosts(view, &key) {
                 // The frame of one stream has a limit too.
@@ -398,10 +405,11 @@ impl<'a> Walk<'a> {
         let late =
             late.filter(|item| !was_delivered(then.timestamp_of(item))).filter_map(|item| self.renderer.render(&item));
         let late: Vec<Rendered> = late.filter(|post| interests.wants(followee, post)).collect();
-        let mut bytes = 0;
+        let (mut bytes, mut cursors) = (0, 0);
         let is_over = |post: &Rendered| {
             bytes += post.content_bytes();
-            bytes > limits::FEED_BYTES_MAX
+            cursors += self.event_bytes(0);
+            bytes > limits::FEED_BYTES_MAX || cursors > limits::ANSWER_BYTES_MAX
         };
         let newest = &late[late.iter().rposition(is_over).map_or(0, |last| last + 1)..];
         newest.iter().map(|post| self.emit_post(streams.iter().copied(), post, StreamEvent::Post)).sum()

@@ -122,20 +122,22 @@ pub(crate) fn newest_of(
     QueryResponse::Posts { posts, more, cursor }
 }
 
-/// As many of these items' posts as fit in one response, sorted by timestamp.
+/// As many of these items' posts as fit in one response, sorted by timestamp. There is no next page, so long cursors are
+/// left empty rather than displace posts. An empty cursor skips nothing.
 pub(crate) fn first_that_fit(reader: &mut Reader<'_>, items: impl Iterator<Item = Item>, limit: u32) -> QueryResponse {
     let upto = reader.viewer.view.upto;
     let (mut capacity, mut more) = (Capacity::new(limit), false);
     let mut page: Vec<(Item, PostView)> = Vec::new();
     for (item, post) in items.filter_map(|item| reader.read(&item).map(|post| (item, post))) {
-        more = !capacity.takes(&post, upto.len());
+        more = !capacity.takes(&post, 0);
         if more {
             break;
         }
         page.push((item, post));
     }
     page.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-    let mut below = upto.clone();
+    let has_space = page.len() * item_bytes(0, upto.len()) <= limits::ANSWER_BYTES_MAX;
+    let mut below = if has_space { upto.clone() } else { VersionVector::new() };
     for (item, post) in page.iter_mut().rev() {
         post.cursor = below.clone();
         item.lower(&mut below);

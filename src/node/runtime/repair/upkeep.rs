@@ -1,4 +1,5 @@
-//! The routine checks of a host's store, which its writer runs once a second: the scrub, the probe write and the size.
+//! The routine checks of a host's store, which its writer runs once a second: the scrub, the probe write, the size and the
+//! number of origins.
 
 use std::io::{self, ErrorKind};
 use std::process::Stdio;
@@ -81,7 +82,7 @@ impl Checks {
         let is_intact = self.repair.folder.finding().is_none() && self.store.check_roots().is_ok();
         if !is_writer(&self.store) || self.store.check().is_err() {
             (self.scrub, self.round, self.next_pass, self.is_nearly_full) = (None, 0, 0, false);
-            LocalStatus::get().set_alarms("store", Vec::new());
+            ["store", "origins"].into_iter().for_each(|source| LocalStatus::get().set_alarms(source, Vec::new()));
             return Ok(());
         }
         let folder = self.repair.folder.store();
@@ -101,6 +102,7 @@ impl Checks {
         self.check_journal();
         if self.round.is_multiple_of(SLOW_ROUNDS) {
             self.check_size();
+            LocalStatus::get().set_alarms("origins", origins_alarm(scrub.held.len()).into_iter().collect());
             self.history.notify_one();
         }
         (self.scrub, self.round) = (Some(scrub), self.round + 1);
@@ -146,4 +148,11 @@ impl Checks {
 /// Whether the disk is at fault. A full one has its own alarm, and still serves reads.
 fn is_disk_failure(error: &io::Error) -> bool {
     error.kind() == ErrorKind::ReadOnlyFilesystem || error.raw_os_error() == Some(libc::EIO)
+}
+
+/// Nobody continues the origins of a removed host. Heartbeats omit a long vector, so only the host itself can count them.
+fn origins_alarm(origins: usize) -> Option<Alarm> {
+    let max = limits::ENROLMENT_ORIGINS_MAX;
+    let problem = || format!("former hosts have left {origins} origins, and from {max} no machine can be added");
+    (origins + limits::ORIGINS_ALARM >= max).then(|| Alarm::new("origins", problem(), "export into a new cluster"))
 }
