@@ -572,6 +572,8 @@ const _: () = assert!(
 );
 const _: () =
     assert!(POST_CHARS_MAX * 4 <= TEXT_BYTES_MAX && TEXT_BYTES_MAX + POST_RECIPIENTS_MAX * 17 < POST_BYTES_MAX);
+const _: () = assert!(ENROLMENT_ORIGINS_MAX + HOSTS_MAX <= CLOSED_ORIGINS);
+const _: () = assert!(CLOSED_ORIGINS + HOSTS_MAX <= CLUSTER_ORIGINS_MAX);
 const _: () = assert!(2 * CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 1_024 < LONG_BODY_BYTES_MAX);
 const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (TEXT_BYTES_MAX + 1_024) < FRAME_BYTES_MAX);

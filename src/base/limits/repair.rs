@@ -27,9 +27,9 @@ pub const EXHAUSTED_ORIGINS: usize = 192;
 /// The origins for which frames have space.
 pub const CLUSTER_ORIGINS_MAX: usize = 1_000;
 /// With so many origins, a host that has none takes no writes. The rest are for hosts that have not heard of the others.
-pub const CLOSED_ORIGINS: usize = CLUSTER_ORIGINS_MAX - super::HOSTS_MAX;
+pub const CLOSED_ORIGINS: usize = 984;
 /// With so many origins, no machine is enrolled.
-pub const ENROLMENT_ORIGINS_MAX: usize = CLOSED_ORIGINS - super::HOSTS_MAX;
+pub const ENROLMENT_ORIGINS_MAX: usize = 968;
 /// A cursor with so many origins takes as much memory as the rest of a stream's event.
 pub const EVENT_ORIGINS: usize = 32;
 /// Origins in one record of a checkpoint of jobs. A longer vector is spread over [`CHECKPOINT_PARTS`] records.

@@ -20,6 +20,15 @@ use gaggle_base::time::{Hlc, Wall, micros};
 /// A stored request with its id.
 pub(crate) type Stored = (RequestId, RequestRow<Payload>);
 
+/// How an arrival is stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Form {
+    /// As a write of its toggle.
+    Write,
+    /// As a request without an effect.
+    Marker,
+}
+
 /// The requests of one account for one key.
 pub(crate) struct Arrivals<'a> {
     rows: &'a dyn Rows,
@@ -78,7 +87,7 @@ impl<'a> Arrivals<'a> {
         let is_retry = |first: Hlc, next: Hlc| is_within_window(calendar.date(first), calendar.date(next));
         let latest = times.iter().copied().reduce(|first, next| if is_retry(first, next) { first } else { next });
         // An undo overtakes an activity only if no attempt to deliver that has succeeded, and those end after a week.
-        let first_ids = [false, true].map(|is_marker| self.first_id(Purpose::Activity, is_marker));
+        let first_ids = [Form::Write, Form::Marker].map(|form| self.first_id(Purpose::Activity, form));
         let is_first = latest == times.first().copied() && self.activities.iter().all(|(id, _)| first_ids.contains(id));
         let is_overtaken = calendar.date(undo) >= request_age::horizon(latest.map_or(now, |at| calendar.date(at)));
         latest.is_some_and(|at| at <= undo) || (is_first && is_overtaken)
@@ -109,16 +118,19 @@ impl<'a> Arrivals<'a> {
     /// The request id for a further arrival. Hosts that know the same arrivals choose the same.
     ///
     /// A marker never has the id of a write, because of two requests with different lifetimes the merge keeps only one.
-    pub(crate) fn next_id(&self, purpose: Purpose, is_marker: bool) -> RequestId {
-        let mut id = self.last_id(purpose).unwrap_or_else(|| self.first_id(purpose, is_marker));
+    pub(crate) fn next_id(&self, purpose: Purpose, form: Form) -> RequestId {
+        let mut id = self.last_id(purpose).unwrap_or_else(|| self.first_id(purpose, form));
         while self.of(purpose).iter().any(|(used, _)| *used == id) {
-            id = purpose.repeated(self.key, self.user, key_of(rows::encode(&(&id, is_marker))));
+            id = purpose.repeated(self.key, self.user, key_of(rows::encode(&(&id, form == Form::Marker))));
         }
         id
     }
 
-    fn first_id(&self, purpose: Purpose, is_marker: bool) -> RequestId {
-        if is_marker { purpose.repeated(self.key, self.user, UserId::NOBODY) } else { purpose.id(self.key) }
+    fn first_id(&self, purpose: Purpose, form: Form) -> RequestId {
+        match form {
+            Form::Write => purpose.id(self.key),
+            Form::Marker => purpose.repeated(self.key, self.user, UserId::NOBODY),
+        }
     }
 }
 

@@ -17,7 +17,7 @@ use steps::name;
 use super::plan::{Condition, Plan};
 use crate::replica::rows;
 use crate::social::context::bad_request;
-use crate::social::federation::arrivals::Arrivals;
+use crate::social::federation::arrivals::{Arrivals, Form};
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
@@ -91,8 +91,8 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     }
     let mut store = |value: Option<Value>| {
         let last = arrivals.last_id(Purpose::Activity).filter(|_| is_retry);
-        let id = last.unwrap_or_else(|| arrivals.next_id(Purpose::Activity, value.is_none()));
-        plan.push_as(id, value.map_or_else(|| marker(user), |value| set(toggle, value)), Condition::UnlessDone);
+        let (form, op) = value.map_or_else(|| (Form::Marker, marker(user)), |value| (Form::Write, set(toggle, value)));
+        plan.push_as(last.unwrap_or_else(|| arrivals.next_id(Purpose::Activity, form)), op, Condition::UnlessDone);
     };
     if (known == 0 || is_retry) && arrivals.is_undone(now) {
         // This may have repeated the follow that held when its undo arrived.
@@ -123,12 +123,12 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
 /// Stores the undo of the activity with this key. If that activity is unknown, the toggle that the undo names goes off.
 fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, toggle: Option<&Toggle>) {
     let arrivals = Arrivals::load(view.rows, user, key);
-    let id = |is_marker| {
+    let id = |form| {
         let last = arrivals.last_id(Purpose::Undo).filter(|_| !arrivals.takes_undo());
-        last.unwrap_or_else(|| arrivals.next_id(Purpose::Undo, is_marker))
+        last.unwrap_or_else(|| arrivals.next_id(Purpose::Undo, form))
     };
     let Some(toggle) = toggle.filter(|_| arrivals.of(Purpose::Activity).is_empty()) else {
-        return plan.push_as(id(true), marker(user), Condition::UnlessDone);
+        return plan.push_as(id(Form::Marker), marker(user), Condition::UnlessDone);
     };
     let (collection, target) = record(toggle);
     let subject = target.subject(collection);
@@ -137,7 +137,7 @@ fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, tog
         let last_on = view.record(user, collection, &target).filter(|(_, last)| last.is_on());
         Purpose::Undo.id(key_of(rows::encode(&(key, subject, last_on.map(|(at, _)| at)))))
     } else {
-        id(false)
+        id(Form::Write)
     };
     plan.push_as(id, set(toggle, Value::Off), Condition::UnlessDone);
 }

@@ -90,7 +90,7 @@ fn an_account_stays_once_a_local_user_has_named_it() {
         vec![with_id(Collection::ScheduledPost, Value::of(&later))],
     ] {
         let (mut host, what) = (connected(), format!("{ops:?}"));
-        ops.into_iter().for_each(|op| _ = host.run(ANN, op));
+        ops.into_iter().for_each(|op| host.run(ANN, op));
         expire_all(&mut host);
         assert!(is_known(&host, FAY), "{what}");
     }
