@@ -34,7 +34,7 @@ async fn a_cluster_with_the_origins_of_many_former_hosts_serves_its_clients() {
     let mut chat = Chat::start(&cluster, "cat", HOSTS[2]);
     chat.say("before").await;
     assert_eq!(chat.next().await, "cat: before");
-    cluster.stop_host(HOSTS[1]);
+    cluster.kill_host(HOSTS[1]).await;
     chat.say("after").await;
     assert_eq!(chat.next().await, "cat: after");
 

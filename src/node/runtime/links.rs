@@ -338,22 +338,24 @@ pub(super) fn check_hello(hello: &PeerHello, ours: &PeerHello) -> Result<u16, (C
     ours.versions.common(hello.versions).ok_or((CloseCode::Version, "no common wire version"))
 }
 
-/// Encodes a heartbeat, and says whether parts of its status had to be left out: lists of processes, and vectors, which name each
-/// disk that was ever lost. What shows who is alive and serves always fits into a datagram.
-fn encode_heartbeat(mut heartbeat: Heartbeat) -> (Vec<u8>, bool) {
-    let leave_out: [fn(&mut Heartbeat); 3] = [
-        |heartbeat| heartbeat.view.iter_mut().for_each(|view| view.record.processes.clear()),
-        |heartbeat| heartbeat.view.iter_mut().for_each(|view| view.record.vector = VersionVector::new()),
-        |heartbeat| heartbeat.primary.iter_mut().for_each(|primary| primary.vector = VersionVector::new()),
-    ];
-    let mut bytes = convert::encode(&heartbeat);
-    let mut shortened = false;
-    for part in leave_out {
+/// Encodes a heartbeat, and says whether parts of its status had to be omitted. What shows which hosts are alive and
+/// serving always fits into a datagram.
+fn encode_heartbeat(heartbeat: Heartbeat) -> (Vec<u8>, bool) {
+    let processes: fn(&mut Heartbeat) = |beat| beat.view.iter_mut().for_each(|view| view.record.processes.clear());
+    let vector: fn(&mut Heartbeat) =
+        |beat| beat.view.iter_mut().for_each(|view| view.record.vector = VersionVector::new());
+    let own: fn(&mut Heartbeat) = |beat| beat.primary.iter_mut().for_each(|one| one.vector = VersionVector::new());
+    // A vector that does not fit anyway must not displace the list of processes, which shows the dead ones.
+    let omissions: [&[_]; 5] =
+        [&[processes], &[vector], &[processes, vector], &[vector, own], &[processes, vector, own]];
+    let (mut bytes, mut shortened) = (convert::encode(&heartbeat), false);
+    for parts in omissions {
         if bytes.len() <= limits::HEARTBEAT_BYTES_MAX {
             break;
         }
-        part(&mut heartbeat);
-        (bytes, shortened) = (convert::encode(&heartbeat), true);
+        let mut shorter = heartbeat.clone();
+        parts.iter().for_each(|omit| omit(&mut shorter));
+        (bytes, shortened) = (convert::encode(&shorter), true);
     }
     (bytes, shortened)
 }

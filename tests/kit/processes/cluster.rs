@@ -392,7 +392,7 @@ impl Drop for Cluster {
 
 /// Whether a process still has the pid that the cluster knows: it may have died since, and been started again.
 fn runs(process: &Process) -> bool {
-    process.up && test_kill_process(Pid::from_raw(process.pid).unwrap()).is_ok()
+    process.up && Pid::from_raw(process.pid).is_some_and(|pid| test_kill_process(pid).is_ok())
 }
 
 /// Sends a signal to a process of the cluster.
