@@ -103,7 +103,7 @@ async fn a_client_frame_over_the_limit_closes_the_connection_with_a_reason() {
     caller.say(&request_of(limits::CLIENT_FRAME_BYTES_MAX)).await;
     assert!(matches!(soon(end.client_events.recv()).await, Some(Event::Request { client: of, .. }) if of == client));
     caller.say(&request_of(limits::CLIENT_FRAME_BYTES_MAX + 1)).await;
-    let reason = "a frame of 32769 bytes is over the limit of 32768".to_owned();
+    let reason = "a frame of 98305 bytes is over the limit of 98304".to_owned();
     assert_eq!(soon(caller.link.closed()).await, CloseReason::Peer { code: Some(CloseCode::BadFrame), reason });
     let closed = soon(end.client_events.recv()).await;
     assert!(matches!(closed, Some(Event::Input(Input::ClientClosed { client: of })) if of == client), "{closed:?}");
@@ -115,7 +115,7 @@ async fn a_feed_is_not_opened_by_a_frame_over_the_limit() {
     let caller = Caller::new(&end).await;
     let (_, _frames) = opened(&mut end).await;
     let origin = |incarnation| Origin { host: end.shared.host, incarnation };
-    let since: VersionVector = (0..9_000).map(|number| (origin(number), Seq(1))).collect();
+    let since: VersionVector = (0..27_000).map(|number| (origin(number), Seq(1))).collect();
     let follow = bytes(&ClientFrame::Follow { list: LiveList::Home.into(), token: SessionToken::default(), since });
     assert!(follow.len() > limits::CLIENT_FRAME_BYTES_MAX + frame::PREFIX_BYTES);
     let (mut send, mut receive) = soon(caller.link.open_bi()).await.unwrap();
