@@ -190,7 +190,11 @@ pub(crate) fn read_by_time(
         let page = visible.filter_map(|(at, user)| Some((at, list.profile(user)?))).take(to_usize(range.limit));
         return Ok(QueryResponse::DatedProfiles(range.select(page.collect(), Some)));
     }
-    let dated = list.candidates(None).filter_map(|user| Some((list.since(user)?, user))).collect();
+    let mut dated = Vec::from_iter(list.candidates(None).filter_map(|user| Some((list.since(user)?, user))));
+    // As in the index, ids decide between equal timestamps, in the direction of the page.
+    if range.from_oldest {
+        dated.reverse();
+    }
     Ok(QueryResponse::DatedProfiles(range.select(dated, |user| list.profile(user))))
 }
 

@@ -118,3 +118,19 @@ fn no_row_is_kept_while_an_older_process_may_write_and_a_build_takes_bounded_ste
         forget_origin(&mut site.host.rows);
     }
 }
+
+/// An unlock approves all requests with one timestamp.
+#[test]
+fn followers_with_the_same_timestamp_have_the_order_of_a_scan() {
+    let mut site = Site::new(limits::VERSION_10, ACCOUNTS);
+    let post = site.run(0, with_poll());
+    site.run(0, Operation::set_own(Collection::Locked, Value::On));
+    site.run_all((1..ACCOUNTS).map(|who| (who, Operation::follow(name(0)))));
+    site.run(0, Operation::set_own(Collection::Locked, Value::Off));
+    site.settle();
+    let plain = site.backup();
+    for (label, who, query) in cases::queries(&site, &post) {
+        let request = site.request(who, query);
+        assert_eq!(request.evaluate(&site.metered()), request.evaluate(&plain), "{label}");
+    }
+}
