@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::documented::rows;
 use super::{Reply, act, send, start};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::single::Single;
 
 /// Checks lists of five items, and remembers their routes.
 struct Checker<'a> {
@@ -138,5 +139,29 @@ async fn every_list_is_newest_first_and_pages_both_ways() {
         check_accounts(&mut checker, &others);
         let paged = rows().into_iter().filter(|row| row.parameters.iter().any(|parameter| parameter == "PAGED"));
         assert_eq!(checker.routes, paged.map(|row| row.path).collect::<BTreeSet<_>>());
+    });
+}
+
+/// An unlock approves all requests with one timestamp.
+#[tokio::test(flavor = "multi_thread")]
+async fn next_links_skip_no_follower_that_an_unlock_has_approved() {
+    let mut site = Single::prepare();
+    site.start().await;
+    tokio::task::block_in_place(|| {
+        let [ann, others @ ..] = crate::polls::users(&site.gateway(), ["ann", "bob", "cat", "dan"]);
+        let lock = |locked| ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"locked": locked}));
+        lock(true);
+        for other in &others {
+            other.call("POST", &format!("/api/v1/accounts/{}/follow", ann.id), "", &Value::Null);
+        }
+        lock(false);
+        let (mut next, mut names) = (Some(format!("/api/v1/accounts/{}/followers?limit=1", ann.id)), Vec::new());
+        while let Some(path) = next {
+            let reply = send(&ann, "GET", &path, &[], "");
+            names.extend(items(&reply, "/username"));
+            next = reply.link("next");
+        }
+        names.sort();
+        assert_eq!(names, ["bob", "cat", "dan"]);
     });
 }

@@ -180,17 +180,22 @@ pub(crate) fn read_by_time(
     last: Option<&str>,
 ) -> Result<QueryResponse, Refusal> {
     let list = List::new(viewer, related)?;
+    let mut end = None;
     if let Some(last) = last {
         let last = names::resolve_name(viewer.view.rows, last).filter(|user| list.profile(*user).is_some());
-        range.before = Some(last.filter(|_| list.is_readable()).and_then(|user| list.since(user)).unwrap_or(Hlc::ZERO));
+        end = last.filter(|_| list.is_readable()).and_then(|user| Some((list.since(user)?, user)));
+        // An unlock approves all requests with one timestamp, so further accounts may have this one.
+        range.before = Some(end.map_or(Hlc::ZERO, |(at, _)| Hlc(at.0.saturating_add(1))));
     }
+    let is_after_last = |item: &(Hlc, UserId)| end.is_none_or(|end| *item < end);
     range.limit = range.limit.min(u32::try_from(limits::ANSWER_PEOPLE_MAX).unwrap_or(u32::MAX));
     if let Some((index, derived)) = list.index().zip(Derived::open(viewer.view.rows)) {
-        let visible = derived.dated(index, range).filter(|(_, user)| list.since(*user).is_some());
+        let visible = derived.dated(index, range).filter(is_after_last).filter(|(_, user)| list.since(*user).is_some());
         let page = visible.filter_map(|(at, user)| Some((at, list.profile(user)?))).take(to_usize(range.limit));
         return Ok(QueryResponse::DatedProfiles(range.select(page.collect(), Some)));
     }
     let mut dated = Vec::from_iter(list.candidates(None).filter_map(|user| Some((list.since(user)?, user))));
+    dated.retain(is_after_last);
     // As in the index, ids decide between equal timestamps, in the direction of the page.
     if range.from_oldest {
         dated.reverse();

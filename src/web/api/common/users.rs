@@ -91,13 +91,21 @@ pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PagePa
     let page = params.page(PageSize::ACCOUNTS);
     // Programs written for earlier releases pass the id of the last account that they got.
     let last = params.max_id.0.and_then(|id| ids::user_ref(&id.to_string()));
-    let Some(mut found) = related(caller, &accounts, &page, last).await? else {
+    // One more shows whether the page ends among accounts with the same timestamp.
+    let mut longer = page;
+    longer.limit += u32::from(!page.is_upwards());
+    let Some(mut found) = related(caller, &accounts, &longer, last).await? else {
         return by_account_id(caller, uri, params, accounts).await;
     };
     if let Some(page) = page.wait_for_late_items(&caller.client, found.first().map(|(at, _)| *at)).await {
         found = related(caller, &accounts, &page, None).await?.unwrap_or(found);
     }
-    let links = page.links(&found);
+    let next = found.get(to_usize(page.limit)).map(|(at, _)| *at);
+    found.truncate(to_usize(page.limit));
+    let mut links = page.links(&found);
+    if let Some((_, last)) = found.last().filter(|(at, _)| Some(*at) == next) {
+        links.oldest = Some(ids::of_user(last.user));
+    }
     let profiles: Vec<Profile> = found.into_iter().map(|(_, profile)| profile).collect();
     let response = match matches!(accounts, Related::Of(None, Collection::Mute)) {
         true => muted_response(caller, &profiles).await?,
