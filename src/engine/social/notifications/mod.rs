@@ -64,8 +64,12 @@ fn select(
         .take_while(|item| item.timestamp.hlc > marker)
         // Of the viewer's own records, only the end of a poll is in the inbox.
         .filter(|item| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
-        // Only the last write of a toggle counts.
-        .filter(|item| item.kind != Kind::Record || toggled.insert((item.user, item.subject.clone())))
+        // Of a local account's toggle, only the last write can notify.
+        .filter(|item| {
+            item.kind != Kind::Record
+                || toggled.insert((item.user, item.subject.clone()))
+                || names::is_remote(view.rows, item.user)
+        })
         .filter_map(|item| {
             let found = match item.revised_post() {
                 Some(post) => for_edit(viewer, item.timestamp, renderer.render(&view.post(&post)?)?),
@@ -129,7 +133,8 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
     if moderation::is_suspended(view.rows, item.user) {
         return None;
     }
-    let post = post.and_then(|post| viewer.reveal(post)).map(|post| viewer.with_marks(post));
+    let shown = |post: Option<Rendered>| post.and_then(|post| viewer.reveal(post)).map(|post| viewer.with_marks(post));
+    let mut post = shown(post);
     let kind = if item.kind == Kind::Post {
         let post = post.as_ref()?;
         // A mention that an edit added notifies at the time of that edit.
@@ -148,8 +153,22 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
         }
     } else {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-        // A later write may have undone it.
-        view.record(item.user, record.collection, &record.key).filter(|(last, _)| *last == item.timestamp)?;
+        let (last, row) = view.record(item.user, record.collection, &record.key)?;
+        // Other servers repeat an activity under a new id, so their first write notifies. Otherwise the last one does.
+        let is_notifying = match names::is_remote(view.rows, item.user) {
+            true => view.on_since(item.user, record.collection, &record.key) == Some(view.timestamp_of(item)),
+            false => last == item.timestamp,
+        };
+        if !is_notifying {
+            return None;
+        }
+        if last != item.timestamp {
+            post = shown(Renderer::new(view).render(&Item {
+                timestamp: last,
+                entries: row.cause.entries,
+                ..item.clone()
+            }));
+        }
         match (record.collection, &post) {
             (Collection::Follow, _) if !Follows::new(view).is_pending(item.user, viewer.user) => {
                 NotificationKind::Follow

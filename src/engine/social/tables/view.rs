@@ -17,7 +17,6 @@ use crate::social::tables::newest::NewestCache;
 use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::id::{UserId, VersionVector};
-use gaggle_base::limits;
 
 /// A scan steps over so many writes of one record. After that, a seek to the last write is cheaper.
 const WRITES_SCANNED: usize = 16;
@@ -137,16 +136,17 @@ impl<'a> View<'a> {
         self.rows.has_any(Table::Settings, &first, &keys::end(&last))
     }
 
-    /// Since when a toggle is on. Each side of a partition may have turned it on, and then the first write counts.
+    /// Since when a toggle is on. Each side of a partition may have turned it on, and another server may have repeated
+    /// its activity. Then the first write counts.
     pub(crate) fn on_since(&self, owner: UserId, collection: Collection, key: &RecordKey) -> Option<Timestamp> {
-        let (prefix, mut first, mut writes) = (records::prefix(owner, collection, key), None, 0);
+        let (prefix, mut first) = (records::prefix(owner, collection, key), None);
         self.rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
             match self.visible(key, value) {
                 Some((_, row)) if !row.is_on() => return Walk::Stop,
-                Some(write) => (first, writes) = (Some(write), writes + 1),
+                Some(write) => first = Some(write),
                 None => {}
             }
-            if writes < limits::HOSTS_MAX { Walk::On } else { Walk::Stop }
+            Walk::On
         });
         let (at, row) = first?;
         Some(self.first_seen(owner, at, &row.cause))

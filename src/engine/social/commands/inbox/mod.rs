@@ -23,7 +23,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{RecordKey, Value, key_of};
-use crate::social::tables::names;
+use crate::social::tables::{names, records};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
@@ -89,6 +89,13 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     if known >= limits::ACTIVITY_REPEATS_MAX && !is_retry {
         return Err(bad_request("the id of this activity was used too often"));
     }
+    let is_often_repeated = || {
+        let writes = records::newest_writes(view.rows, user, &target.subject(collection), limits::TOGGLE_REPEATS_MAX);
+        writes.iter().filter(|(_, write)| write.is_on()).count() == limits::TOGGLE_REPEATS_MAX
+    };
+    if known == 0 && on_at.is_some() && is_often_repeated() {
+        return Err(bad_request("this activity is in effect, and was repeated too often"));
+    }
     let mut store = |value: Option<Value>| {
         let last = arrivals.last_id(Purpose::Activity).filter(|_| is_retry);
         let (form, op) = value.map_or_else(|| (Form::Marker, marker(user)), |value| (Form::Write, set(toggle, value)));
@@ -100,7 +107,7 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
         store(ends_follow.then_some(Value::Off));
         return Ok(());
     }
-    // A second write would notify again. But the other side of a partition may have an undo, so the arrival is stored.
+    // One write per id is enough. But the other side of a partition may have an undo, so the arrival is stored.
     store((known == 0 || on_at.is_none()).then_some(Value::On));
     match toggle {
         // Each write of this is accepted again: a server repeats a follow if it has lost the response.

@@ -93,6 +93,10 @@ fn current(name: &str, first: Option<&Host>) -> Host {
     let mut host = Host::new(name, first.map_or(NOW, |first| first.wall.0));
     host.write(Write::RaiseVersion(limits::VERSION_12));
     first.into_iter().for_each(|first| host.pull(first));
+    indexed(host)
+}
+
+fn indexed(mut host: Host) -> Host {
     while derived::is_due(&host.rows, limits::VERSION_12) {
         host.write(Write::Index);
     }

@@ -45,7 +45,7 @@ fn parse(fixture: &str) -> Tables {
 
 #[test]
 fn a_store_of_version_11_keeps_its_remote_posts_and_its_outbox() {
-    let mut stored = Host { rows: rows_of_version_11(), ..Host::new("a", NOW + DAY) };
+    let mut stored = indexed(Host { rows: rows_of_version_11(), ..Host::new("a", NOW + DAY) });
     let replica = current("b", Some(&stored));
     assert_eq!(stored.store_state().digest, replica.store_state().digest);
     assert_eq!(counts::verify(&stored.rows), Some(Vec::new()));
@@ -67,7 +67,7 @@ fn a_store_of_version_11_keeps_its_remote_posts_and_its_outbox() {
 #[test]
 fn a_store_of_version_12_keeps_what_it_has_erased_and_undone() {
     let rows = parse(include_str!("../../../../../../tests/formats/disk-12.txt"));
-    let mut stored = Host { rows, requests: 2_000, ..Host::new("a", NOW + 4 * DAY) };
+    let mut stored = indexed(Host { rows, requests: 2_000, ..Host::new("a", NOW + 4 * DAY) });
     stored.apply(&snapshot_parts(&Host { rows: rows_of_version_11(), ..Host::new("a", NOW) }));
     assert_eq!(stored.sees(CAT, Timeline::Remote), ["new"]);
     assert_eq!(stored.notifiers(ANN), [(NotificationKind::Follow, EVE.handle())]);

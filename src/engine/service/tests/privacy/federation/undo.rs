@@ -3,7 +3,10 @@
 use super::*;
 use crate::social::federation::arrivals::Arrivals;
 use crate::social::model::poll::Poll;
+use crate::social::model::query::ReadOnes;
 use crate::social::model::record::key_of;
+use crate::social::tables::follows::Follows;
+use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
 
 /// Ann's post, and each toggle of Fay's with its record.
@@ -268,5 +271,50 @@ fn few_requests_are_stored_for_one_id() {
     for (path, toggle) in [("a", like.0), ("b", boost.0)] {
         let error = host.perform(FAY.key(), Action::Receive(Received::Toggle(FAY.url(path), toggle))).unwrap_err();
         assert_eq!(error.code, ErrorCode::BadRequest);
+    }
+}
+
+fn repeat(host: &mut Host, toggle: &Toggle, number: usize) -> Result<(), ErrorCode> {
+    let received = Received::Toggle(FAY.url(&format!("repeat/{number}")), toggle.clone());
+    host.perform(FAY.key(), Action::Receive(received)).map(drop).map_err(|error| error.code)
+}
+
+#[test]
+fn an_approved_follower_stays_one_however_often_the_follow_is_repeated() {
+    let mut host = connected();
+    let [.., follow] = toggles(&mut host);
+    host.run(ANN, lock(Value::On));
+    arrive(&mut host, &follow.0, "a");
+    host.run(ANN, Operation::approve_follower(FAY.handle()));
+    let mut other = current("b", Some(&host));
+    for number in 1..limits::TOGGLE_REPEATS_MAX {
+        repeat(&mut host, &follow.0, number).unwrap();
+        repeat(&mut other, &follow.0, 1_000 + number).unwrap();
+    }
+    merge(&mut host, &mut other);
+    assert!(Follows::new(View::of_all(&host.rows)).is_following(FAY.id(), user(ANN)));
+    assert_eq!(
+        (repeat(&mut host, &follow.0, 1), repeat(&mut host, &follow.0, 0)),
+        (Ok(()), Err(ErrorCode::BadRequest))
+    );
+    host.receive(FAY, Received::Undo(FAY.url("repeat/0"), Some(follow.0.clone())));
+    assert!(!is_on(&host, &follow));
+    repeat(&mut host, &follow.0, 2_000).unwrap();
+    assert!(is_on(&host, &follow));
+}
+
+#[test]
+fn a_repeat_under_a_new_id_does_not_notify_again() {
+    let mut first = connected();
+    for one in toggles(&mut first).into_iter().filter(|one| one.1 != Collection::Block) {
+        let mut host = current("b", Some(&first));
+        let times =
+            |host: &Host| Vec::from_iter(host.notified(ANN, ReadOnes::Included).iter().map(|one| one.timestamp));
+        arrive(&mut host, &one.0, "a");
+        let before = times(&host);
+        arrive(&mut host, &one.0, "b.c");
+        assert_eq!(times(&host), before, "{:?}", one.1);
+        arrive(&mut host, &one.0, "ABCd");
+        assert!(times(&host).len() == before.len() && times(&host) != before, "{:?}", one.1);
     }
 }
