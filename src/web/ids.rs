@@ -12,6 +12,10 @@ use gaggle_client::v2::{PostId, PostRef};
 /// The bytes of a user id that an account id holds: enough to be unique, and few enough for apps that store 64 bits.
 const USER_BYTES: usize = 7;
 
+/// The most digits of a timestamp, which has 63 bits, and of an account id.
+const TIMESTAMP_DIGITS: usize = 19;
+const ACCOUNT_DIGITS: usize = 17;
+
 /// The account id of a user.
 pub(crate) fn of_user(user: UserId) -> String {
     let mut bytes = [0; 8];
@@ -34,6 +38,23 @@ pub(crate) fn first_user(id: &str) -> Option<UserId> {
     let mut user = UserId::default();
     user.0[..USER_BYTES].copy_from_slice(&user_bytes(id)?);
     Some(user)
+}
+
+/// The highest user id that starts with the same account id.
+pub(crate) fn last_user(mut user: UserId) -> UserId {
+    user.0[USER_BYTES..].fill(u8::MAX);
+    user
+}
+
+/// The place of an account in a list where several have one timestamp. It stays valid if the account leaves the list.
+pub(crate) fn of_position(at: Hlc, user: UserId) -> String {
+    format!("{:0TIMESTAMP_DIGITS$}{:0>ACCOUNT_DIGITS$}", at.0, of_user(user))
+}
+
+/// The timestamp and the [`first_user`] in an id from [`of_position`].
+pub(crate) fn position(id: &str) -> Option<(Hlc, UserId)> {
+    let (at, account) = id.split_at_checked(TIMESTAMP_DIGITS).filter(|(_, rest)| rest.len() == ACCOUNT_DIGITS)?;
+    Some((Hlc(at.parse().ok()?), first_user(account)?))
 }
 
 /// The id of the entry with this timestamp.

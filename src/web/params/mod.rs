@@ -30,6 +30,8 @@ use serde::{Deserialize, Deserializer};
 
 pub(crate) use self::de::is_true;
 use crate::error::{ApiError, ApiResult};
+use crate::ids;
+use gaggle_base::id::UserId;
 
 /// Extracts `T` from the query string and the body.
 pub(crate) struct Params<T>(pub(crate) T);
@@ -89,15 +91,20 @@ impl<'de> Deserialize<'de> for Verbatim {
 }
 
 /// An optional id that bounds a page. Anything but digits counts as missing: apps send `null`, `None` or -1.
+///
+/// The second field is the account in an id from [`ids::of_position`].
 #[derive(Debug, Default, Clone, Copy)]
-pub(crate) struct Cursor(pub(crate) Option<u64>);
+pub(crate) struct Cursor(pub(crate) Option<u64>, pub(crate) Option<UserId>);
 
 impl<'de> Deserialize<'de> for Cursor {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = Verbatim::deserialize(deserializer)?.0.unwrap_or_default();
         let digits = text.trim();
         let is_id = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-        Ok(Self(is_id.then(|| digits.parse().unwrap_or(u64::MAX))))
+        if let Some((at, account)) = is_id.then(|| ids::position(digits)).flatten() {
+            return Ok(Self(Some(at.0), Some(account)));
+        }
+        Ok(Self(is_id.then(|| digits.parse().unwrap_or(u64::MAX)), None))
     }
 }
 

@@ -144,24 +144,25 @@ async fn every_list_is_newest_first_and_pages_both_ways() {
 
 /// An unlock approves all requests with one timestamp.
 #[tokio::test(flavor = "multi_thread")]
-async fn next_links_skip_no_follower_that_an_unlock_has_approved() {
+async fn pages_skip_no_follower_that_an_unlock_has_approved() {
     let mut site = Single::prepare();
     site.start().await;
     tokio::task::block_in_place(|| {
-        let [ann, others @ ..] = crate::polls::users(&site.gateway(), ["ann", "bob", "cat", "dan"]);
+        let [ann, others @ ..] = crate::polls::users(&site.gateway(), ["ann", "bob", "cat", "dan", "eve", "fay"]);
         let lock = |locked| ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"locked": locked}));
         lock(true);
         for other in &others {
             other.call("POST", &format!("/api/v1/accounts/{}/follow", ann.id), "", &Value::Null);
         }
         lock(false);
-        let (mut next, mut names) = (Some(format!("/api/v1/accounts/{}/followers?limit=1", ann.id)), Vec::new());
-        while let Some(path) = next {
-            let reply = send(&ann, "GET", &path, &[], "");
-            names.extend(items(&reply, "/username"));
-            next = reply.link("next");
-        }
-        names.sort();
-        assert_eq!(names, ["bob", "cat", "dan"]);
+        let followers = format!("/api/v1/accounts/{}/followers", ann.id);
+        let mut added = items(&send(&ann, "GET", &followers, &[], ""), "/id");
+        added.reverse();
+        assert_eq!(added.len(), 5);
+        Checker { user: &ann, routes: BTreeSet::new() }.check("v1/accounts/{id}/followers?", &ann.id, "/id", &added);
+
+        let next = send(&ann, "GET", &format!("{followers}?limit=4"), &[], "").link("next").unwrap();
+        ann.call("POST", &format!("/api/v1/accounts/{}/remove_from_followers", added[1]), "", &Value::Null);
+        assert_eq!(items(&send(&ann, "GET", &next, &[], ""), "/id"), added[..1], "after one that has left");
     });
 }

@@ -56,7 +56,7 @@ fn recent_authors(viewer: &Viewer<'_>, count: usize) -> Option<Vec<UserId>> {
 
 /// All accounts, the newest first.
 pub(super) fn newest(rows: &dyn Rows) -> impl Iterator<Item = UserId> {
-    let all = TimeRange { before: None, after: None, from_oldest: false, limit: u32::MAX };
+    let all = TimeRange::ALL;
     registered(rows, "", all).map(|(_, user)| user)
 }
 

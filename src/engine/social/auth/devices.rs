@@ -99,7 +99,7 @@ fn all(rows: &dyn Rows, user: UserId) -> impl Iterator<Item = (Hlc, UserId)> {
     let has_record = records::last(rows, user, Collection::Device, &RecordKey::Id(user)).is_some();
     let mut found =
         Vec::from_iter(names::registration(rows, user).filter(|_| !has_record).map(|(at, _)| (at.hlc, user)));
-    let valid = TimeRange { before: None, after: Some(lockout), from_oldest: true, limit: u32::MAX };
+    let valid = TimeRange { after: Some(lockout), from_oldest: true, ..TimeRange::ALL };
     let indexed = Derived::open(rows).map(|derived| derived.dated(Index::Keys(user, Collection::Device), valid));
     if indexed.is_none() {
         records::each_write(rows, user, Collection::Device, &mut |at, row| {

@@ -171,8 +171,8 @@ pub(crate) fn read(
     Ok(QueryResponse::Profiles { profiles, next: None })
 }
 
-/// One page of profiles, the newest relation first. With `last`, the page continues after that account, and is empty if the
-/// list lacks it.
+/// One page of profiles, the newest relation first. With `last` and no account in the range, the page continues after
+/// `last`, and is empty if the list lacks it.
 pub(crate) fn read_by_time(
     viewer: &Viewer<'_>,
     related: &Related,
@@ -180,27 +180,25 @@ pub(crate) fn read_by_time(
     last: Option<&str>,
 ) -> Result<QueryResponse, Refusal> {
     let list = List::new(viewer, related)?;
-    let mut end = None;
-    if let Some(last) = last {
+    if let Some(last) = last.filter(|_| range.before_account.is_none()) {
         let last = names::resolve_name(viewer.view.rows, last).filter(|user| list.profile(*user).is_some());
-        end = last.filter(|_| list.is_readable()).and_then(|user| Some((list.since(user)?, user)));
-        // An unlock approves all requests with one timestamp, so further accounts may have this one.
-        range.before = Some(end.map_or(Hlc::ZERO, |(at, _)| Hlc(at.0.saturating_add(1))));
+        range.before_account = last.filter(|_| list.is_readable());
+        range.before = Some(range.before_account.and_then(|user| list.since(user)).unwrap_or(Hlc::ZERO));
     }
-    let is_after_last = |item: &(Hlc, UserId)| end.is_none_or(|end| *item < end);
-    range.limit = range.limit.min(u32::try_from(limits::ANSWER_PEOPLE_MAX).unwrap_or(u32::MAX));
+    let page = |dated: &mut dyn Iterator<Item = (Hlc, UserId)>| {
+        let profiles = dated.filter_map(|(at, user)| Some((at, list.profile(user)?)));
+        let mut page = Vec::from_iter(profiles.take(to_usize(range.limit).min(limits::ANSWER_PEOPLE_MAX)));
+        if range.from_oldest {
+            page.reverse();
+        }
+        Ok(QueryResponse::DatedProfiles(page))
+    };
     if let Some((index, derived)) = list.index().zip(Derived::open(viewer.view.rows)) {
-        let visible = derived.dated(index, range).filter(is_after_last).filter(|(_, user)| list.since(*user).is_some());
-        let page = visible.filter_map(|(at, user)| Some((at, list.profile(user)?))).take(to_usize(range.limit));
-        return Ok(QueryResponse::DatedProfiles(range.select(page.collect(), Some)));
+        return page(&mut derived.dated(index, range).filter(|(_, user)| list.since(*user).is_some()));
     }
-    let mut dated = Vec::from_iter(list.candidates(None).filter_map(|user| Some((list.since(user)?, user))));
-    dated.retain(is_after_last);
-    // As in the index, ids decide between equal timestamps, in the direction of the page.
-    if range.from_oldest {
-        dated.reverse();
-    }
-    Ok(QueryResponse::DatedProfiles(range.select(dated, |user| list.profile(user))))
+    let dated = list.candidates(None).filter_map(|user| Some((list.since(user)?, user)));
+    let mut dated = BTreeSet::from_iter(dated.filter(|(at, user)| range.has_account(*at, *user))).into_iter();
+    if range.from_oldest { page(&mut dated) } else { page(&mut dated.rev()) }
 }
 
 /// One page of the hashtags that the viewer follows, the newest follow first.

@@ -20,7 +20,8 @@ use crate::wire::files::{Consent, Content, Copies, FileRequest, FileResponse, Pr
 use gaggle_base::time::{Hlc, Wall};
 
 fn lists_and_tokens() -> Vec<Sample> {
-    let range = TimeRange { before: Some(Hlc(500)), after: Some(Hlc(400)), from_oldest: true, limit: 20 };
+    let range =
+        TimeRange { before: Some(Hlc(500)), after: Some(Hlc(400)), from_oldest: true, limit: 20, ..TimeRange::ALL };
     let query = |name, query| sample(name, RequestBody::Query(query));
     let response = |name, response| sample(name, Response::Queried(response));
     let record = |collection: Collection, key| {

@@ -12,6 +12,7 @@ use crate::params::{Cursor, Number};
 use crate::server::caller::Caller;
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
+use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, micros};
 use gaggle_client::v2::{Client, ClientError, TimeRange};
 
@@ -73,7 +74,17 @@ impl PageParams {
         let min = timestamp(&self.min_id);
         // `min_id` overrides `since_id`.
         let since = timestamp(&self.since_id).filter(|_| min.is_none());
-        Page { max: timestamp(&self.max_id), since, min, until: None, limit: self.limit(size) }
+        let lower = if min.is_some() { self.min_id } else { self.since_id };
+        let (before_account, after_account) = (self.max_id.1, lower.1.map(ids::last_user));
+        Page {
+            max: timestamp(&self.max_id),
+            since,
+            min,
+            until: None,
+            before_account,
+            after_account,
+            limit: self.limit(size),
+        }
     }
 }
 
@@ -85,13 +96,24 @@ pub(crate) struct Page {
     min: Option<Hlc>,
     /// An inclusive upper bound, set by [`Page::wait_for_late_items`].
     until: Option<Hlc>,
+    /// As in [`TimeRange`].
+    before_account: Option<UserId>,
+    after_account: Option<UserId>,
     pub(crate) limit: u32,
 }
 
 impl Page {
     /// The items strictly between two timestamps.
     pub(crate) fn between(since: Hlc, max: Hlc, limit: u32) -> Self {
-        Self { max: Some(max), since: Some(since), min: None, until: None, limit }
+        Self {
+            max: Some(max),
+            since: Some(since),
+            min: None,
+            until: None,
+            before_account: None,
+            after_account: None,
+            limit,
+        }
     }
 
     /// The same range read from its newest end, and only below `before`, for a list that cannot be read otherwise.
@@ -101,12 +123,15 @@ impl Page {
 
     /// The page as the cluster takes it.
     pub(crate) fn range(&self) -> TimeRange {
-        let before = self.until.map(|until| Hlc(until.0.saturating_add(1))).or(self.max);
+        let until = self.until.filter(|until| Some(*until) != self.max);
+        let before = until.map(|until| Hlc(until.0.saturating_add(1))).or(self.max);
         build!(TimeRange {
             before,
             after: self.min.or(self.since),
             from_oldest: self.is_upwards(),
             limit: self.limit,
+            before_account: self.before_account.filter(|_| until.is_none()),
+            after_account: self.after_account,
             ..TimeRange::default()
         })
     }

@@ -89,22 +89,33 @@ pub(crate) async fn related(
 /// Responds with one page of the users who are related to a user or a post.
 pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PageParams, accounts: Related) -> ApiResult {
     let page = params.page(PageSize::ACCOUNTS);
-    // Programs written for earlier releases pass the id of the last account that they got.
-    let last = params.max_id.0.and_then(|id| ids::user_ref(&id.to_string()));
+    // Programs written for earlier releases pass the id of the last account that they got. A primary that does not know
+    // the account in a range takes it from here too.
+    let last = params.max_id.1.map(ids::of_user).or(params.max_id.0.map(|id| id.to_string()));
+    let last = last.and_then(|id| ids::user_ref(&id));
+    let is_after_account = last.is_some() && params.max_id.1.is_none();
     // One more shows whether the page ends among accounts with the same timestamp.
     let mut longer = page;
-    longer.limit += u32::from(!page.is_upwards());
+    longer.limit += 1;
     let Some(mut found) = related(caller, &accounts, &longer, last).await? else {
         return by_account_id(caller, uri, params, accounts).await;
     };
-    if let Some(page) = page.wait_for_late_items(&caller.client, found.first().map(|(at, _)| *at)).await {
-        found = related(caller, &accounts, &page, None).await?.unwrap_or(found);
+    if let Some(longer) = longer.wait_for_late_items(&caller.client, found.first().map(|(at, _)| *at)).await {
+        found = related(caller, &accounts, &longer, None).await?.unwrap_or(found);
     }
-    let next = found.get(to_usize(page.limit)).map(|(at, _)| *at);
-    found.truncate(to_usize(page.limit));
+    let beyond =
+        (found.len() > to_usize(page.limit)).then(|| found.remove(if page.is_upwards() { 0 } else { found.len() - 1 }));
+    let cursors = [params.max_id, params.since_id, params.min_id];
+    let is_shared = |at: Hlc| {
+        beyond.as_ref().is_some_and(|(other, _)| *other == at)
+            || cursors.iter().any(|cursor| cursor.0 == Some(at.0))
+            || is_after_account
+    };
     let mut links = page.links(&found);
-    if let Some((_, last)) = found.last().filter(|(at, _)| Some(*at) == next) {
-        links.oldest = Some(ids::of_user(last.user));
+    for (link, edge) in [(&mut links.newest, found.first()), (&mut links.oldest, found.last())] {
+        if let Some((link, (at, profile))) = link.as_mut().zip(edge).filter(|(_, (at, _))| is_shared(*at)) {
+            *link = ids::of_position(*at, profile.user);
+        }
     }
     let profiles: Vec<Profile> = found.into_iter().map(|(_, profile)| profile).collect();
     let response = match matches!(accounts, Related::Of(None, Collection::Mute)) {

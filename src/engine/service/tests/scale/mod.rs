@@ -81,7 +81,7 @@ fn relate(collection: Collection, who: u32) -> Operation {
 }
 
 fn newest(limit: u32) -> TimeRange {
-    TimeRange { before: None, after: None, from_oldest: false, limit }
+    TimeRange { limit, ..TimeRange::ALL }
 }
 
 /// Rows that count each seek, visit and write, and that report their changes to a cache.

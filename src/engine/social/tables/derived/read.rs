@@ -49,8 +49,9 @@ impl<'a> Derived<'a> {
     /// The items of a dated index within a range, in its order. The caller applies the range's limit.
     pub(crate) fn dated(self, index: Index<'_>, range: TimeRange) -> impl Iterator<Item = (Hlc, UserId)> + use<'a> {
         let (prefix, key) = (index.key(&[]), |at| index.key(&keys::timestamp_of(at)));
-        let from = range.after.map_or_else(|| prefix.clone(), |after| keys::end(&key(after)));
-        let to = range.before.map_or_else(|| keys::end(&prefix), key);
+        let bound = |at, account: Option<UserId>| account.map_or_else(|| key(at), |account| index.dated(at, account));
+        let from = range.after.map_or_else(|| prefix.clone(), |after| keys::end(&bound(after, range.after_account)));
+        let to = range.before.map_or_else(|| keys::end(&prefix), |before| bound(before, range.before_account));
         let direction = if range.from_oldest { Direction::Ascending } else { Direction::Descending };
         let parse = move |key: Vec<u8>| Some((keys::clock(&key[prefix.len()..])?, UserId(*key.last_chunk()?)));
         keys_in(self.0, Table::Meta, (from, to), direction).filter_map(parse)
@@ -58,7 +59,7 @@ impl<'a> Derived<'a> {
 
     /// The items of a dated index before a timestamp, the newest first.
     pub(crate) fn newest(self, index: Index<'_>, before: Option<Hlc>) -> impl Iterator<Item = (Hlc, UserId)> + use<'a> {
-        self.dated(index, TimeRange { before, after: None, from_oldest: false, limit: u32::MAX })
+        self.dated(index, TimeRange { before, ..TimeRange::ALL })
     }
 
     /// The ids with which the keys of an index end, by descending key.

@@ -14,7 +14,7 @@ use gaggle_base::time::Hlc;
 pub(super) fn samples() -> Vec<Sample> {
     let query = |name, query| sample(name, RequestBody::Query(Query::Admin(query)));
     let record = |name, collection, key: RecordKey, value| sample(name, Record { collection, key, value });
-    let range = TimeRange { before: Some(Hlc(400)), after: None, from_oldest: false, limit: 20 };
+    let range = TimeRange { before: Some(Hlc(400)), limit: 20, ..TimeRange::ALL };
     let accounts = AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() };
     let reports = ReportFilter { is_resolved: Some(false), by: Some("ann".into()), about: None };
     let report = Report {
