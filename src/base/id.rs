@@ -1,8 +1,8 @@
-//! The names of things: newtypes with only the operations that make sense.
+//! Identifiers: newtypes that offer only meaningful operations.
 //!
 //! Invariants: a `ProcessId` and a `HostId` are 1 to 16 characters of `[A-Za-z0-9_-]`; a `RequestId` is 1 to 64
 //! printable ASCII characters without spaces; a `UserName` is 1 to 32 characters of `[A-Za-z0-9_-]`. Decoding
-//! checks the same rules as parsing, so a peer cannot bring in a name that a person could not type. Tests stand below.
+//! checks the same rules as parsing, so a peer cannot introduce a name that a user could not type.
 
 mod entry;
 mod name;
@@ -21,24 +21,24 @@ pub use name::is_word;
 pub use name::{Hashtag, HostId, InvalidName, Language, PostText, ProcessId, PublicKey, RequestId, UserId, UserName};
 pub use vector::VersionVector;
 
-/// What a client has seen: reads and writes wait until a host holds it.
+/// The entries that a client has seen. Its reads and writes wait until the serving host holds them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct SessionToken {
-    /// The entries seen.
+    /// The entries that the client has seen.
     pub vector: VersionVector,
-    /// In an answer, the time of the host. No host goes by what a client sends.
+    /// In a response, the host's time. Hosts ignore the value that a client sends.
     pub hlc: Hlc,
 }
 
 impl SessionToken {
-    /// Takes in what another token has seen.
+    /// Adds everything that another token has seen.
     pub fn merge(&mut self, other: &Self) {
         self.vector.merge(&other.vector);
         self.hlc = self.hlc.max(other.hlc);
     }
 }
 
-/// The order-free sum of the hashes of all rows: hosts with the same entries have the same digest.
+/// The order-independent sum of the hashes of all rows: hosts with the same entries have the same digest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub struct Digest(pub u128);
 

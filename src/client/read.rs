@@ -98,7 +98,7 @@ impl Client {
         self.unrestricted().page(of.into(), page, limit).await.map(shown)
     }
 
-    /// The names of all users, of the accounts that the caller follows, or of the caller's followers; sorted without case.
+    /// The names of all users, of the accounts that the caller follows, or of its followers; sorted case-insensitively.
     pub async fn list(&self, part: ListPart) -> Result<Vec<String>, ClientError> {
         let (mut all, mut after) = (Vec::new(), String::new());
         loop {

@@ -2,8 +2,8 @@
 //! digits.
 //!
 //! Each process writes its own file. Between machines, an operator copies them. A process never replaces a file that
-//! has another key, because only an operator can know which one is right. A file that makes no sense changes nothing: a
-//! slip of the hand must not stop those whose files are right.
+//! has another key, because only an operator can know which one is right. An invalid file is ignored, so that one
+//! mistake does not stop the processes whose files are correct.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,7 +17,7 @@ use gaggle_base::id::{ProcessId, PublicKey};
 
 /// Shortest time between two reads of the folder.
 const REREAD_AFTER: Duration = Duration::from_millis(200);
-/// A file that was changed less than this ago is read, whatever its time says.
+/// A file that was changed more recently than this is read again, even if its modification time is the same.
 const YOUNG: Duration = Duration::from_secs(2);
 /// Longest file that is read.
 const FILE_BYTES_MAX: usize = 4 << 10;
@@ -31,7 +31,7 @@ pub enum CertError {
     File {
         /// The file or folder.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
     /// A file has no key.
@@ -53,7 +53,7 @@ pub enum CertError {
         /// The key of this process.
         own: PublicKey,
     },
-    /// Two files have the same key, and nobody knows whose it is.
+    /// Two files have the same key, so its owner is unknown.
     #[error("{first} and {second} have the same key; copy both again from their processes' machines")]
     Shared {
         /// One of them.
@@ -66,7 +66,7 @@ pub enum CertError {
 /// Writes the public key of a process into its file, unless it is there already.
 pub fn publish(folder: &Path, id: ProcessId, key: &PublicKey) -> Result<(), CertError> {
     let path = folder.join(format!("{id}.{EXTENSION}"));
-    // Writes nothing at a further start: the disk may be full.
+    // A later start writes nothing, because the disk may be full.
     if read_key(&path).is_ok_and(|published| published == *key) {
         return Ok(());
     }
@@ -83,7 +83,7 @@ pub fn publish(folder: &Path, id: ProcessId, key: &PublicKey) -> Result<(), Cert
     }
 }
 
-/// The public keys of all processes.
+/// The public keys of a cluster's processes, read from a folder with one `ID.pub` file for each.
 #[derive(Debug, Clone)]
 pub struct Keyring {
     folder: PathBuf,
@@ -96,13 +96,13 @@ pub struct Keyring {
 }
 
 impl Keyring {
-    /// Where the private key of a process is, on its own machine.
+    /// The path of a process's private key, on its own machine.
     #[doc(hidden)]
     pub fn private_key(folder: &Path, id: ProcessId) -> PathBuf {
         folder.join("private").join(format!("{id}.key"))
     }
 
-    /// Reads the folder. A missing one counts as empty.
+    /// Reads the keys in a folder. A missing folder counts as empty.
     #[expect(clippy::disallowed_methods, reason = "only limits how often the disk is read")]
     pub fn load(folder: &Path) -> Result<Self, CertError> {
         let mut keyring = Self {
@@ -131,13 +131,13 @@ impl Keyring {
         self.keys.iter().map(|(id, key)| (*id, *key))
     }
 
-    /// What is wrong with the files. Their processes have the keys that they had before.
+    /// The errors found in the key files. The affected processes keep their previous keys.
     pub fn faults(&self) -> &[String] {
         &self.faults
     }
 
-    /// Reads the folder again, unless that was done just now: strangers with unknown keys must not keep the disk busy.
-    /// Returns whether a key is new or gone.
+    /// Reads the folder again, unless it was read in the last 200 ms, so that clients with unknown keys cannot keep the
+    /// disk busy. Returns whether the keys changed.
     #[expect(clippy::disallowed_methods, reason = "only limits how often the disk is read")]
     pub fn refresh(&mut self) -> bool {
         self.refresh_at(Instant::now())
@@ -154,7 +154,7 @@ impl Keyring {
         })
     }
 
-    /// Reads the folder. Returns whether a key is new or gone.
+    /// Reads the folder. Returns whether the keys changed.
     fn read(&mut self) -> Result<bool, CertError> {
         let files = files(&self.folder)?;
         let changed = |(_, path): &(ProcessId, PathBuf)| {

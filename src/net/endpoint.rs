@@ -1,4 +1,4 @@
-//! QUIC endpoints. A process's accepts connections and opens them; a client's opens them for any number of people.
+//! QUIC endpoints. A process's endpoint accepts and opens connections; a client's opens them for any number of users.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -41,7 +41,7 @@ const RETRIES: &str = "quic retry tokens";
 /// Why no connection was made.
 #[derive(Debug, thiserror::Error)]
 pub enum DialError {
-    /// Nobody answered in time.
+    /// There was no response in time.
     #[error("{addr} does not answer")]
     Timeout {
         /// The address.
@@ -82,7 +82,7 @@ pub enum DialError {
     Local {
         /// The address.
         addr: SocketAddr,
-        /// Why.
+        /// The cause.
         why: String,
     },
 }
@@ -171,14 +171,14 @@ impl NodeEndpoint {
         self.endpoint.close(code.into(), reason.as_bytes());
     }
 
-    /// Waits until the other sides know that their connections are closed, but at most for `wait`.
+    /// Waits up to `wait` until the peers know that their connections are closed.
     pub async fn wait_closed(&self, wait: Duration) {
-        // Those that do not answer will notice by a reset or an idle timeout.
+        // Peers that do not respond will notice by a reset or an idle timeout.
         let _ = timeout(wait, self.endpoint.wait_idle()).await;
     }
 }
 
-/// The endpoint of a client. Clones share it.
+/// A client's QUIC endpoint: one UDP socket for any number of connections. Clones share it.
 #[derive(Debug, Clone)]
 pub struct ClientEndpoint {
     endpoint: Endpoint,
@@ -241,9 +241,9 @@ impl ClientEndpoint {
         self.endpoint.close(code.into(), reason.as_bytes());
     }
 
-    /// Waits until the other sides know that their connections are closed, but at most for `wait`.
+    /// Waits up to `wait` until the servers know that their connections are closed.
     pub async fn wait_closed(&self, wait: Duration) {
-        // Those that do not answer will notice by an idle timeout.
+        // Servers that do not respond will notice by an idle timeout.
         let _ = timeout(wait, self.endpoint.wait_idle()).await;
     }
 }

@@ -1,4 +1,4 @@
-//! The private key of a person or a process, and what is made from it.
+//! The private key of a user or a process, and what is derived from it.
 //!
 //! It is an Ed25519 key in a file: PKCS#8 in PEM, mode 0600, in a folder of mode 0700. The file is never overwritten.
 //! If two processes create it at the same time, one succeeds, and both use that one.
@@ -45,10 +45,10 @@ pub enum IdentityError {
     File {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
-    /// Others may read the file.
+    /// The file's permissions give other users access.
     #[error("the key file {path} has mode {mode:03o}, so other users may have read the key; run: chmod 600 {path}")]
     Open {
         /// The file.
@@ -56,7 +56,7 @@ pub enum IdentityError {
         /// Its mode.
         mode: u32,
     },
-    /// The file has no Ed25519 key.
+    /// The file does not contain an Ed25519 key.
     #[error(
         "{path} does not contain an Ed25519 key in PKCS#8 PEM format ({why}); restore it from a backup, or move it aside to generate a new key"
     )]
@@ -66,12 +66,12 @@ pub enum IdentityError {
         /// What is wrong.
         why: String,
     },
-    /// The system has no randomness, or the key cannot sign.
+    /// The system cannot provide random bytes, or the key cannot sign.
     #[error("cannot generate a key or certificate: {0}")]
     Crypto(String),
 }
 
-/// The private key of a person or a process. Clones share it.
+/// The private key of a user or a process. Clones share it.
 #[derive(Clone)]
 pub struct Identity(Arc<Inner>);
 
@@ -79,7 +79,7 @@ struct Inner {
     /// The key in PKCS#8, as the file has it.
     der: PrivatePkcs8KeyDer<'static>,
     public: PublicKey,
-    /// The certificate of this start, once it is made.
+    /// The certificate of this run, once it is generated.
     certified: OnceLock<Arc<CertifiedKey>>,
 }
 
@@ -124,7 +124,7 @@ impl Identity {
         Self::from_pkcs8(der).map_err(|error| content(error.to_string()))
     }
 
-    /// A new key, in no file.
+    /// Generates a new key, without storing it in a file.
     pub fn generate() -> Result<Self, IdentityError> {
         let secret: [u8; 32] = random_bytes().map_err(|error| IdentityError::Crypto(error.to_string()))?;
         Self::from_secret(&secret)
@@ -165,7 +165,7 @@ impl Identity {
         self.0.public
     }
 
-    /// A secret for one purpose. It is the same at every start.
+    /// Derives a secret from the key. The same key and label always give the same secret.
     pub fn derive(&self, label: &str) -> [u8; 32] {
         let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, self.0.der.secret_pkcs8_der());
         let mut secret = [0; 32];
@@ -183,7 +183,7 @@ impl Identity {
         Ok(certificate.der().clone())
     }
 
-    /// The certificate of this start with its key, for rustls.
+    /// The certificate of this run with its key, for rustls.
     pub(crate) fn certified(&self) -> Result<Arc<CertifiedKey>, IdentityError> {
         if let Some(certified) = self.0.certified.get() {
             return Ok(Arc::clone(certified));
@@ -199,7 +199,7 @@ impl Identity {
     }
 }
 
-/// Creates a file with this content, or fails if there is one. Nobody ever sees a part of it.
+/// Creates a file with this content atomically, or fails if it exists.
 pub(crate) fn write_new(path: &Path, bytes: &[u8], file_mode: u32, folder_mode: u32) -> io::Result<()> {
     let folder = match path.parent() {
         Some(folder) if !folder.as_os_str().is_empty() => folder,

@@ -1,10 +1,10 @@
-//! Places of which each user may have a few, so that nobody takes them all.
+//! A pool of slots with a limit per user, so that nobody can take them all.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
 use gaggle_base::budget::Counts;
 
-/// Who has how many places. A place is free again when it is dropped.
+/// A pool of slots with a total limit and a limit per user. Dropping a [`Place`] frees its slot.
 #[derive(Debug)]
 pub struct Places<K> {
     max: usize,
@@ -13,12 +13,12 @@ pub struct Places<K> {
 }
 
 impl<K: Ord + Clone> Places<K> {
-    /// So many in all, and so many for each user.
+    /// Creates a pool of `max` slots, of which each user may hold `each_max`.
     pub fn new(max: usize, each_max: usize) -> Arc<Self> {
         Arc::new(Self { max, each_max, taken: Mutex::default() })
     }
 
-    /// Takes one, if there is one left for this user.
+    /// Takes a slot; `None` if the pool or this user is at its limit.
     pub fn take(self: &Arc<Self>, user: K) -> Option<Place<K>> {
         let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
         if taken.total() >= self.max || taken.of(&user) >= self.each_max {
@@ -28,13 +28,13 @@ impl<K: Ord + Clone> Places<K> {
         Some(Place { places: Arc::clone(self), user })
     }
 
-    /// How many are left in all.
+    /// The number of free slots in the pool.
     pub fn free(&self) -> usize {
         self.max - self.taken.lock().unwrap_or_else(PoisonError::into_inner).total()
     }
 }
 
-/// One place, for as long as this is held.
+/// One slot of a [`Places`] pool. Dropping it frees the slot.
 #[derive(Debug)]
 pub struct Place<K: Ord + Clone> {
     places: Arc<Places<K>>,
@@ -42,7 +42,7 @@ pub struct Place<K: Ord + Clone> {
 }
 
 impl<K: Ord + Clone> Place<K> {
-    /// Whose it is.
+    /// The user who holds the slot.
     pub fn user(&self) -> &K {
         &self.user
     }

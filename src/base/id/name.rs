@@ -28,12 +28,12 @@ impl InvalidName {
     }
 }
 
-/// Whether a text has only what the names of people, hosts and processes may have.
+/// Whether a text has only the characters that the names of users, hosts and processes may have.
 pub fn is_word(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-')
 }
 
-/// Decodes a name without a copy of its text: a timeline has eighty names of hosts.
+/// Decodes a name without copying its text, because a timeline has eighty host names.
 struct Parser<T>(fn(&str) -> Result<T, InvalidName>);
 
 impl<T> de::Visitor<'_> for Parser<T> {
@@ -61,7 +61,7 @@ macro_rules! short_name {
                 std::str::from_utf8(&self.0[..end]).unwrap_or("?")
             }
 
-            /// The fixed form, for keys on disk.
+            /// The fixed-width form, for keys on disk.
             pub fn to_bytes(self) -> [u8; 16] {
                 self.0
             }
@@ -117,11 +117,11 @@ macro_rules! short_name {
 }
 
 short_name!(
-    /// A machine with one data folder, as the topology names it.
+    /// The name of a host in the topology. A host is a machine with one data folder.
     HostId, "a host name"
 );
 short_name!(
-    /// A process of the topology.
+    /// The id of a process in the topology.
     ProcessId, "a process id"
 );
 
@@ -175,7 +175,7 @@ macro_rules! checked_text {
 }
 
 checked_text!(
-    /// What a person is called, compared without case (see [`UserName::folded`]).
+    /// An account's name, compared case-insensitively (see [`UserName::folded`]).
     #[serde(try_from = "String")]
     UserName,
     "a name",
@@ -183,7 +183,7 @@ checked_text!(
     |text| !text.is_empty() && text.len() <= 32 && is_word(text)
 );
 checked_text!(
-    /// The idempotency key of one request of one person: a UUIDv7 unless the person chose it.
+    /// The idempotency key of an account's request: a UUIDv7, unless the caller chose it.
     #[serde(try_from = "String")]
     RequestId,
     "an id",
@@ -191,9 +191,9 @@ checked_text!(
     |text| !text.is_empty() && text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_graphic())
 );
 checked_text!(
-    /// What a person says: 1 to 1,000 characters. Line breaks are allowed, other control characters are not.
+    /// A user's text: 1 to 1,000 characters. Line breaks are allowed, other control characters are not.
     ///
-    /// Parsing counts code points. `compose`) counts as apps do, and so accepts longer texts.
+    /// Parsing counts code points. `compose` counts as apps do, and so accepts longer texts.
     #[serde(try_from = "StoredText")]
     PostText,
     "a text",
@@ -259,15 +259,15 @@ impl PostText {
 }
 
 impl UserName {
-    /// The name that somebody has registered who is shown as this: without the suffix of a contested name.
+    /// The registered name for a displayed one: it removes the suffix of a contested name.
     pub fn of_shown(shown: &str) -> Result<Self, InvalidName> {
         shown.split('~').next().unwrap_or_default().parse()
     }
 }
 
 impl Hashtag {
-    /// Whether a hashtag may hold this character: also the marks without which Thai, Hindi and others are not readable, and what
-    /// keeps Persian letters apart.
+    /// Whether a hashtag may contain this character. That includes the combining marks that Thai, Hindi and other
+    /// scripts need, and the non-joiner of Persian.
     pub fn may_hold(char: char) -> bool {
         spelling::is_word_char(char)
     }
@@ -285,16 +285,16 @@ impl Hashtag {
 }
 
 impl RequestId {
-    /// That of every trim: nobody asks for one again.
+    /// The id that all retention entries (trims) share, because none is ever retried.
     pub fn of_trim() -> Self {
         Self("trim".to_owned())
     }
 
-    /// How programs write a UUIDv7 as an id: as now, and as older ones, whose ids are in stores and still come from clients. The ids
-    /// of each form are in the order of time.
+    /// The encodings of a UUIDv7 as an id: the current one, and the hyphenated one of older programs, whose ids are in
+    /// stores and still come from clients. Within each encoding, ids sort by time.
     pub const FORMS: [fn(Uuid) -> Self; 2] = [Self::from, |uuid| Self(uuid.hyphenated().to_string())];
 
-    /// The UUIDv7 that this is; none if a person chose it.
+    /// The UUIDv7 that this id encodes; `None` if the caller chose another kind of id.
     pub fn uuid(&self) -> Option<Uuid> {
         // Every merge calls this, so it does not allocate.
         let uuid = if let Ok(digits) = <[u8; 26]>::try_from(self.0.as_bytes()) {
@@ -309,7 +309,7 @@ impl RequestId {
     }
 }
 
-/// Shorter than as usual, and still in the order of time.
+/// Encodes the UUID in base32hex, which is shorter than its usual form and still sorts by time.
 impl From<Uuid> for RequestId {
     fn from(uuid: Uuid) -> Self {
         Self(BASE32HEX_NOPAD.encode(uuid.as_bytes()).to_ascii_lowercase())
@@ -323,19 +323,19 @@ impl UserName {
     }
 }
 
-/// An Ed25519 public key: the identity of a person or a process.
+/// An Ed25519 public key: the identity of a user or a process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PublicKey(pub [u8; 32]);
 
-/// A person: the first 16 bytes of the BLAKE3 hash of the person's public key.
+/// An account's id: the first 16 bytes of the BLAKE3 hash of its public key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub struct UserId(pub [u8; 16]);
 
 impl UserId {
-    /// Who writes what no person asked for.
+    /// The author of entries that no user requested.
     pub const NOBODY: Self = Self([0; 16]);
 
-    /// The person whom this key proves.
+    /// The id of this key.
     pub fn of(key: &PublicKey) -> Self {
         let mut id = [0; 16];
         id.copy_from_slice(&blake3::hash(&key.0).as_bytes()[..16]);
@@ -350,7 +350,7 @@ fn hex(bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
     bytes.chunks(32).try_for_each(|bytes| f.write_str(HEXLOWER.encode_mut_str(bytes, &mut digits[..2 * bytes.len()])))
 }
 
-/// Reads so many bytes in hexadecimal.
+/// Parses exactly `BYTES` bytes from hexadecimal.
 fn unhex<const BYTES: usize>(text: &str, what: &'static str, rule: &'static str) -> Result<[u8; BYTES], InvalidName> {
     let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
     bytes.ok_or_else(|| InvalidName::new(what, rule, text))

@@ -1,4 +1,5 @@
-//! Version vectors. Each is a sorted list and no map: it has few origins, and is copied for every post of a timeline.
+//! Version vectors. Each is a sorted list rather than a map: it has few origins, and is copied for every post of a
+//! timeline.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,7 +9,9 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use super::entry::{EntryId, Origin, Seq};
 use crate::limits;
 
-/// Origin -> highest seq held without a gap (a version vector). An origin at zero is not kept.
+/// A set of log entries, which also serves as the cursor of a timeline or a stream.
+///
+/// It maps each origin to the highest sequence number that is included without a gap. Origins at zero are omitted.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize)]
 pub struct VersionVector(Vec<(Origin, Seq)>);
 
@@ -18,27 +21,27 @@ impl VersionVector {
         Self(Vec::new())
     }
 
-    /// What is held of `origin`.
+    /// The highest sequence number of `origin`; zero if the vector does not have that origin.
     pub fn get(&self, origin: Origin) -> Seq {
         self.place(origin).map_or(Seq::ZERO, |at| self.0[at].1)
     }
 
-    /// Where an origin stands, or else where it belongs.
+    /// The index of an origin, or else the index at which to insert it.
     fn place(&self, origin: Origin) -> Result<usize, usize> {
         self.0.binary_search_by_key(&origin, |(origin, _)| *origin)
     }
 
-    /// Whether this entry is among what is held.
+    /// Whether the vector includes this entry.
     pub fn holds(&self, entry: EntryId) -> bool {
         entry.seq <= self.get(entry.origin)
     }
 
-    /// Whether all of `other` is held.
+    /// Whether the vector includes every entry of `other`.
     pub fn covers(&self, other: &Self) -> bool {
         other.iter().all(|(origin, seq)| seq <= self.get(origin))
     }
 
-    /// Sets one origin, whichever way it moves.
+    /// Sets the sequence number of an origin, even to a lower one.
     pub fn set(&mut self, origin: Origin, seq: Seq) {
         match (self.place(origin), seq) {
             (Ok(at), Seq::ZERO) => _ = self.0.remove(at),
@@ -48,14 +51,14 @@ impl VersionVector {
         }
     }
 
-    /// Moves one origin forward; never back.
+    /// Raises the sequence number of an origin. A lower number is ignored.
     pub fn raise(&mut self, origin: Origin, seq: Seq) {
         if seq > self.get(origin) {
             self.set(origin, seq);
         }
     }
 
-    /// Moves every origin forward to `other`; never back.
+    /// Adds every entry of `other`: each origin gets the higher of the two sequence numbers.
     pub fn merge(&mut self, other: &Self) {
         // Not one by one: a peer may send very many.
         let mut new = Vec::new();
@@ -69,23 +72,23 @@ impl VersionVector {
         self.0.sort_unstable();
     }
 
-    /// What both hold.
+    /// The entries that both vectors include.
     #[must_use]
     pub fn common(&self, other: &Self) -> Self {
         self.iter().map(|(origin, seq)| (origin, seq.min(other.get(origin)))).collect()
     }
 
-    /// The origins held, in order.
+    /// The origins with their sequence numbers, sorted by origin.
     pub fn iter(&self) -> impl Iterator<Item = (Origin, Seq)> + '_ {
         self.0.iter().copied()
     }
 
-    /// How many origins are held.
+    /// The number of origins.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether nothing is held.
+    /// Whether the vector includes no entries.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -109,7 +112,7 @@ impl<'de> Deserialize<'de> for VersionVector {
     }
 }
 
-/// What is decoded may be in any order. Of an origin that is named twice, the last counts.
+/// The input may be in any order. If an origin appears twice, the last occurrence counts.
 impl From<Vec<(Origin, Seq)>> for VersionVector {
     fn from(mut pairs: Vec<(Origin, Seq)>) -> Self {
         if !pairs.is_sorted_by(|one, next| one.0 < next.0) {

@@ -25,17 +25,17 @@ pub enum Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AckLevel {
-    /// The host that took it.
+    /// Only the host that accepted the write.
     Host,
-    /// That host and another one.
+    /// The host that accepted the write, and one other.
     #[default]
     Peer,
-    /// All of them.
+    /// Every host.
     All,
 }
 
 impl AckLevel {
-    /// Copies that it asks for in a cluster of so many hosts.
+    /// The number of hosts that must hold a write at this level, in a cluster of `hosts` hosts.
     pub fn copies(self, hosts: u32) -> u32 {
         match self {
             Self::Host => 1,
@@ -58,7 +58,7 @@ pub struct ProcessSpec {
     pub addr: SocketAddr,
     /// Where it serves browsers and apps, if it does.
     pub http: Option<SocketAddr>,
-    /// Where it tells Prometheus and others how it is, if it does.
+    /// Where it serves metrics and health checks to Prometheus and others, if it does.
     pub metrics: Option<SocketAddr>,
 }
 
@@ -72,13 +72,13 @@ pub struct HostSpec {
 }
 
 impl HostSpec {
-    /// A host without workers only keeps a copy, as long as others serve.
+    /// A host without workers is only a replica, as long as other hosts serve.
     pub fn has_workers(&self) -> bool {
         self.processes.iter().any(|process| process.role == Role::Worker)
     }
 }
 
-/// A checked topology.
+/// A validated topology.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Topology {
     /// The cluster's name.
@@ -100,26 +100,27 @@ pub struct Topology {
     pub posts: PostsKept,
     /// How browsers and apps reach the cluster.
     pub web: Web,
-    /// Who may register: everybody if only this machine reaches the cluster, else who has an invite, unless the file says
-    /// otherwise.
+    /// Who may register. Unless the file sets it: everybody if only this machine can reach the cluster, and otherwise
+    /// users with an invite.
     pub registration: Registration,
-    /// What one person or address may use.
+    /// The quotas of each account and address.
     pub budgets: Budgets,
-    /// Who may read: chosen in the same way.
+    /// Who may read. The default is chosen in the same way.
     pub readers: Readers,
 }
 
-/// What one person or address may use, so that nobody fills the disks or pushes out the others. Each host counts for itself.
+/// The quotas of each account and address, so that nobody fills the disks or crowds out others. Each host counts
+/// separately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Budgets {
-    /// Bytes that a person may have stored in a day.
+    /// The bytes that an account may store in a day.
     pub bytes_per_day: u64,
     /// Names that may be registered from one address in an hour.
     pub registrations_per_hour: u64,
 }
 
 impl Default for Budgets {
-    /// Some 100,000 posts, and a class that begins together behind one address.
+    /// Enough for about 100,000 posts, and for a class that signs up together from one address.
     fn default() -> Self {
         Self { bytes_per_day: 64_000_000, registrations_per_hour: 300 }
     }
@@ -128,13 +129,13 @@ impl Default for Budgets {
 /// How browsers and apps reach the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Web {
-    /// How the outside calls the service; none: by the address of the process that is asked.
+    /// The public URL of the site; `None` uses the address of the process that receives the request.
     pub url: Option<String>,
     /// The files with the certificate and its key, relative to the topology file; none: plain HTTP.
     pub tls: Option<(PathBuf, PathBuf)>,
-    /// Whether a proxy stands before the service and names the address of each request's sender.
+    /// Whether the site is behind a proxy that reports each client's address.
     pub behind_proxy: bool,
-    /// Where people reach those who run the service.
+    /// The contact address of the site's operators.
     pub contact: Option<String>,
 }
 
@@ -154,7 +155,7 @@ pub enum Registration {
     /// Everybody.
     #[default]
     Open,
-    /// Who has an invite.
+    /// Users with an invite.
     Invite,
     /// Nobody.
     Closed,
@@ -166,7 +167,7 @@ pub enum Readers {
     /// Everybody.
     #[default]
     Everybody,
-    /// Who has a name.
+    /// Registered users.
     People,
 }
 
@@ -230,8 +231,8 @@ impl Topology {
         self.processes().find(|process| process.id == id)
     }
 
-    /// Whether this has another name for the host on which a process runs: that host is gone, and the process is in one that does
-    /// not run. It would begin empty. The process is known by its id or by its address, because ids often change with the name.
+    /// Whether this topology renames the host of a running process. The old host would disappear, and the new one would
+    /// start empty. The process is matched by its id or its address, because ids often change with the name.
     pub fn renames(
         &self,
         host: HostId,

@@ -1,8 +1,8 @@
 //! Messages between clients and processes.
 //!
-//! A client opens one bidirectional stream for its requests: `ClientFrame`s one way, `ServerFrame`s the other, any
-//! number under way at once, answered in any order. A live feed has a stream of its own: one `Follow` frame, then
-//! `FeedFrame`s back.
+//! A client opens one bidirectional stream for its requests: `ClientFrame`s one way, `ServerFrame`s the other. Any
+//! number of requests may be in flight, and responses arrive in any order. A live feed has a stream of its own: one
+//! `Follow` frame, then `FeedFrame`s back.
 //!
 //! There are two protocols. The messages of version 1 are positional and frozen. Those of version 2, at the end of each
 //! enum, carry model types with tagged fields, and are used if both sides know wire version 4. A request gets its
@@ -32,12 +32,12 @@ use gaggle_base::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, Requ
 use gaggle_base::limits;
 use gaggle_base::topology::{AckLevel, Role};
 
-/// What a feed tells, and to whom.
+/// A version 1 subscription.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Followed {
-    /// Who asks, if not the connection's own key (see [`Request::key`]).
+    /// The key to act with, if not the connection's own (see [`Request::key`]).
     pub key: Option<PublicKey>,
-    /// What.
+    /// What the feed delivers.
     pub list: LiveList,
 }
 
@@ -83,11 +83,11 @@ pub enum ClientFrame {
     Request(Request),
     /// The first and only frame of a feed's stream.
     Follow {
-        /// What the feed tells.
+        /// What the feed delivers.
         list: Followed,
         /// What the client has seen; the feed waits until the host holds it.
         token: SessionToken,
-        /// The feed begins after this.
+        /// The feed begins after this cursor.
         since: VersionVector,
     },
     /// The first and only frame of a version 2 stream.
@@ -122,48 +122,48 @@ impl ClientFrame {
     }
 }
 
-/// A request; answered by the `Response` with the same number.
+/// A request. Its `Response` has the same number.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
     /// Chosen by the client, unique on its connection.
     pub number: u64,
     /// What the client has seen.
     pub token: SessionToken,
-    /// Who asks, if not the connection's own key. Only a process of the cluster may say so: it is a front door, and has
-    /// seen what proves this key.
+    /// The key to act with, if not the connection's own. Only a process of the cluster may set it, as a gateway that
+    /// has authenticated the key.
     pub key: Option<PublicKey>,
-    /// What is asked.
+    /// The request itself.
     pub body: RequestBody,
 }
 
 /// What a client asks for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RequestBody {
-    /// Where do I go? Answered by every process; changes follow as `ServerFrame::Assigned`.
+    /// Requests a host assignment. Every process responds, and sends later changes as `ServerFrame::Assigned`.
     Assign,
-    /// How is the cluster?
+    /// Requests the cluster's status.
     Status,
     /// Move a process's duties and clients away.
     Drain {
-        /// Which; must be of the asked process's host.
+        /// The process, which must be on the same host as the one that receives the request.
         process: ProcessId,
     },
-    /// A write of the connection's person.
+    /// A version 1 write.
     Write {
         /// The idempotency key.
         id: RequestId,
-        /// What.
+        /// The write.
         op: WriteOp,
-        /// How many copies to wait for; the cluster's level if none.
+        /// How many replicas to wait for; the cluster's level if none.
         ack: Option<AckLevel>,
     },
-    /// A read.
+    /// A version 1 read.
     Ask(Question),
     /// A write that another cluster exported. For operators.
     Import {
         /// The idempotency key that it had there.
         id: RequestId,
-        /// What.
+        /// The write.
         op: WriteOp,
     },
     /// A version 2 write.
@@ -204,7 +204,7 @@ pub enum RequestBody {
 }
 
 impl RequestBody {
-    /// What clients ask to hear from a server at all: the shortest question.
+    /// The shortest query, which clients send to check that a server responds.
     pub const PROBE: Self = Self::Ask(Question::WhoAmI);
 
     /// The wire version that a connection needs for it.
@@ -301,23 +301,23 @@ pub enum ServerFrame {
     Hello {
         /// What the process understands.
         versions: Versions,
-        /// Who answers.
+        /// The responding process.
         process: ProcessId,
         /// Its host.
         host: HostId,
     },
-    /// The answer to the request with this number.
+    /// The response to the request with this number.
     Response {
         /// As in the request.
         number: u64,
-        /// What has been seen with this answer; merge it into the client's token.
+        /// The entries that this response reflects; merge them into the client's token.
         token: SessionToken,
-        /// What became of the request.
+        /// The response, or the error.
         result: Result<Response, Refusal>,
     },
-    /// To a connection that asked `Assign`: something changed.
+    /// A new assignment, for a connection that has sent `Assign`.
     Assigned(Assignment),
-    /// To every connection: whether this process serves has changed. Ask here, or not any more.
+    /// Sent to every connection when this process starts or stops being the primary.
     Serving {
         /// Whether this process is its host's primary.
         serving: bool,
@@ -326,21 +326,21 @@ pub enum ServerFrame {
     },
 }
 
-/// What became of a request that was not refused.
+/// The response to a request that was not rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
     /// To `Assign`.
     Assigned(Assignment),
     /// To `Status`.
     Status(Box<ClusterStatus>),
-    /// To `Drain`: it is under way.
+    /// To `Drain`: the drain has started.
     Draining,
     /// To `Write`.
     Written(Written),
     /// To `Ask`.
     Answer(Answer),
-    /// The token names entries that no host in reach holds. The client takes them out of its token, asks again, and offers
-    /// its own lost writes again.
+    /// The token names entries that no reachable host holds. The client removes them from its token, repeats the
+    /// request, and resends its own lost writes.
     Missing {
         /// What is missing: origin, and the first and last seq.
         gaps: Vec<(EntryId, EntryId)>,
@@ -361,43 +361,43 @@ impl Response {
     }
 }
 
-/// A write that was acknowledged.
+/// The acknowledgement of a write.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Written {
-    /// The entry.
+    /// The stored entry: its id, its timestamp and its account.
     pub accepted: Accepted,
-    /// How many hosts are known to hold it durably.
+    /// The number of hosts that are known to hold it durably.
     pub copies: u32,
-    /// What was asked for.
+    /// The requested acknowledgement level.
     pub ack: AckLevel,
-    /// The host that answered.
+    /// The host that responded.
     pub host: HostId,
 }
 
 impl Written {
-    /// Whether fewer hosts have it than were asked for, in a cluster of so many.
+    /// Whether fewer hosts hold the write than were requested, in a cluster of `hosts` hosts.
     pub fn lacks_copies(&self, hosts: u32) -> bool {
         self.copies < self.ack.copies(hosts)
     }
 }
 
-/// Where a client is to go.
+/// The hosts that a client should connect to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assignment {
-    /// Who directs, to be asked first next time.
+    /// The director, which the client should contact first next time.
     pub director: Option<ProcessId>,
-    /// Hosts in the order in which to try them: the least loaded that serves first.
+    /// The hosts in the order in which to try them, starting with the least loaded one that has a primary.
     pub hosts: Vec<AssignedHost>,
 }
 
 /// One host of an assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssignedHost {
-    /// Which.
+    /// The host.
     pub host: HostId,
     /// Its primary, if one is known.
     pub serving: Option<ProcessId>,
-    /// The primary's epoch: a newer one is to be believed.
+    /// The primary's epoch. Information with a newer epoch takes precedence.
     pub epoch: Epoch,
     /// Whether it is up and ready for clients.
     pub ready: bool,
@@ -408,9 +408,9 @@ pub struct AssignedHost {
 /// One process of an assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssignedProcess {
-    /// Which.
+    /// The process's id.
     pub id: ProcessId,
-    /// Where.
+    /// Its address.
     pub addr: SocketAddr,
 }
 
@@ -423,7 +423,7 @@ pub enum FeedFrame {
         items: Vec<FeedItem>,
         /// Resume from here.
         cursor: VersionVector,
-        /// What has been seen with it.
+        /// The entries that this frame reflects.
         token: SessionToken,
     },
     /// The feed ends; resume elsewhere.
@@ -435,7 +435,7 @@ pub enum FeedFrame {
         events: Vec<StreamEvent>,
         /// Resume from here.
         cursor: VersionVector,
-        /// What has been seen with it.
+        /// The entries that this frame reflects.
         token: SessionToken,
     },
 }
@@ -452,12 +452,12 @@ impl FeedFrame {
     }
 }
 
-/// The whole cluster as one process knows it.
+/// The status of the whole cluster, as one process knows it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterStatus {
     /// The cluster's name.
     pub cluster: String,
-    /// What is wrong, each in a line; empty when nothing is.
+    /// A one-line description of each current problem; empty if there is none.
     pub alarms: Vec<String>,
     /// Every host of the topology.
     pub hosts: Vec<HostStatus>,
@@ -466,43 +466,43 @@ pub struct ClusterStatus {
 /// One host's status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostStatus {
-    /// Which.
+    /// The host's name.
     pub name: HostId,
-    /// Whether it is heard of.
+    /// Whether heartbeats arrive from it.
     pub up: bool,
     /// Its primary.
     pub serving: Option<ProcessId>,
     /// Its relay.
     pub relaying: Option<ProcessId>,
-    /// The director, if it is of this host.
+    /// The director, if it runs on this host.
     pub directing: Option<ProcessId>,
     /// The primary's epoch.
     pub epoch: Epoch,
-    /// Clients logged in.
+    /// The number of logged-in clients.
     pub sessions: u32,
-    /// What it holds.
+    /// The entries that it holds.
     pub vector: VersionVector,
-    /// The digest at that vector.
+    /// The digest of its data at `vector`. Hosts with the same entries have the same digest.
     pub digest: Digest,
-    /// Entries that it ever applied.
+    /// The number of entries that it has ever applied.
     pub entries: u64,
-    /// Entries that others hold and it lacks.
+    /// The number of entries that other hosts hold and it does not.
     pub lag: u64,
-    /// Bytes of its store.
+    /// The size of its store, in bytes.
     pub disk_bytes: u64,
-    /// What it reports of itself; none before its first report.
+    /// Its latest report; `None` before the first one.
     pub report: Option<HostReport>,
     /// Its processes.
     pub processes: Vec<ProcessStatus>,
 }
 
 impl HostStatus {
-    /// How it is. Nothing is known if it has not reported lately: an old report has an empty health.
+    /// The host's health; `None` if it has not reported recently, because an old report's health is empty.
     pub fn health(&self) -> Option<&HostHealth> {
         self.report.as_ref().map(|report| &report.health).filter(|health| **health != HostHealth::default())
     }
 
-    /// Whether it lacks more than it holds, as after its disk was lost.
+    /// Whether it is missing more entries than it holds, as after the loss of its disk. A small lag never counts.
     pub fn lacks_most(&self) -> bool {
         self.lag > self.entries.max(limits::FEW_ENTRIES)
     }
@@ -511,15 +511,15 @@ impl HostStatus {
 /// One process's status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessStatus {
-    /// Which.
+    /// The process's id in the topology.
     pub id: ProcessId,
-    /// What it is meant for.
+    /// Its role in the topology.
     pub role: Role,
-    /// Where; only operators are told.
+    /// Its UDP address. Only operators receive it.
     pub addr: Option<SocketAddr>,
-    /// How it is.
+    /// Its state.
     pub life: Life,
-    /// Its operating system's number; 0 if unknown. Only operators are told.
+    /// Its pid; 0 if unknown. Only operators receive it.
     pub pid: u32,
     /// The duties that it holds.
     pub duties: Vec<Duty>,

@@ -5,60 +5,60 @@ use serde::{Deserialize, Serialize};
 use gaggle_base::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 
-/// What a process may be elected for.
+/// A task for which a process can be elected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Duty {
-    /// Tell clients where to go.
+    /// The director assigns clients to hosts.
     Direct,
-    /// Be the host's primary: take writes.
+    /// The primary accepts its host's writes.
     Serve,
-    /// Move the host's log to others.
+    /// The relay replicates its host's log to other hosts.
     Relay,
 }
 
-/// What a neighbour is known to be.
+/// The last known state of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Life {
-    /// It runs.
+    /// It is running.
     Up,
-    /// It was stopped (SIGSTOP) and may go on.
+    /// It was suspended (SIGSTOP), and may resume.
     Stopped,
-    /// It died.
+    /// It has died.
     Dead,
-    /// It said goodbye, and is not to be restarted.
+    /// It announced its shutdown, and must not be restarted.
     Left,
 }
 
 /// One process in its host's status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessRecord {
-    /// Which.
+    /// The process's id in the topology.
     pub id: ProcessId,
-    /// How it is.
+    /// Its state.
     pub life: Life,
-    /// Its operating system's number; 0 if unknown.
+    /// Its pid; 0 if unknown.
     pub pid: u32,
 }
 
-/// Whether a primary can do for clients what they ask.
+/// Whether a primary can serve clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Fitness {
-    /// It can.
+    /// It can serve all requests.
     Ready,
-    /// It lacks entries that other hosts have, and is fetching them.
+    /// It is fetching entries that other hosts have.
     CatchingUp,
-    /// It takes no posts, because its disk has no room.
+    /// It accepts no posts, because its disk is full.
     DiskFull,
 }
 
 /// The status of a host, as its relay composes it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostRecord {
-    /// Which host.
+    /// The host.
     pub host: HostId,
-    /// A newer record of a host replaces an older one.
+    /// The record's timestamp. A newer record of a host replaces an older one.
     pub version: Hlc,
     /// The author's wall clock, to compare clocks.
     pub wall: Wall,
@@ -66,21 +66,21 @@ pub struct HostRecord {
     pub serving: Option<ProcessId>,
     /// The relay.
     pub relaying: Option<ProcessId>,
-    /// The director, if it is of this host.
+    /// The director, if it runs on this host.
     pub directing: Option<ProcessId>,
     /// The primary's epoch.
     pub epoch: Epoch,
     /// Whether clients may be sent to the primary.
     pub fitness: Fitness,
-    /// Clients logged in.
+    /// The number of logged-in clients.
     pub sessions: u32,
     /// What the host holds durably.
     pub vector: VersionVector,
     /// The digest at that vector.
     pub digest: Digest,
-    /// Entries that it ever applied.
+    /// The number of entries that it has ever applied.
     pub entries: u64,
-    /// Bytes of its store.
+    /// The size of its store, in bytes.
     pub disk_bytes: u64,
     /// A hash of the topology file that the author has read.
     pub topology: u32,
@@ -88,22 +88,22 @@ pub struct HostRecord {
     pub processes: Vec<ProcessRecord>,
 }
 
-/// What a primary tells its siblings of itself.
+/// The status that a primary reports to the other processes of its host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PrimaryStatus {
     /// Its epoch.
     pub epoch: Epoch,
     /// Whether clients may be sent to it.
     pub fitness: Fitness,
-    /// Clients logged in.
+    /// The number of logged-in clients.
     pub sessions: u32,
     /// What it holds durably.
     pub vector: VersionVector,
     /// The digest at that vector.
     pub digest: Digest,
-    /// Entries that its host ever applied.
+    /// The number of entries that its host has ever applied.
     pub entries: u64,
-    /// Bytes of its store.
+    /// The size of its store, in bytes.
     pub disk_bytes: u64,
 }
 
@@ -112,7 +112,7 @@ pub struct PrimaryStatus {
 pub struct HostView {
     /// The newest record.
     pub record: HostRecord,
-    /// Whether its relay is heard of.
+    /// Whether heartbeats arrive from its relay.
     pub up: bool,
 }
 
@@ -132,7 +132,7 @@ impl HostView {
 /// One heartbeat.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
-    /// Drawn at random when the sender started, so that a restart is seen.
+    /// Chosen at random when the sender started, so that a restart is detected.
     pub boot_id: u64,
     /// The sender's clock.
     pub hlc: Hlc,
@@ -140,13 +140,13 @@ pub struct Heartbeat {
     pub duties: Vec<Duty>,
     /// The sender's epoch, if it serves; the newest that it knows, otherwise.
     pub epoch: Epoch,
-    /// The sender knows that its host has not been down since it was settled which incarnation goes on.
+    /// Whether the sender knows that its host has been up ever since the incarnation to continue was decided.
     pub incarnation_settled: bool,
-    /// Inside a host, from the primary.
+    /// The primary's status. Only the primary sends it, and only within its host.
     pub primary: Option<PrimaryStatus>,
-    /// Counts those to other hosts' relays, so that a lost one is missed. 0 in others.
+    /// The sequence number of a heartbeat to another host's relay, which reveals losses; 0 in other heartbeats.
     pub number: u64,
-    /// From a relay: to other relays its own host's record; to its siblings its view of one host in turn.
+    /// Set by a relay. Other relays get its own host's record, and its siblings get its view of each host in turn.
     pub view: Option<HostView>,
 }
 

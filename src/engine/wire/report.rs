@@ -1,7 +1,7 @@
-//! What a host's primary tells of its host every second, beside the heartbeats, which have no room for more.
+//! The report that a host's primary sends every second. It is separate from heartbeats, which have no free space.
 //!
-//! A report reaches `gaggle status` as it is: a new column is a field here, and the place in [`crate::core`] that fills it. After the
-//! first release, it needs a message of its own, too (`docs/reference/compatibility.md`).
+//! `gaggle status` receives reports unchanged: a new column needs a field here, and code in [`crate::core`] that fills
+//! it. Since the first release it also needs a new message (`docs/reference/compatibility.md`).
 
 use serde::{Deserialize, Serialize};
 
@@ -13,78 +13,78 @@ use gaggle_base::time::Hlc;
 pub struct Difference {
     /// The last entry of the block whose digests differ.
     pub upto: EntryId,
-    /// The host that holds other entries there than the reporting one. If it is the same, its data is damaged.
+    /// The host whose entries differ from the reporting host's. If both are the same host, its data is damaged.
     pub with: HostId,
 }
 
-/// Whether a host's disk has room.
+/// Whether a host's disk has free space.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DiskSpace {
-    /// It has.
+    /// There is enough free space.
     #[default]
     Enough,
-    /// Not for long.
+    /// The disk will be full soon.
     Low,
-    /// It has none, or had none a moment ago.
+    /// The disk is full, or was a moment ago.
     Full,
 }
 
-/// How a host hears another one.
+/// What a host measures of the network link from another host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeardHost {
-    /// The other one.
+    /// The other host.
     pub host: HostId,
-    /// Its clock less that of the host that hears it, in microseconds, as if packets took no time.
+    /// Its clock minus that of the measuring host, in microseconds, as if packets had no delay.
     pub clock_us: i64,
-    /// Packets of a hundred that do not arrive from there. 0 if they are too few to matter, and 100 if nothing arrives.
+    /// The percentage of its packets that are lost: 0 if the loss is negligible, and 100 if nothing arrives.
     pub lost_percent: u8,
 }
 
 impl HeardHost {
-    /// One of which nothing is heard. Nobody can tell from here whether it is down.
+    /// A host from which nothing arrives. Either the host or the network link may be down.
     pub(crate) fn silent(host: HostId) -> Self {
         Self { host, clock_us: 0, lost_percent: 100 }
     }
 
-    /// Whether nothing is heard of it.
+    /// Whether nothing arrives from the host.
     #[doc(hidden)]
     pub fn is_silent(&self) -> bool {
         self.lost_percent == 100
     }
 }
 
-/// How a host is, by its own measure.
+/// A host's health, as the host itself measures it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostHealth {
-    /// Bytes that are free on its disk.
+    /// The free space on its disk, in bytes.
     pub disk_free: u64,
-    /// Whether that is enough.
+    /// Whether the free space is enough.
     pub disk: DiskSpace,
-    /// What a commit takes, in microseconds: the median of the last ones. 0 if nothing was written lately.
+    /// The median duration of recent commits, in microseconds; 0 if nothing was written recently.
     pub commit_us: u64,
-    /// Whether that is too much.
+    /// Whether commits are too slow.
     pub is_slow: bool,
-    /// Entries that other hosts hold, and that it has not got for some seconds.
+    /// The number of entries that other hosts hold, and that this host has been missing for several seconds.
     pub missing: u64,
     /// Processes that take no duties because they were drained.
     pub drained: Vec<ProcessId>,
-    /// How its relay hears the other hosts.
+    /// The clock offset and packet loss that its relay measures for each other host.
     pub heard: Vec<HeardHost>,
 }
 
-/// One host's report.
+/// What a host reports about itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostReport {
-    /// Which host.
+    /// The reporting host.
     pub host: HostId,
-    /// A newer report of a host replaces an older one.
+    /// The report's timestamp. A newer report of a host replaces an older one.
     pub at: Hlc,
-    /// The newest wire version that every process of the host has said it understands.
+    /// The newest wire version that every process of the host supports.
     pub wire: u16,
-    /// Posts of an earlier time are not kept.
+    /// The retention cutoff: earlier posts are not kept.
     pub trimmed_before: Hlc,
-    /// Where its log differs from others'.
+    /// Where its log differs from those of other hosts.
     pub differing: Vec<Difference>,
-    /// How it is.
+    /// Its health.
     pub health: HostHealth,
 }

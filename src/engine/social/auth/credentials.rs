@@ -16,7 +16,7 @@ use gaggle_base::time::Wall;
 /// to its scopes, while a device may do everything.
 pub const GRANT: &str = "grant ";
 
-/// The key of an access token. Nobody can prove it, so only a gateway that has seen the token acts with it.
+/// The key that represents an access token. It has no private key, so only a gateway that saw the token can use it.
 pub fn token_key(token: &str) -> PublicKey {
     PublicKey(blake3::derive_key("gaggle access token", token.as_bytes()))
 }
@@ -106,12 +106,12 @@ impl Operation {
         Self::set(Collection::DeviceName, RecordKey::Id(key), Value::Text(name))
     }
 
-    /// Adds the caller's key to an account, by a code.
+    /// Adds the caller's key to an account, using a code.
     pub fn add_device(name: impl Into<String>, code: PostText) -> Self {
         Self::set_account(Collection::Device, name, Value::Text(code))
     }
 
-    /// Adds the caller's key to an account, by the stretched password.
+    /// Adds the caller's key to an account, using the stretched password.
     pub fn add_device_by_password(name: impl Into<String>, code: PostText) -> Self {
         Self::set_account(Collection::Password, name, Value::Text(code))
     }
@@ -170,8 +170,8 @@ impl Operation {
         Self::invite(&recovery_text(user, code), until)
     }
 
-    /// Cancels an unused invite; with a user, a recovery invite. A used recovery invite is rejected only if this request
-    /// has the id of the one that used the code.
+    /// Cancels an unused invite or, if an account is given, its recovery invite. A used recovery invite is rejected
+    /// only if this request has the id of the one that used the code.
     pub fn end_invite(user: Option<UserId>, text: &str) -> Self {
         let text = user.map_or_else(|| text.to_owned(), |user| recovery_text(user, text));
         Self::set(Collection::Invite, RecordKey::Id(invite_key(&text)), Value::Off)

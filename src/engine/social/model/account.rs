@@ -80,7 +80,7 @@ pub struct Profile {
     /// Whether new followers need its approval.
     #[n(10)]
     pub locked: bool,
-    /// The visibility of posts that name none. Only in the viewer's own profile, and only if it was set.
+    /// The default visibility of new posts. Only in the viewer's own profile, and only if it was set.
     #[n(11)]
     pub default_visibility: Option<Visibility>,
     /// The number of pending follow requests. Zero except in the viewer's own profile.
@@ -130,7 +130,7 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// When it was registered. Unlike the time in `since`, this is right after a host's clock was ahead.
+    /// When it was registered. Unlike the time in `since`, this is correct even if a host's clock was ahead.
     pub fn created_at(&self) -> Wall {
         self.date.unwrap_or(self.since.wall())
     }

@@ -127,7 +127,7 @@ impl Operation {
         Self::set_account(Collection::FollowApproval, name, Value::On)
     }
 
-    /// Sets the visibility of posts that name none.
+    /// Sets the default visibility of the caller's new posts.
     pub fn set_default_visibility(visibility: Visibility) -> Self {
         Self::set_own(Collection::PostingDefaults, Value::of(&PostingDefaults { visibility: Some(visibility) }))
     }
@@ -142,7 +142,7 @@ impl Operation {
         Self::set(Collection::ConversationRemoved, RecordKey::Id(conversation.0), Value::of(&Marker { upto }))
     }
 
-    /// The replicas that its acknowledgement waits for, if the client or the topology asks for `requested`.
+    /// The acknowledgement level that applies to this write if the client or the topology requests `requested`.
     ///
     /// A registration waits for every reachable host, so that only a partition can give a name to two accounts.
     pub fn ack_level(&self, requested: AckLevel) -> AckLevel {

@@ -237,7 +237,7 @@ pub struct RequestDecision {
     pub accepted: bool,
 }
 
-/// A read of these settings that needs more than the caller's own records.
+/// A read of personal settings, such as lists, that needs more than the caller's own records.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]

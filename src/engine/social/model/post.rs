@@ -359,7 +359,7 @@ pub struct Revision {
     pub change: Change,
 }
 
-/// What a revision changes. The audience is not among it.
+/// What a revision changes. The audience never changes.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]

@@ -166,7 +166,7 @@ pub struct PostsQuery {
     /// The timeline.
     #[n(0)]
     pub of: Timeline,
-    /// The most posts to return.
+    /// The maximum number of posts to return.
     #[n(1)]
     pub limit: u32,
     /// Return the first posts after this cursor instead of the newest.
@@ -192,13 +192,13 @@ impl PostsQuery {
 #[cbor(map)]
 #[non_exhaustive]
 pub enum Related {
-    /// The accounts about which this account, or the viewer, has a toggle on: whom it follows or mutes.
+    /// The accounts about which this account (the viewer for `None`) has a record in the collection, such as a follow.
     #[n(0)]
     Of(#[n(0)] Option<String>, #[n(1)] Collection),
-    /// The accounts that have a toggle on about this account: its followers.
+    /// The accounts that have a record in the collection about this account, such as its followers.
     #[n(1)]
     To(#[n(0)] String, #[n(1)] Collection),
-    /// The accounts that have a toggle on about this post: who liked or boosted it.
+    /// The accounts that have a record in the collection about this post, such as those that liked or boosted it.
     #[n(2)]
     ToPost(#[n(0)] PostId, #[n(1)] Collection),
     /// The accounts whose follow requests the viewer has not decided.
@@ -223,7 +223,7 @@ pub struct TimeRange {
     /// Whether the page holds the oldest items of the range instead of the newest.
     #[n(2)]
     pub from_oldest: bool,
-    /// The most items to return.
+    /// The maximum number of items to return.
     #[n(3)]
     pub limit: u32,
     /// In a list of related accounts: also the accounts below this id that have the timestamp `before`. An unlock approves
@@ -335,7 +335,7 @@ pub enum AdminQuery {
     ReportsAt(#[n(0)] ReportFilter, #[n(1)] TimeRange, #[n(2)] Wall),
 }
 
-/// A read request.
+/// A read request. "As a value" means that the response is a `QueryResponse::Value`, which `Value::get` decodes.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]
@@ -384,7 +384,7 @@ pub enum Query {
         /// Return only earlier ones.
         #[n(1)]
         before: Option<Timestamp>,
-        /// The most to return.
+        /// The maximum number to return.
         #[n(2)]
         limit: u32,
     },
@@ -401,7 +401,7 @@ pub enum Query {
         /// Return only accounts with a lower id.
         #[n(1)]
         before: Option<UserId>,
-        /// The most to return.
+        /// The maximum number to return.
         #[n(2)]
         limit: u32,
     },
@@ -433,7 +433,7 @@ pub enum Query {
         /// Return only those whose last message is earlier.
         #[n(0)]
         before: Option<Hlc>,
-        /// The most to return.
+        /// The maximum number to return.
         #[n(1)]
         limit: u32,
     },
@@ -469,7 +469,7 @@ pub enum Query {
         /// The number of accounts to skip.
         #[n(1)]
         offset: u32,
-        /// The most to return.
+        /// The maximum number to return.
         #[n(2)]
         limit: u32,
     },
@@ -486,11 +486,11 @@ pub enum Query {
         /// The number of items to skip.
         #[n(2)]
         offset: u32,
-        /// The most to return.
+        /// The maximum number to return.
         #[n(3)]
         limit: u32,
     },
-    /// At most so many accounts that the caller might follow.
+    /// Up to this many accounts that the caller might want to follow.
     #[n(51)]
     Suggestions(#[n(0)] u32),
     /// The activity of the twelve weeks up to a time.

@@ -1,4 +1,4 @@
-//! Who may quote a post, and what became of a quoted one.
+//! Who may quote a post, and the state of a quoted one.
 
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ pub enum QuotePolicy {
     Nobody,
 }
 
-/// What a viewer gets of a quoted post. The names are those of Mastodon's API.
+/// Whether the viewer can see a quoted post, or why not. The names are those of Mastodon's API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
 #[cbor(index_only)]
 #[serde(rename_all = "snake_case")]

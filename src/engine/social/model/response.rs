@@ -45,7 +45,7 @@ pub struct PostView {
     /// Continues the timeline after this post.
     #[n(5)]
     pub cursor: VersionVector,
-    /// Everything else.
+    /// The post's metadata.
     #[n(6)]
     pub details: PostDetails,
 }
@@ -108,7 +108,7 @@ pub struct PostDetails {
     #[n(20)]
     #[doc(hidden)]
     pub syntax: Option<Syntax>,
-    /// In a thread that lacks the post's parent, because that is deleted or hidden: the nearest ancestor that it has.
+    /// In a thread from which the post's parent is missing (deleted or hidden): the nearest ancestor in the thread.
     #[n(21)]
     pub nearest_ancestor: Option<PostId>,
     /// Its poll.
@@ -179,7 +179,7 @@ impl PostDetails {
 }
 
 impl PostView {
-    /// When the post was written. Unlike the time in its timestamp, this is right after a host's clock was ahead.
+    /// When the post was written. Unlike the time in its timestamp, this is correct even if a host's clock was ahead.
     pub fn created_at(&self) -> Wall {
         self.details.dates.as_ref().and_then(|dates| dates.created).unwrap_or(self.details.created.wall())
     }
@@ -289,7 +289,7 @@ pub struct Notification {
 }
 
 impl Notification {
-    /// When it happened. Unlike the time in its timestamp, this is right after a host's clock was ahead.
+    /// When it happened. Unlike the time in its timestamp, this is correct even if a host's clock was ahead.
     pub fn created_at(&self) -> Wall {
         self.date.unwrap_or(self.timestamp.hlc.wall())
     }
@@ -444,7 +444,7 @@ pub enum QueryResponse {
     #[n(1)]
     #[non_exhaustive]
     Names {
-        /// The names, sorted without case.
+        /// The names, sorted case-insensitively.
         #[n(0)]
         names: Vec<String>,
         /// The `after` of the next page, if there is one.

@@ -92,20 +92,20 @@ impl From<Option<String>> for PostList {
 pub enum Question {
     /// The caller's name and first key.
     WhoAmI,
-    /// LIST, one part at a time, in pages.
+    /// One page of names: one part of the LIST command.
     List {
-        /// Which part.
+        /// Which names.
         part: ListPart,
-        /// Names after this one (folded); empty at first.
+        /// The page starts after this lowercase name; empty for the first page.
         after: String,
     },
     /// A timeline: the newest `limit` posts, or the first `limit` after a cursor.
     Timeline {
-        /// Which posts.
+        /// The timeline.
         of: PostList,
-        /// At most so many (the response may hold fewer, and says so).
+        /// The maximum number of posts. A response that is cut short sets `more`.
         limit: u32,
-        /// Only what came after this cursor.
+        /// Return only posts after this cursor.
         since: Option<VersionVector>,
         /// Only posts before this timestamp, to page back through a long list.
         before: Option<Timestamp>,
@@ -120,16 +120,16 @@ pub enum Question {
     People {
         /// The text.
         text: String,
-        /// Names after this one; empty at first.
+        /// The page starts after this name; empty for the first page.
         after: String,
     },
     /// The caller's notifications, the newest first.
     Notifications {
-        /// Whether those count that were read.
+        /// Whether to include those that were marked as read.
         read: ReadOnes,
-        /// Only earlier ones.
+        /// Return only those before this timestamp.
         before: Option<Timestamp>,
-        /// At most so many.
+        /// The maximum number to return.
         limit: u32,
     },
     /// The profiles of these accounts. Unknown names are omitted.
@@ -138,9 +138,9 @@ pub enum Question {
     Related {
         /// Which accounts.
         people: Related,
-        /// Only those with a lower id.
+        /// Return only accounts with a lower id.
         before: Option<UserId>,
-        /// At most so many.
+        /// The maximum number to return.
         limit: u32,
     },
     /// The caller's relationships with these accounts.
@@ -155,18 +155,18 @@ pub enum Question {
     FollowedTags,
     /// The numbers of accounts and posts.
     Totals,
-    /// Everything that came after a cursor. For operators.
+    /// The entries after a cursor. Only for operators.
     Export(ExportCursor),
 }
 
 /// A list of accounts, by their relation to an account or a post.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Related {
-    /// The accounts about which this account, or the caller, has a toggle on.
+    /// The accounts about which this account (the caller for `None`) has this kind of record, such as a follow.
     Of(Option<String>, Setting),
-    /// The accounts that have a toggle on about this account.
+    /// The accounts that have this kind of record about the named account, such as its followers.
     To(String, Setting),
-    /// The accounts that have a toggle on about this post.
+    /// The accounts that have this kind of record about a post, such as those that liked or boosted it.
     ToPost(PostId, Setting),
 }
 
@@ -186,39 +186,39 @@ pub struct Relation {
     pub blocked: bool,
 }
 
-/// A post as it is shown.
+/// A post, or a boost of one, as the caller sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShownPost {
-    /// The idempotency key it was made with.
+    /// The idempotency key of the request that created the post.
     pub id: RequestId,
-    /// Who made it, as the name is shown (with a suffix if it is contested).
+    /// The author's name, with a suffix if another account claimed it first.
     pub author: String,
-    /// Its place in the total order; its time.
+    /// Its time, and its position in the total order of entries.
     pub timestamp: Timestamp,
-    /// Its place in its origin's log.
+    /// Its position in the log of its origin.
     pub seq: Seq,
-    /// What it says.
+    /// The text.
     pub text: String,
-    /// `--since` this cursor gives what came after this post.
+    /// The cursor after this post. Pass it as `since` to read what came later.
     pub cursor: VersionVector,
-    /// What else is known about it.
+    /// The post's metadata.
     pub details: PostDetails,
 }
 
-/// What belongs to a post besides its text.
+/// The metadata of a post.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct PostDetails {
-    /// Who made it.
+    /// The author's account id.
     pub user: UserId,
-    /// When it was made.
+    /// When the post was created.
     pub made: Hlc,
-    /// When its author last changed the text; none if it is as written.
+    /// When its text was last edited; `None` if it never was.
     pub edited: Option<Hlc>,
     /// The post that it replies to.
     pub reply_to: Option<PostId>,
-    /// When that was made, if it is still there.
+    /// When that post was created, if it still exists.
     pub reply_to_made: Option<Hlc>,
-    /// Who boosted it. `timestamp` and `seq` are then those of the boost.
+    /// The name of the account that boosted it. The post's `timestamp` and `seq` are then those of the boost.
     pub boosted_by: Option<String>,
     /// How many accounts like it.
     pub likes: u32,
@@ -226,7 +226,7 @@ pub struct PostDetails {
     pub boosts: u32,
     /// How many posts reply to it.
     pub replies: u32,
-    /// What the reader has done with it.
+    /// The caller's toggles that are on for this post, such as a like or a boost.
     pub mine: Vec<Setting>,
     /// Its display options.
     pub presentation: Option<Box<Presentation>>,
@@ -243,7 +243,7 @@ impl ShownPost {
         self.details.presentation.as_ref()?.warning.as_ref().map(PostText::as_str)
     }
 
-    /// What everybody may be shown of it at once: the warning, or else the text.
+    /// What may be shown before the reader expands the post: the content warning, or else the text.
     pub fn headline(&self) -> &str {
         self.warning().unwrap_or(&self.text)
     }
@@ -254,11 +254,11 @@ impl ShownPost {
 pub struct Notification {
     /// What happened.
     pub kind: NotificationKind,
-    /// Who did it.
+    /// The name of the account that did it.
     pub by: String,
-    /// When.
+    /// When it happened.
     pub timestamp: Timestamp,
-    /// The post that does it, or that it is about.
+    /// The mention or reply, or the post that was liked or boosted.
     pub post: Option<ShownPost>,
 }
 
@@ -272,46 +272,47 @@ pub enum NotificationKind {
     Reply,
     /// An account follows the caller.
     Join,
-    /// Somebody likes a post of the caller.
+    /// An account liked one of the caller's posts.
     Like,
-    /// Somebody boosted a post of the caller.
+    /// An account boosted one of the caller's posts.
     Boost,
 }
 
-/// What a stream delivers. Each has the cursor from which a feed of the same list goes on after it, at any host.
+/// An event of a version 1 stream. Each has a cursor, from which a stream of the same list can resume at any host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FeedItem {
-    /// A post that is new in the list: just made, or boosted.
+    /// A new post or boost in the timeline.
     Post(ShownPost),
-    /// A post of the list whose text was changed.
+    /// A post in the timeline was edited.
     Edited(ShownPost),
-    /// A post that the feed may have delivered was deleted.
+    /// A post that the stream may have delivered was deleted.
     Deleted {
         /// The post.
         post: PostId,
-        /// When it was made.
+        /// When it was created.
         made: Hlc,
-        /// The cursor after this.
+        /// The cursor after this event.
         cursor: VersionVector,
     },
-    /// What the feed may have delivered with this timestamp is gone: a boost that was undone, or the second entry of a post that was deleted.
+    /// Remove the item with this timestamp, if the stream delivered it: a boost was undone, or a deleted post had a
+    /// second entry.
     Gone {
         /// The timestamp.
         made: Hlc,
-        /// The cursor after this.
+        /// The cursor after this event.
         cursor: VersionVector,
     },
-    /// Something new that concerns the feed's reader.
+    /// The caller has a new notification.
     Notification {
         /// The notification.
         notification: Notification,
-        /// The cursor after this.
+        /// The cursor after this event.
         cursor: VersionVector,
     },
 }
 
 impl FeedItem {
-    /// The feed goes on after this item from here.
+    /// The cursor from which a stream resumes after this event.
     pub fn cursor(&self) -> &VersionVector {
         match self {
             Self::Post(post) | Self::Edited(post) => &post.cursor,
@@ -319,7 +320,7 @@ impl FeedItem {
         }
     }
 
-    /// The post, if it is new in the list.
+    /// The post, if it is new in the timeline.
     pub fn into_post(self) -> Option<ShownPost> {
         match self {
             Self::Post(post) => Some(post),
@@ -333,91 +334,92 @@ impl FeedItem {
 pub enum Answer {
     /// The caller's account.
     WhoAmI {
-        /// The name as it is shown.
+        /// The name, with a suffix if another account claimed it first.
         name: String,
         /// The name as it was registered.
         registered: UserName,
-        /// The key.
+        /// The account's first key.
         key: PublicKey,
     },
-    /// One page of one part of LIST, sorted without case.
+    /// One page of names, sorted case-insensitively.
     Names {
-        /// The names as they are shown.
+        /// The names, each with its suffix if it has one.
         names: Vec<String>,
-        /// Ask again with this `after` for more; none when this is all.
+        /// The `after` of the next page; `None` on the last page.
         next: Option<String>,
     },
     /// Posts, oldest first.
     Posts {
         /// The posts.
         posts: Vec<ShownPost>,
-        /// Whether a limit of the response cut it short: page back with `before` the first post's timestamp, or, with
-        /// `since`, on with the last post's cursor.
+        /// Whether a response limit cut the page short. To continue, pass the first post's timestamp as `before` or, if
+        /// the query had `since`, the last post's cursor as `since`.
         more: bool,
-        /// The entries that the response reflects; a feed continues from here.
+        /// The entries that the response reflects. A stream continues from here.
         cursor: VersionVector,
     },
     /// Profiles.
     People {
-        /// In the order of their names.
+        /// The profiles, sorted by name.
         people: Vec<Profile>,
-        /// Ask again with this `after` for more; none if this is all.
+        /// The `after` of the next page; `None` on the last page.
         next: Option<String>,
     },
     /// Notifications.
     Notifications {
         /// Newest first.
         found: Vec<Notification>,
-        /// The entries that the response reflects; a feed continues from here.
+        /// The entries that the response reflects. A stream continues from here.
         cursor: VersionVector,
     },
     /// The caller's devices.
     Devices(Vec<Device>),
-    /// To `Relations`.
+    /// The response to [`Question::Relations`].
     Relations(Vec<Relation>),
     /// A text; empty if there is none.
     Text(String),
-    /// To `Totals`.
+    /// The response to [`Question::Totals`].
     Totals {
-        /// Names.
+        /// The number of accounts.
         people: u64,
-        /// Posts.
+        /// The number of public and unlisted posts.
         posts: u64,
     },
-    /// To `Export`.
+    /// The response to [`Question::Export`].
     Exported {
-        /// Each once, with what it needs before it.
+        /// The entries. Each appears once, after those that it depends on.
         lines: Vec<Exported>,
-        /// Ask again from here.
+        /// The cursor from which the export continues.
         cursor: ExportCursor,
-        /// Whether there is more by now.
+        /// Whether more entries exist already.
         more: bool,
     },
-    /// To `Timeline`: the reader is shown none of the posts that were looked at. Ask again with this as `before`, or `after`.
+    /// The scan of a timeline reached its limit before it found a post that the caller may see. Repeat the query with
+    /// `upto` as its `before` or `after`.
     OnlyHidden {
-        /// The timestamp of the last one.
+        /// The timestamp of the last post that was scanned.
         upto: Hlc,
     },
-    /// As `Notifications`, of what was looked at. There may be earlier ones.
+    /// Like [`Self::Notifications`], but the scan reached its limit, so there may be earlier ones.
     FirstNotifications {
         /// Newest first.
         found: Vec<Notification>,
-        /// The entries that the response reflects; a feed continues from here.
+        /// The entries that the response reflects. A stream continues from here.
         cursor: VersionVector,
-        /// Ask again with this as `before`.
+        /// The `before` with which to continue.
         upto: Hlc,
     },
 }
 
-/// What became of a query.
+/// The response to a query, or its error.
 pub type QueryResult = Result<Answer, Refusal>;
 
 /// An account's profile, with counts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Profile {
-    /// Who it is.
+    /// The account's id.
     pub user: UserId,
-    /// The name as it is shown.
+    /// The name, with a suffix if another account claimed it first.
     pub name: String,
     /// The display name; empty if there is none.
     pub display_name: String,

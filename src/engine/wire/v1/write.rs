@@ -51,7 +51,7 @@ impl Revision {
 /// The key of a record. A request names an account by its name, an entry by its id.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Subject<P = UserId> {
-    /// The owner's only record of the setting.
+    /// The owner's only record of this kind, such as the display name.
     Oneself,
     /// Another account.
     Person(P),
@@ -130,7 +130,7 @@ pub struct Entry {
     pub user: UserId,
     /// The idempotency key of the request.
     pub request: RequestId,
-    /// The entries of other origins that a host must apply first (P4).
+    /// The entries of other origins that a host must apply first (causal order, guarantee P4).
     pub after: VersionVector,
     /// What it does.
     pub payload: Payload,

@@ -42,8 +42,8 @@ pub fn check_length(text: &str, warning: &str) -> Result<(), TextError> {
     if length.min(code_points) > limits::POST_CHARS_MAX { Err(TextError::TooLong(length)) } else { Ok(()) }
 }
 
-/// Validates the text and content warning of a post with so many attachments. As in Mastodon, a blank warning is none, and a
-/// warning without a text becomes the text.
+/// Validates the text and content warning of a post with this number of attachments. As in Mastodon, a blank warning is
+/// dropped, and a warning without a text becomes the text.
 ///
 /// Parsing a [`PostText`] allows 1,000 code points. This allows a [length](length()) of 1,000, which may be more; such a post
 /// needs `v2::Client` and cluster version 6.

@@ -1,15 +1,15 @@
 //! The parts of a text, and helpers that all parsing rules share.
 
-/// A part of a text. All parts of a text, put together, are the text.
+/// A part of a text. Concatenating all parts gives the original text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part<'a> {
-    /// Anything else.
+    /// Text that is not a mention, a hashtag or a link.
     Plain(&'a str),
-    /// `@name`, perhaps with the suffix of a contested name.
+    /// `@name`, possibly with the suffix of a contested name (`@ann~3f2a`).
     Mention(&'a str),
-    /// `#tag`, in letters of any case: see [`Hashtag`](gaggle_base::id::Hashtag).
+    /// `#tag`, in any letter case: see [`Hashtag`](gaggle_base::id::Hashtag).
     Hashtag(&'a str),
-    /// An address that begins with `http://` or `https://`.
+    /// A URL that begins with `http://` or `https://`.
     Link(&'a str),
 }
 

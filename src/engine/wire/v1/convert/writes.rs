@@ -146,7 +146,8 @@ impl From<v1::Payload> for Payload {
 }
 
 impl Payload {
-    /// The payload as a client before wire version 6 can decode and import it: a long post is cut, so that its replies and likes remain.
+    /// The payload in a form that a client before wire version 6 can decode and import. A long post is truncated, so
+    /// that its replies and likes remain.
     pub(crate) fn within_v1_limits(mut self) -> Option<Self> {
         let (text, presentation) = match &mut self {
             Self::Post(post) => (&mut post.text, &post.presentation),
@@ -248,7 +249,7 @@ impl WriteOp {
         Self::Set(Set { setting, subject: Subject::Post(post), value })
     }
 
-    /// Writes the caller's only record of a setting, such as the display name.
+    /// Writes the caller's only record of a kind, such as the display name.
     pub fn set_own(setting: Setting, value: v1::Value) -> Self {
         Self::Set(Set { setting, subject: Subject::Oneself, value })
     }
@@ -283,12 +284,12 @@ impl WriteOp {
         Self::of(Operation::name_device(key, name))
     }
 
-    /// Adds the caller's key to an account, by a code.
+    /// Adds the caller's key to an account, using a code.
     pub fn add_device(name: impl Into<String>, code: PostText) -> Self {
         Self::of(Operation::add_device(name, code))
     }
 
-    /// Adds the caller's key to an account, by the stretched password.
+    /// Adds the caller's key to an account, using the stretched password.
     pub fn add_device_by_password(name: impl Into<String>, code: PostText) -> Self {
         Self::of(Operation::add_device_by_password(name, code))
     }
@@ -313,7 +314,7 @@ impl WriteOp {
         Operation::invite_back(person, code, until).map(Self::of)
     }
 
-    /// Cancels an unused invite; with a user, a recovery invite.
+    /// Cancels an unused invite or, if an account is given, its recovery invite.
     pub fn end_invite(person: Option<UserId>, text: &str) -> Self {
         Self::of(Operation::end_invite(person, text))
     }
@@ -323,7 +324,7 @@ impl WriteOp {
         Operation::from(self.clone()).fixed_id()
     }
 
-    /// The replicas that its acknowledgement waits for, if the client or the topology asks for `asked`.
+    /// The acknowledgement level that applies to this write if the client or the topology requests `asked`.
     pub fn ack_level(&self, asked: AckLevel) -> AckLevel {
         Operation::from(self.clone()).ack_level(asked)
     }
