@@ -5,6 +5,7 @@ use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::RequestId;
+use gaggle_base::limits;
 use gaggle_base::topology::AckLevel;
 use gaggle_engine::social::model::command::{Action, Outcome};
 use gaggle_engine::social::model::operation::Operation;
@@ -46,6 +47,16 @@ impl Client {
     #[doc(hidden)]
     pub async fn write_all(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
         self.perform(Action::Write(ops)).await.map(drop)
+    }
+
+    /// [`Self::write_all`] for any number of small operations: one transaction for each [`limits::COMMAND_ITEMS_MAX`].
+    /// It stops at the first error, so the operations must be ordered such that any prefix is safe.
+    #[doc(hidden)]
+    pub async fn write_in_batches(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
+        for batch in ops.chunks(limits::COMMAND_ITEMS_MAX) {
+            self.write_all(batch.to_vec()).await?;
+        }
+        Ok(())
     }
 
     /// What a command returns. Usually its outcome has that already.

@@ -78,12 +78,22 @@ impl Client {
     /// Adds a followed account to a list.
     #[doc(hidden)]
     pub async fn add_to_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
-        self.put(Collection::ListMember, member_key(list, account), Value::of(&ListMember { account })).await
+        self.set_members(list, &[account], Value::On).await
     }
 
     #[doc(hidden)]
     pub async fn remove_from_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
-        self.put(Collection::ListMember, member_key(list, account), Value::Off).await
+        self.set_members(list, &[account], Value::Off).await
+    }
+
+    /// Adds followed accounts to a list, or with `Value::Off` removes accounts from it.
+    #[doc(hidden)]
+    pub async fn set_members(&self, list: u64, accounts: &[UserId], value: Value) -> Result<(), ClientError> {
+        let set = |&account: &UserId| {
+            let value = if value == Value::Off { Value::Off } else { Value::of(&ListMember { account }) };
+            Operation::set(Collection::ListMember, member_key(list, account), value)
+        };
+        self.write_in_batches(accounts.iter().map(set).collect()).await
     }
 
     /// The profiles of a list's members.

@@ -17,7 +17,7 @@ use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 use gaggle_base::limits;
 use gaggle_client::v2::personal::{FilterAction, FilterContext, FilterRule, FilterSettings, key, new_id};
-use gaggle_client::v2::{Collection, Value};
+use gaggle_client::v2::{Collection, Operation, Value};
 
 pub(super) fn routes() -> Routes {
     let rule =
@@ -88,20 +88,27 @@ impl Filter {
         found.ok_or_else(ApiError::not_found)
     }
 
-    async fn save(&self, caller: &Caller) -> ApiResult<()> {
-        Ok(caller.client.put(Collection::Filter, key(self.id, 0), Value::of(&self.settings)).await?)
+    /// The write that stores a rule, or deletes it.
+    fn rule_op(&self, id: u64, rule: Option<&FilterRule>) -> Operation {
+        Operation::set(Collection::FilterRule, key(self.id, id), rule.map_or(Value::Off, Value::of))
     }
 
-    /// Stores a rule, or deletes it.
+    /// Stores the settings and these changes of rules. The settings come first, so that no rule lacks its filter.
+    async fn save(&self, caller: &Caller, changes: &[(u64, Option<FilterRule>)]) -> ApiResult<()> {
+        let mut ops = vec![Operation::set(Collection::Filter, key(self.id, 0), Value::of(&self.settings))];
+        ops.extend(changes.iter().map(|(id, rule)| self.rule_op(*id, rule.as_ref())));
+        Ok(caller.client.write_in_batches(ops).await?)
+    }
+
     async fn set_rule(&self, caller: &Caller, id: u64, rule: Option<&FilterRule>) -> ApiResult<()> {
-        Ok(caller.client.put(Collection::FilterRule, key(self.id, id), rule.map_or(Value::Off, Value::of)).await?)
+        Ok(caller.client.write_all(vec![self.rule_op(id, rule)]).await?)
     }
 
+    /// The rules go first, because only the filter leads to them.
     async fn delete(&self, caller: &Caller) -> ApiResult {
-        for (id, _) in &self.rules {
-            self.set_rule(caller, *id, None).await?;
-        }
-        caller.client.put(Collection::Filter, key(self.id, 0), Value::Off).await?;
+        let mut ops = Vec::from_iter(self.rules.iter().map(|(id, _)| self.rule_op(*id, None)));
+        ops.push(Operation::set(Collection::Filter, key(self.id, 0), Value::Off));
+        caller.client.write_in_batches(ops).await?;
         Ok(empty_object())
     }
 
@@ -212,9 +219,8 @@ async fn change(caller: &Caller, mut filter: Filter, (changes, extent): (Changes
     filter.settings.action = changes.filter_action.unwrap_or(filter.settings.action);
     let attributes = changes.keywords_attributes.0.unwrap_or_default();
     let rules = attributes.iter().map(|one| one.changes(&filter)).collect::<ApiResult<Vec<_>>>()?.concat();
-    filter.save(caller).await?;
+    filter.save(caller, &rules).await?;
     for (id, rule) in rules {
-        filter.set_rule(caller, id, rule.as_ref()).await?;
         filter.rules.retain(|old| old.0 != id);
         filter.rules.extend(rule.map(|rule| (id, rule)));
     }
@@ -311,8 +317,7 @@ async fn change_v1(caller: &Caller, mut filter: Filter, old: Option<Rule>, param
         return Err(ApiError::unprocessable("This filter has several keywords. Change it with version 2 of the API"));
     }
     let rule = (old.map_or_else(new_id, |old| old.0), rule);
-    filter.save(caller).await?;
-    filter.set_rule(caller, rule.0, Some(&rule.1)).await?;
+    filter.save(caller, &[(rule.0, Some(rule.1.clone()))]).await?;
     json(&filter.entity_v1(&rule))
 }
 

@@ -24,10 +24,11 @@ use gaggle_client::v2::personal::{ListSettings, PersonalQuery, RepliesPolicy, ke
 use gaggle_client::v2::{Collection, Profile, Timeline, Value};
 
 pub(super) fn routes() -> Routes {
+    let set = |value: Value| move |user, id, params| set_members(user, id, params, value);
     Routes::new()
         .route("/api/v1/lists", get(all).post(create))
         .route("/api/v1/lists/{id}", get(read).put(update).delete(delete))
-        .route("/api/v1/lists/{id}/accounts", get(members).post(add).delete(remove))
+        .route("/api/v1/lists/{id}/accounts", get(members).post(set(Value::On)).delete(set(Value::Off)))
         .route("/api/v1/accounts/{id}/lists", get(with_account))
         .route("/api/v1/timelines/list/{id}", get(timeline))
 }
@@ -138,19 +139,14 @@ impl AccountIds {
     }
 }
 
-async fn add(User(caller): User, Path(id): Path<String>, Params(accounts): Params<AccountIds>) -> ApiResult {
+async fn set_members(
+    User(caller): User,
+    Path(id): Path<String>,
+    Params(accounts): Params<AccountIds>,
+    value: Value,
+) -> ApiResult {
     let (list, _) = find(&caller, &id).await?;
-    for account in accounts.resolve(&caller).await? {
-        caller.client.add_to_list(list, account).await?;
-    }
-    Ok(empty_object())
-}
-
-async fn remove(User(caller): User, Path(id): Path<String>, Params(accounts): Params<AccountIds>) -> ApiResult {
-    let (list, _) = find(&caller, &id).await?;
-    for account in accounts.resolve(&caller).await? {
-        caller.client.remove_from_list(list, account).await?;
-    }
+    caller.client.set_members(list, &accounts.resolve(&caller).await?, value).await?;
     Ok(empty_object())
 }
 

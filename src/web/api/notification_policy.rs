@@ -22,7 +22,7 @@ use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 use gaggle_base::limits;
 use gaggle_client::v2::personal::{NotificationPolicy, RequestDecision, Verdict};
-use gaggle_client::v2::{Collection, Notification, RecordKey, Value};
+use gaggle_client::v2::{Collection, Notification, Operation, RecordKey, Value};
 
 const ACCEPT: RequestDecision = RequestDecision { accepted: true };
 const DISMISS: RequestDecision = RequestDecision { accepted: false };
@@ -146,9 +146,8 @@ async fn decide(User(caller): User, ids: Vec<String>, decision: RequestDecision)
     if ids.len() > limits::ANSWER_PEOPLE_MAX {
         return Err(ApiError::unprocessable(format!("id can have at most {} values", limits::ANSWER_PEOPLE_MAX)));
     }
-    for id in ids {
-        let sender = RecordKey::Account(user_ref(&id)?);
-        caller.client.put(Collection::NotificationRequest, sender, Value::of(&decision)).await?;
-    }
+    let set = |sender| Operation::set_account(Collection::NotificationRequest, sender, Value::of(&decision));
+    let ops = ids.iter().map(|id| user_ref(id).map(set)).collect::<ApiResult<_>>()?;
+    caller.client.write_in_batches(ops).await?;
     Ok(empty_object())
 }

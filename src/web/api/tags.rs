@@ -5,7 +5,6 @@ use axum::http::Uri;
 use axum::routing::{get, post};
 
 use crate::api::common::paging::{Links, PageParams, PageSize, with_links};
-use crate::api::common::writes::toggle;
 use crate::api::featured;
 use crate::entities::tag::{is_same, tag};
 use crate::error::{ApiError, ApiResult};
@@ -60,9 +59,8 @@ async fn follow(User(caller): User, Path(name): Path<String>, value: Value) -> A
         // Earlier releases and imports may have stored a follow for each spelling.
         spellings.extend(caller.client.followed_tags().await?.into_iter().filter(|tag| is_same(tag, &name)).skip(1));
     }
-    for tag in spellings {
-        let tag = RecordKey::Tag(tag.parse().map_err(ApiError::invalid)?);
-        toggle(&caller.client, Operation::set(Collection::FollowTag, tag, value.clone())).await?;
-    }
+    let set = |tag| Operation::set(Collection::FollowTag, RecordKey::Tag(tag), value.clone());
+    let ops = spellings.iter().map(|tag| tag.parse().map(set)).collect::<Result<_, _>>().map_err(ApiError::invalid)?;
+    caller.client.write_in_batches(ops).await?;
     read(caller, Path(name)).await
 }

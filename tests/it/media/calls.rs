@@ -5,12 +5,14 @@ use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 
 use super::{samples, send_form, upload};
+use crate::api_routes::wait_for_current_version;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::site::eventually;
 
 const STATUSES: &str = "/api/v1/statuses";
+const FILTERS: &str = "/api/v2/filters";
 const PROFILE: &str = "/api/v1/accounts/update_credentials";
 
 /// The calls that the gateway has sent for users, apart from the lookups of tokens and accounts, which it caches.
@@ -93,6 +95,54 @@ async fn a_request_takes_one_call_and_a_rejected_one_changes_nothing() {
     assert_eq!(status, 422, "{error}");
     assert_eq!(site.gaggle(&["export"], b"").await.out, before);
     ann.call("POST", STATUSES, "", &json!({"status": "The upload is still there", "media_ids": [media]}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_writes_of_a_filter_or_a_list_are_one_call_and_a_rejected_one_changes_nothing() {
+    let mut site = Single::prepare();
+    site.start_with(&["GAGGLE_LOG=warn,gaggle=trace".to_owned()]).await;
+    let [ann, bob, cat, dan] = ["ann", "bob", "cat", "dan"].map(|name| App::register(vec![site.gateway()], name));
+    block_in_place(|| wait_for_current_version(&App::at(vec![site.gateway()], "")));
+    let send = |method, path: &str, body: Value| {
+        let before = calls(&site);
+        let response = ann.call(method, path, "", &body);
+        (calls(&site) - before, response)
+    };
+    let keywords = |count: usize| Vec::from_iter((0..count).map(|number| json!({"keyword": format!("word{number}")})));
+    let filter = |keywords| json!({"title": "Words", "context": ["home"], "keywords_attributes": keywords});
+    let path_of = |filter: &Value| format!("{FILTERS}/{}", text(&filter["id"]));
+    // With the filter itself, 31 keywords fill a command.
+    let [(one, small), (full, medium), (over, large)] =
+        [1, 31, 32].map(|count| send("POST", FILTERS, filter(keywords(count))));
+    assert_eq!([one, full, over], [1, 1, 2]);
+    assert_eq!(ann.get(&path_of(&large))["keywords"], large["keywords"]);
+    // A deletion reads the filters and their rules first.
+    assert_eq!([&large, &medium].map(|filter| send("DELETE", &path_of(filter), Value::Null).0), [4, 3]);
+    assert_eq!(ann.get(FILTERS), json!([small]));
+
+    for other in [&bob, &cat] {
+        ann.call("POST", &format!("/api/v1/accounts/{}/follow", other.id), "", &Value::Null);
+    }
+    let list = ann.call("POST", "/api/v1/lists", "", &json!({"title": "Friends"}));
+    let members = format!("/api/v1/lists/{}/accounts", text(&list["id"]));
+    for method in ["POST", "DELETE"] {
+        // This reads the lists and the accounts first.
+        assert_eq!(send(method, &members, json!({"account_ids": [bob.id, cat.id]})).0, 3);
+    }
+    assert_eq!(send("POST", "/api/v1/notifications/requests/accept", json!({"id": [bob.id, cat.id]})).0, 1);
+
+    let before = site.gaggle(&["export"], b"").await.out;
+    // The primary rejects only the last write of each: a control character, and an account that is not followed.
+    let invalid = filter([keywords(2), vec![json!({"keyword": "a\u{7}b"})]].concat());
+    for (method, path, body) in [
+        ("POST", FILTERS, invalid.clone()),
+        ("PUT", &path_of(&small), invalid),
+        ("POST", &members, json!({"account_ids": [bob.id, dan.id]})),
+    ] {
+        assert_eq!(ann.ask(method, path, &body.to_string()).0, 422, "{body}");
+    }
+    assert_eq!([ann.get(FILTERS), ann.get(&members)], [json!([small]), json!([])]);
+    assert_eq!(site.gaggle(&["export"], b"").await.out, before);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -16,7 +16,7 @@ use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
 use gaggle_client::v2::personal::key;
 use gaggle_client::v2::{
-    Client, Collection, Notification, PersonalQuery, Query, QueryResponse, Value, first_of, if_upgraded,
+    Client, Collection, Notification, Operation, PersonalQuery, Query, QueryResponse, Value, first_of, if_upgraded,
 };
 
 /// After this many queries, a filtered page is returned incomplete, unless it is still empty.
@@ -131,10 +131,9 @@ pub(crate) async fn filtered(caller: &Caller) -> ApiResult<Vec<Notification>> {
 
 /// Hides these notifications permanently.
 pub(crate) async fn dismiss(caller: &Caller, found: &[Notification]) -> ApiResult<()> {
-    for one in found {
-        caller.client.put(Collection::DismissedNotification, key(one.timestamp.hlc.0, 0), Value::On).await?;
-    }
-    Ok(())
+    let keys = found.iter().map(|one| key(one.timestamp.hlc.0, 0));
+    let ops = keys.map(|key| Operation::set(Collection::DismissedNotification, key, Value::On)).collect();
+    Ok(caller.client.write_in_batches(ops).await?)
 }
 
 /// How many of the notifications with these group keys fit on a page of `limit` groups.
