@@ -98,8 +98,9 @@ fn simplify(action: &mut Action) -> bool {
 /// Whether a command does without a step that got this error.
 fn is_dispensable(step: &Step, error: &Refusal) -> bool {
     let Operation::Record(Record { collection, value, .. }) = &step.op else { return false };
-    // Clusters before version 7 have no audit log and only single-use invites, and before 9 no extras to clear.
-    let is_optional = *collection == Collection::AuditLog
+    // Before cluster version 6 a boost has its post's visibility. Before 7 there is no audit log and an invite has one use,
+    // and before 9 there are no extras to clear.
+    let is_optional = matches!(collection, Collection::BoostVisibility | Collection::AuditLog)
         || (*collection == Collection::ProfileExtras && *value == Value::Off)
         || (*collection == Collection::InviteTerms
             && value.get::<InviteTerms>().is_some_and(|terms| terms.max_uses == 1));

@@ -15,10 +15,8 @@ use crate::params::Params;
 use crate::server::caller::{Caller, User};
 use crate::server::state::Routes;
 use gaggle_base::time::Hlc;
-use gaggle_client::ErrorCode;
 use gaggle_client::v2::{
     Action, Collection, Operation, PersonalQuery, PostId, PostView, RecordKey, Related, Timeline, Value, Visibility,
-    if_upgraded,
 };
 
 pub(super) fn routes() -> Routes {
@@ -50,18 +48,22 @@ async fn mute_thread(User(caller): User, Path(id): Path<String>, value: Value) -
     let post = find(&caller.client, &id).await?;
     caller.check_read_scope(&post)?;
     let mut chain: Vec<PostId> = caller.client.personal(PersonalQuery::Ancestors(post.post_id())).await?;
+    let set = |id| Operation::set_post(Collection::MutedThread, id, value.clone());
     if value == Value::Off {
         let muted = caller.client.own_records(Collection::MutedThread).await?;
         chain.retain(|id| muted.iter().any(|(key, ..)| matches!(key, RecordKey::Post(known) if known == id)));
-    } else if chain.is_empty() {
+        caller.client.write_in_batches(chain.into_iter().map(set).collect()).await?;
+        return updated(&caller, &post).await;
+    }
+    if chain.is_empty() {
         // The cluster is too old, and rejects the write.
         chain.push(post.post_id());
     }
     while let Some(id) = chain.pop() {
-        match toggle(&caller.client, Operation::set_post(Collection::MutedThread, id, value.clone())).await {
-            Ok(_) if value == Value::On => break,
+        match toggle(&caller.client, set(id)).await {
+            Ok(_) => break,
             Err(error) if chain.is_empty() || !error.is_client_error() => return Err(error),
-            Ok(_) | Err(_) => {}
+            Err(_) => {}
         }
     }
     updated(&caller, &post).await
@@ -84,10 +86,21 @@ async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Param
     if params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility()) {
         return Err(ApiError::unsupported("boosts with a smaller audience than their post"));
     }
+    let mut ops = Vec::new();
+    // The visibility comes first, so that no host shows an unlisted boost as public.
     if !post.details.marks.contains(&Collection::Boost) && !post.visibility().is_restricted() {
-        set_boost_visibility(&caller, &post, params.visibility).await?;
+        ops.push(boost_visibility(&post, params.visibility)?);
     }
-    let boost = match toggle(&caller.client, Operation::set_post(Collection::Boost, post.post_id(), Value::On)).await? {
+    let is_alone = ops.is_empty();
+    ops.push(Operation::set_post(Collection::Boost, post.post_id(), Value::On));
+    let (written, outcome) = caller.client.perform_as(caller.client.new_request_id(), Action::Write(ops), None).await?;
+    let timestamp = match written {
+        Some(written) if is_alone || outcome.unchanged.is_some() => Some(written.accepted.hlc),
+        // The acknowledgement has the timestamp of the visibility.
+        Some(_) => boosted_at(&caller, &post).await,
+        None => None,
+    };
+    let boost = match timestamp {
         Some(timestamp) => at(&caller.client, timestamp).await,
         None => earlier_boost(&caller, &post).await,
     };
@@ -98,16 +111,20 @@ async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Param
     }
 }
 
-/// Stores whether the coming boost of a post is public or unlisted, if that differs from the post. Before cluster version 6,
-/// it has the post's visibility.
-async fn set_boost_visibility(caller: &Caller, post: &PostView, wanted: Option<Visibility>) -> ApiResult<()> {
+/// The write that makes a boost of a post public or unlisted, if that differs from the post.
+fn boost_visibility(post: &PostView, wanted: Option<Visibility>) -> ApiResult<Operation> {
     let value = match wanted.filter(|wanted| *wanted != post.visibility()) {
         Some(wanted) => Value::Text(wanted.name().parse().map_err(ApiError::internal)?),
         // An earlier boost may have left a value.
         None => Value::Off,
     };
-    let op = Operation::set_post(Collection::BoostVisibility, post.post_id(), value);
-    Ok(if_upgraded(caller.client.write_unless(ErrorCode::NotJoined, op).await).map(drop)?)
+    Ok(Operation::set_post(Collection::BoostVisibility, post.post_id(), value))
+}
+
+/// The timestamp of the user's boost of a post, if the cluster can look it up.
+async fn boosted_at(caller: &Caller, post: &PostView) -> Option<Hlc> {
+    let (user, key) = (caller.me().ok()?.user, RecordKey::Post(post.post_id()));
+    Some(caller.gateway.client().dated_account_record(user, Collection::Boost, key).await.ok()??.0)
 }
 
 /// The user's existing boost of a post.

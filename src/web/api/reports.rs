@@ -16,7 +16,7 @@ use crate::token::secret;
 use gaggle_base::{convert, limits};
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::admin_model::{Category, Classification, Report, SiteInfo};
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/api/v1/reports", post(create))
@@ -91,14 +91,11 @@ async fn create(
     let given = headers.get("idempotency-key").filter(|key| !key.is_empty());
     let key = given.map_or_else(|| secret().map(key_of), |key| Ok(key_of(key.as_bytes())))?;
     let id = format!("report-{key}").parse().map_err(ApiError::internal)?;
-    let written = caller.client.write(Operation::set(Collection::Report, RecordKey::Id(key), value)).id(id).await?;
     let is_forwarded = params.forward == Some(true) && target.remote.is_some() && caller.gateway.federation.is_some();
-    if is_forwarded {
-        caller
-            .client
-            .write_all(vec![Operation::set(Collection::ForwardedReport, RecordKey::Id(key), Value::On)])
-            .await?;
-    }
+    let mut ops = vec![Operation::set(Collection::Report, RecordKey::Id(key), value)];
+    ops.extend(is_forwarded.then(|| Operation::set(Collection::ForwardedReport, RecordKey::Id(key), Value::On)));
+    let (written, _) = caller.client.perform_as(id, Action::Write(ops), None).await?;
+    let written = written.ok_or_else(|| ApiError::internal("the report was not stored"))?;
     let target = account(&target, &caller.base, &*caller.gateway.site().await);
     let date = caller.client.recent_date(written.accepted.hlc).await;
     let mut entity = own_report(written.accepted.hlc, date, &report, &created, &target);
