@@ -134,6 +134,11 @@ impl ApiError {
         self.code == Some(code)
     }
 
+    /// Whether a write was rejected for a used-up quota or a full disk.
+    pub(crate) fn is_out_of_space(&self) -> bool {
+        matches!(self.status, StatusCode::TOO_MANY_REQUESTS | StatusCode::INSUFFICIENT_STORAGE)
+    }
+
     /// Whether the same request may succeed later.
     pub(crate) fn is_rate_limited(&self) -> bool {
         self.status == StatusCode::TOO_MANY_REQUESTS

@@ -75,6 +75,10 @@ async fn moderation_works_when_the_quota_of_the_operators_is_used_up() {
     let (mut ann, mut bob) = (admin(&single).await, Browser::at(&single));
     bob.sign_up("bob", json!({})).ok();
     let spam = post(&mut bob, json!({"status": "spam"}));
+    let mut cat = Browser::at(&single);
+    cat.sign_up("cat", json!({})).ok();
+    let rude = post(&mut cat, json!({"status": "rude"}));
+    let filed = report(&mut ann, &rude);
     let fill = |round: u32| {
         let long = format!("{round} {}", "a".repeat(3_990));
         let form = json!({"about": long, "rules": long, "privacy_policy": long, "terms_of_service": long});
@@ -82,7 +86,10 @@ async fn moderation_works_when_the_quota_of_the_operators_is_used_up() {
     };
     assert!((0..100).map(fill).any(|status| status == 429));
     ann.send("PUT", &format!("/api/gaggle/admin/removed/{}", text(&spam["id"])), &json!({})).ok();
-    ann.post(&format!("/api/v1/admin/accounts/{}/action", text(&spam["account"]["id"])), json!({"type": "suspend"}))
-        .ok();
+    let action = |post: &Value| format!("/api/v1/admin/accounts/{}/action", text(&post["account"]["id"]));
+    ann.post(&action(&spam), json!({"type": "suspend"})).ok();
     assert!(!bob.is_logged_in());
+    // Resolving a report needs quota, but must not keep the sanction from taking effect.
+    ann.post(&action(&rude), json!({"type": "suspend", "report_id": filed}));
+    assert!(!cat.is_logged_in());
 }

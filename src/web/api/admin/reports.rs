@@ -104,21 +104,23 @@ async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult 
     json(&entities(&staff, &[report]).await?.pop())
 }
 
-/// Stores a report's triage, if it has changed.
-async fn decide(staff: &Staff, (id, report): (Hlc, &ReportView), action: &str, triage: Triage) -> ApiResult<()> {
-    if triage != report.triage {
-        let event = Event::new(action).account(report.report.account).detail(ids::of_timestamp(id));
-        staff
-            .act(event, Operation::set(Collection::ReportTriage, RecordKey::Id(report.key), Value::of(&triage)))
-            .await?;
-    }
-    Ok(())
+/// The audit event and the write that store a report's triage, if it has changed.
+fn decision((id, report): (Hlc, &ReportView), action: &str, triage: &Triage) -> Option<(Event, Operation)> {
+    let event = Event::new(action).account(report.report.account).detail(ids::of_timestamp(id));
+    let op = Operation::set(Collection::ReportTriage, RecordKey::Id(report.key), Value::of(triage));
+    (*triage != report.triage).then_some((event, op))
 }
 
-/// Resolves a report, unless somebody has done so.
-pub(super) async fn resolve(staff: &Staff, id: Hlc, report: &ReportView) -> ApiResult<()> {
+/// The decision that resolves a report, unless somebody has done so.
+pub(super) fn resolution(staff: &Staff, id: Hlc, report: &ReportView) -> Option<(Event, Operation)> {
     let resolved = report.triage.resolved.or_else(|| Some((staff.user, listing::now())));
-    decide(staff, (id, report), "resolve_report", Triage { resolved, ..report.triage.clone() }).await
+    decision((id, report), "resolve_report", &Triage { resolved, ..report.triage.clone() })
+}
+
+/// Stores a decision, if there is one.
+pub(super) async fn decide(staff: &Staff, decision: Option<(Event, Operation)>) -> ApiResult<()> {
+    let Some((event, op)) = decision else { return Ok(()) };
+    staff.act(event, op).await.map(drop)
 }
 
 /// A change of a report's state.
@@ -133,12 +135,13 @@ enum Step {
 async fn advance(Moderator(staff): Moderator, Path(id): Path<String>, step: Step) -> ApiResult {
     let (at, report) = find(&staff, &id).await?;
     let (found, triage) = ((at, &report), report.triage.clone());
-    match step {
-        Step::Assign => decide(&staff, found, "assign_report", Triage { assigned: Some(staff.user), ..triage }).await?,
-        Step::Unassign => decide(&staff, found, "unassign_report", Triage { assigned: None, ..triage }).await?,
-        Step::Reopen => decide(&staff, found, "reopen_report", Triage { resolved: None, ..triage }).await?,
-        Step::Resolve => resolve(&staff, at, &report).await?,
-    }
+    let change = match step {
+        Step::Assign => decision(found, "assign_report", &Triage { assigned: Some(staff.user), ..triage }),
+        Step::Unassign => decision(found, "unassign_report", &Triage { assigned: None, ..triage }),
+        Step::Reopen => decision(found, "reopen_report", &Triage { resolved: None, ..triage }),
+        Step::Resolve => resolution(&staff, at, &report),
+    };
+    decide(&staff, change).await?;
     show(Moderator(staff), Path(id)).await
 }
 
@@ -152,7 +155,7 @@ async fn classify(
     let classification = params.apply(before, &*staff.caller.gateway.info().await)?;
     if classification != *before {
         let triage = Triage { classification: Some(classification), ..report.triage.clone() };
-        decide(&staff, (at, &report), "classify_report", triage).await?;
+        decide(&staff, decision((at, &report), "classify_report", &triage)).await?;
     }
     show(Moderator(staff), Path(id)).await
 }

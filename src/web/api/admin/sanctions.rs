@@ -79,11 +79,20 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
             return Err(ApiError::unsupported("this type of action. Use none, silence or suspend"));
         }
     };
-    staff.act_all(vec![Event::new(action).account(profile.user).detail(reason)], ops).await?;
-    staff.caller.gateway.forget(&profile.name);
-    if let Some((id, report)) = &report {
-        reports::resolve(&staff, *id, report).await?;
+    let event = Event::new(action).account(profile.user).detail(reason);
+    let mut resolution = report.and_then(|(id, report)| reports::resolution(&staff, id, &report));
+    if let Some((resolved, triage)) = resolution.clone() {
+        match staff.act_all(vec![event.clone(), resolved], [&ops[..], &[triage]].concat()).await {
+            Ok(true) => resolution = None,
+            Err(error) if !error.is_out_of_space() => return Err(error),
+            // The account has the sanction already, or only the sanction is exempt from the quota or may use the disk reserve.
+            Ok(false) | Err(_) => _ = staff.act_all(vec![event], ops).await?,
+        }
+    } else {
+        staff.act_all(vec![event], ops).await?;
     }
+    staff.caller.gateway.forget(&profile.name);
+    reports::decide(&staff, resolution).await?;
     Ok(empty_object())
 }
 
