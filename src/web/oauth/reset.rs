@@ -21,9 +21,10 @@ use crate::server::rate_limits::Principal;
 use crate::server::state::{Gateway, Routes};
 use crate::token::Token;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::micros;
-use gaggle_client::v2::Operation;
 use gaggle_client::v2::access::Mail;
+use gaggle_client::v2::{Action, Client, Operation};
 use gaggle_client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_key};
 
 /// An account gets one e-mail in each such period, however often somebody asks.
@@ -144,11 +145,21 @@ async fn change_password(visitor: &Visitor, ResetParams { username, code, passwo
     let (token, wrong) = (Token::of_browser()?, "This link has expired or was already used");
     let caller = add_device(visitor, token.clone(), Operation::add_device(username, code), wrong).await?;
     let (client, own) = (&caller.client, UserId::of(&token.key()));
-    client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).ack(AckLevel::All).await?;
-    for device in client.devices().await?.into_iter().filter(|device| device.key != own) {
-        client.write_unless(ErrorCode::NotJoined, Operation::revoke_device(device.key)).await?;
+    let mut ops = vec![Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?];
+    ops.extend(revocations(client, own).await?);
+    ops.truncate(limits::COMMAND_ITEMS_MAX);
+    client.perform_as(client.new_request_id(), Action::Write(ops), Some(AckLevel::All)).await?;
+    // The devices that did not fit, or that logged in meanwhile. They go singly, because a quota could reject a command.
+    for op in revocations(client, own).await? {
+        client.write_unless(ErrorCode::NotJoined, op).await?;
     }
     client.revoke_own(own).await?;
     gateway.forget(&caller.me()?.name);
     Ok(())
+}
+
+/// The writes that revoke all devices except one.
+async fn revocations(client: &Client, kept: UserId) -> ApiResult<Vec<Operation>> {
+    let keys = client.devices().await?.into_iter().map(|device| device.key);
+    Ok(keys.filter(|key| *key != kept).map(Operation::revoke_device).collect())
 }
