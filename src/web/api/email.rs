@@ -30,7 +30,7 @@ async fn set(caller: Caller, Params((params, passwords)): Params<(SetParams, Pas
     let address = mail::read_address(&params.email)?;
     // Each change sends an e-mail to any address, so it counts for the account: a new login would reset the token's limit.
     caller.gateway.rate_limits.new_password(token_key(&format!("addresses of {}", caller.me()?.user)))?;
-    mail::set_address(&caller.gateway, &caller.base, &caller.client, address).await?;
+    mail::set_address(&caller.gateway, &caller.base, &caller.client, address, Vec::new()).await?;
     Ok(empty_object())
 }
 

@@ -166,11 +166,9 @@ pub(super) async fn one_pending(staff: &Staff, id: &str) -> ApiResult {
     json(&applicant(&staff.caller, &sign_ups::find(&staff.caller.gateway, id).await?).await)
 }
 
-/// A decision takes several writes. Its entry in the audit log comes first, so that a crash leaves none unlogged.
 async fn approve(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let sign_up = sign_ups::find(&staff.caller.gateway, &id).await?;
-    staff.log(Event::new("approve_account").account(sign_up.key)).await?;
-    sign_ups::approve(&staff.caller.gateway, &staff.caller.base, &sign_up).await?;
+    sign_ups::approve(&staff, &sign_up).await?;
     let mut entity = applicant(&staff.caller, &sign_up).await;
     entity["approved"] = true.into();
     json(&entity)
@@ -178,8 +176,7 @@ async fn approve(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResu
 
 async fn reject(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let sign_up = sign_ups::find(&staff.caller.gateway, &id).await?;
-    staff.log(Event::new("reject_account").detail(sign_up.value.name.as_str())).await?;
-    sign_ups::reject(&staff.caller.gateway, &sign_up).await?;
+    sign_ups::reject(&staff, &sign_up).await?;
     json(&applicant(&staff.caller, &sign_up).await)
 }
 

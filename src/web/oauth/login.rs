@@ -184,7 +184,7 @@ pub(crate) async fn sign_up(
         staff::offer_admin(gateway, UserId::of(&token.key())).await;
     }
     if let Some(address) = email
-        && let Err(error) = mail::set_address(gateway, &visitor.base, &client, address).await
+        && let Err(error) = mail::set_address(gateway, &visitor.base, &client, address, Vec::new()).await
     {
         tracing::warn!(error = error.message(), "cannot store the e-mail address of a new account");
     }

@@ -76,10 +76,17 @@ async fn store_invite(operator: &Client, task: &Task, ops: Vec<Operation>) -> Re
     }
 }
 
-/// Stores the address of the account that `client` acts for, and asks its owner to confirm it.
-pub(crate) async fn set_address(gateway: &Gateway, base: &str, client: &Client, address: String) -> ApiResult<()> {
+/// Stores the address of the account that `client` acts for, in one transaction with `ops`, and asks its owner to confirm it.
+pub(crate) async fn set_address(
+    gateway: &Gateway,
+    base: &str,
+    client: &Client,
+    address: String,
+    mut ops: Vec<Operation>,
+) -> ApiResult<()> {
     let value = Value::of(&EmailAddress { address, confirmation: Some(typed_code()?) });
-    client.write(Operation::set_own(Collection::EmailAddress, value)).await?;
+    ops.push(Operation::set_own(Collection::EmailAddress, value));
+    client.write_all(ops).await?;
     let profile = client.profile(None).await?;
     enqueue(gateway, base, Mail::Confirmation(profile.user, profile.name, client.time())).await
 }

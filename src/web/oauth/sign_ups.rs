@@ -5,13 +5,15 @@ use std::time::Duration;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use crate::oauth::mail;
+use crate::server::caller::Caller;
+use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
 use crate::token::typed_code;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::{Collection, Operation, RecordKey, Stored, Value};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Stored, Value};
 use gaggle_client::{AckLevel, ClientError, ErrorCode};
 
 /// How long the invite is valid with which a gateway registers an approved account.
@@ -55,33 +57,38 @@ pub(crate) async fn find(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp
 }
 
 /// Creates the account of a sign-up. After a failure it can be repeated.
-pub(crate) async fn approve(gateway: &Gateway, base: &str, sign_up: &Stored<SignUp>) -> ApiResult<()> {
-    let (SignUp { key, name, email, device, .. }, operator) = (sign_up.value.clone(), gateway.client());
-    let code = typed_code()?;
-    operator.write(Operation::invite(&code, operator.time_in(INVITE_LIFETIME)).map_err(ApiError::internal)?).await?;
+pub(crate) async fn approve(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
+    let (SignUp { key, name, email, device, .. }, operator) = (sign_up.value.clone(), staff.operator());
+    let (Caller { gateway, base, .. }, code) = (&staff.caller, typed_code()?);
+    let invite = Operation::invite(&code, operator.time_in(INVITE_LIFETIME)).map_err(ApiError::internal)?;
+    // The registration is the applicant's write. The audit event comes before it, so that no account is admitted unlogged.
+    staff.act(Event::new("approve_account").account(sign_up.key), invite).await?;
     let client = operator.on_behalf_of(key);
     client.write(Operation::register_with(name, Some(code.parse().map_err(ApiError::internal)?))).await?;
-    if let Ok(device) = device.parse() {
-        client.write(Operation::name_device(sign_up.key, device)).await?;
+    let ops = Vec::from_iter(device.parse().ok().map(|device| Operation::name_device(sign_up.key, device)));
+    match email.filter(|_| gateway.settings.email.is_some()) {
+        Some(address) => mail::set_address(gateway, base, &client, address, ops).await?,
+        None => client.write_in_batches(ops).await?,
     }
-    if let Some(address) = email.filter(|_| gateway.settings.email.is_some()) {
-        mail::set_address(gateway, base, &client, address).await?;
-    }
-    remove(gateway, sign_up.key).await
+    operator.write(removal(sign_up.key)).ack(AckLevel::All).await?;
+    Ok(())
 }
 
 /// Discards a sign-up and its password. Its name is free again.
-pub(crate) async fn reject(gateway: &Gateway, sign_up: &Stored<SignUp>) -> ApiResult<()> {
+pub(crate) async fn reject(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
+    let operator = staff.operator();
     // An interrupted approval may have created the account.
-    if gateway.client().relationships(vec![format!("~{}", sign_up.key)]).await?.is_empty() {
-        let applicant = gateway.client().on_behalf_of(sign_up.value.key);
+    if operator.relationships(vec![format!("~{}", sign_up.key)]).await?.is_empty() {
+        let applicant = operator.on_behalf_of(sign_up.value.key);
         applicant.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::Password, Value::Off)).await?;
     }
-    remove(gateway, sign_up.key).await
+    // A primary does not let a moderator write sign-ups, so the gateway sends this as an operator.
+    let event = Event { by: Some(staff.user), ..Event::new("reject_account").detail(sign_up.value.name.as_str()) };
+    let action = Action::Moderate(vec![event], vec![removal(sign_up.key)]);
+    operator.perform_as(operator.new_request_id(), action, Some(AckLevel::All)).await?;
+    Ok(())
 }
 
-async fn remove(gateway: &Gateway, user: UserId) -> ApiResult<()> {
-    let op = Operation::set(Collection::SignUp, RecordKey::Id(user), Value::Off);
-    gateway.client().write(op).ack(AckLevel::All).await?;
-    Ok(())
+fn removal(user: UserId) -> Operation {
+    Operation::set(Collection::SignUp, RecordKey::Id(user), Value::Off)
 }

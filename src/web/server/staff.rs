@@ -70,11 +70,6 @@ impl Staff {
         Ok(self.caller.client.moderate(events, ops).await?)
     }
 
-    /// Adds an entry to the audit log, for an action that is not a single write.
-    pub(crate) async fn log(&self, event: Event) -> ApiResult<()> {
-        self.act_all(vec![event], Vec::new()).await.map(drop)
-    }
-
     /// Whether the user may decide a case about an account. Only an admin may decide their own: a site may have no other staff.
     pub(crate) fn may_decide_about(&self, account: UserId) -> bool {
         account != self.user || self.role == Role::Admin
