@@ -63,6 +63,8 @@ pub(super) enum Outcome {
     ShutDown,
     /// The node or the store failed.
     Failed(String),
+    /// The process cannot continue with its damaged store.
+    Damaged(String),
     /// A second signal interrupted the shutdown.
     Aborted,
 }
@@ -295,6 +297,7 @@ impl Driver {
             // Who does not wait any more needs no answer.
             Event::Status(answer) => drop(answer.send(self.node.cluster_health(self.now(), Rank::Operator))),
             Event::Failed(reason) => self.fail(&reason),
+            Event::Damaged(reason) => _ = self.outcome.get_or_insert(Outcome::Damaged(reason)),
             Event::Abort => self.outcome = Some(Outcome::Aborted),
         }
     }
@@ -441,7 +444,7 @@ impl Driver {
         }
     }
 
-    /// Whoever has most answers waiting, on all connections together, reads least. Not so a door, which has those of many people.
+    /// The slowest reader has the most responses waiting on all its connections. A gateway is exempt: it serves many users.
     fn limit_backlogs(&mut self) {
         let people = || self.clients.iter().filter(|(_, client)| client.rank == Rank::Person);
         if people().map(|(_, client)| client.frames.waiting()).sum::<usize>() <= limits::ANSWERS_WAITING_BYTES_MAX {

@@ -44,6 +44,6 @@ pub async fn run_embedded(options: &NodeOptions, resources: Resources) -> Result
     endpoint.close(CloseCode::Goodbye, "");
     match outcome {
         Outcome::ShutDown | Outcome::Aborted => Ok(()),
-        Outcome::Failed(reason) => Err(RunError::Failed(reason)),
+        Outcome::Failed(reason) | Outcome::Damaged(reason) => Err(RunError::Failed(reason)),
     }
 }

@@ -85,6 +85,8 @@ pub(super) enum Event {
     Status(oneshot::Sender<(ClusterStatus, ClusterHealth)>),
     /// The store has failed.
     Failed(String),
+    /// A row that the process itself needs is damaged.
+    Damaged(String),
     /// End at once, because of a second signal.
     Abort,
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::store::{LmdbStore, OpenError, StoreIdentity};
+use crate::store::{LmdbStore, OpenError, OpenFailure, StoreIdentity};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::Topology;
 
@@ -28,8 +28,8 @@ impl HostPlace {
     }
 
     /// Opens the host's store, and creates it if it is missing.
-    pub(super) fn open(&self) -> Result<LmdbStore, OpenError> {
-        LmdbStore::open(&self.folder(), &self.identity())
+    pub(super) fn open(&self) -> Result<LmdbStore, OpenFailure> {
+        LmdbStore::open_or_diagnose(&self.folder(), &self.identity())
     }
 
     /// Opens the host's store to read it, even while its processes run.

@@ -35,7 +35,7 @@ use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::files::{FileServer, Files};
 use crate::settings::report::compare_gateways;
-use crate::store::{LmdbStore, OpenError, Store};
+use crate::store::{LmdbStore, Store};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::topology::shared::Layers;
@@ -251,8 +251,7 @@ async fn run(
     let (identity, keyring) = process.keys(Identity::load_or_make)?;
     let repair = options.repair(&settings, &program)?;
     let (history, _recorder) = start_history(&repair, options.id);
-    let lmdb = repair.open(|place| usable(place.open()), RunError::Start).await?;
-    let lmdb = Arc::new(lmdb.with_limit(settings.store_limit));
+    let lmdb = Arc::new(usable(repair.open().await)?.with_limit(settings.store_limit));
     let store: Arc<dyn Store> = Arc::<LmdbStore>::clone(&lmdb);
     let store_in_use = Arc::downgrade(&lmdb);
     let endpoint = NodeEndpoint::over(socket, identity.clone()).map_err(start_error)?;
@@ -276,7 +275,7 @@ async fn run(
     let (applied, layers) = watch::channel(None);
     let sync = SettingsSync { place: options.place()?, file: file.clone(), identity, store: Arc::clone(&lmdb), layers };
     start_settings(&tasks, sync, &settings, process);
-    start_upkeep(&mut tasks, process, &repair, lmdb, history).map_err(start_error)?;
+    start_upkeep(&mut tasks, process, &repair, Arc::clone(&lmdb), history).map_err(start_error)?;
     let Tasks { driver, first, events, tracker, cancel } = tasks;
     tracker.spawn(signals.run(cancel.clone(), events.clone()));
     tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(metrics, options.id, events.clone())));
@@ -287,7 +286,8 @@ async fn run(
     tracker.spawn(cancel.clone().run_until_cancelled_owned(tell_systemd()));
     tracing::info!(id = %options.id, addr = %process.spec.addr, pid = me.pid, "up");
 
-    let outcome = driver.run(first).await;
+    let outcome = attribute_to_damage(driver.run(first).await, &lmdb);
+    drop(lmdb);
     let successor = successor.try_recv().ok();
     let starts_again = matches!(successor, Some(Successor::Itself(_)));
     if outcome == Outcome::ShutDown && !starts_again {
@@ -295,11 +295,19 @@ async fn run(
     }
     shut_down(&outcome, &endpoint, &tracker, &cancel).await;
     tracing::info!(id = %options.id, ?outcome, starts_again, "stopped");
-    if matches!(&outcome, Outcome::Failed(reason) if repair.needs_restart(reason)) {
+    if repair.needs_restart(&outcome) {
         tokio::join!(is_closed(&store_in_use), tokio::time::sleep(RETRY));
         return Ok((!ends.have_come()).then_some(Successor::AfterDamage));
     }
     conclude(process, outcome, successor, &store_in_use, &mut ends).await
+}
+
+/// A store's failure passes through the core as a message, so only the store knows whether damage caused it.
+fn attribute_to_damage(outcome: Outcome, store: &LmdbStore) -> Outcome {
+    match outcome {
+        Outcome::Failed(reason) if store.is_unusable() => Outcome::Damaged(reason),
+        Outcome::Failed(_) | Outcome::Damaged(_) | Outcome::ShutDown | Outcome::Aborted => outcome,
+    }
 }
 
 /// Starts recording events, until the handle is dropped. Notifying has the history merged with other hosts'.
@@ -363,7 +371,7 @@ async fn conclude(
             Err(RunError::Failed("the store is still in use: restart this process".to_owned()))
         }
         Outcome::ShutDown => Ok(successor),
-        Outcome::Failed(reason) => Err(RunError::Failed(reason)),
+        Outcome::Failed(reason) | Outcome::Damaged(reason) => Err(RunError::Failed(reason)),
         Outcome::Aborted => Err(RunError::Failed("aborted by a second signal".to_owned())),
     }
 }
@@ -470,7 +478,7 @@ fn check_version(store: &dyn Store, versions: Versions) -> Result<(), RunError> 
 }
 
 /// Refuses a store that a process of this program cannot work with.
-fn usable(opened: Result<LmdbStore, OpenError>) -> Result<LmdbStore, RunError> {
+fn usable(opened: Result<LmdbStore, impl std::fmt::Display>) -> Result<LmdbStore, RunError> {
     let store = opened.map_err(start_error)?;
     check_version(&store, versions()?)?;
     Ok(store)

@@ -149,6 +149,7 @@ pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) 
         (Err(StoreError::Damaged(_)), Some(Input::RepairRead { asker, id, .. })) => {
             Event::Input(Input::RepairRead { asker, id, finding: Finding::Unavailable })
         }
+        (Err(StoreError::Damaged(row)), _) => Event::Damaged(row),
         (Ok(()), None) => Event::Failed("the store has read nothing".to_owned()),
         (Err(error), _) => Event::Failed(error.to_string()),
     }
@@ -202,6 +203,6 @@ mod tests {
         let event = perform(&store, clock, &|_| fetched(Finding::Rows(vec![0], None)));
         assert!(matches!(&event, Event::Input(input) if *input == fetched(Finding::Unavailable)), "{event:?}");
         let event = perform(&store, clock, &|_| Input::Terminate);
-        assert!(matches!(event, Event::Failed(_)), "what the process itself needs: {event:?}");
+        assert!(matches!(event, Event::Damaged(_)), "what the process itself needs: {event:?}");
     }
 }

@@ -477,8 +477,8 @@ impl<R: Read> BackupReader<R> {
     }
 }
 
-fn damaged(at: u64, what: impl Into<String>) -> InvalidBackup {
-    InvalidBackup::Damaged { at, what: what.into() }
+fn damaged(at: u64, what: impl std::fmt::Display) -> InvalidBackup {
+    InvalidBackup::Damaged { at, what: what.to_string() }
 }
 
 /// Splits off the first row: key, value and the rest.

@@ -10,6 +10,7 @@
 //!
 //! The last two are written before the folder is renamed, so one atomic step starts the repair, and it survives crashes.
 
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::os::unix::fs::MetadataExt;
@@ -27,17 +28,33 @@ const SET_ASIDE: &str = "damaged-";
 const REFILL: &str = "refill";
 const SALVAGE: &str = "salvage";
 
-/// What an error says was damaged, if it is about damage. The released errors carry only text, which then ends with advice.
-pub(crate) fn finding_in(error: &str) -> Option<&str> {
-    error.strip_suffix(REPLACE_DATA).map(|finding| finding.trim_end_matches([':', ' ']))
+/// Damage to a store, which a repair replaces. It holds the finding, and its message adds advice.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{0}: {REPLACE_DATA}")]
+pub(crate) struct Damage(pub(crate) String);
+
+impl Damage {
+    pub(crate) fn new(finding: impl Display) -> Self {
+        Self(finding.to_string())
+    }
+
+    /// The damage that an I/O error wraps, if any.
+    pub(super) fn in_io(error: &io::Error) -> Option<Self> {
+        error.get_ref()?.downcast_ref().cloned()
+    }
+
+    /// Prefixes the finding with where or when it was made.
+    pub(crate) fn context(self, context: impl Display) -> Self {
+        Self(format!("{context}: {}", self.0))
+    }
 }
 
 /// Records the first damage that is found in a store's folder.
-pub(super) fn note(store: &Path, what: &str) {
+pub(super) fn note(store: &Path, damage: &Damage) {
     let path = store.join(DAMAGED);
     if !path.exists() {
-        tracing::error!("{what}");
-        if let Err(error) = fs::write(path, what) {
+        tracing::error!("{damage}");
+        if let Err(error) = fs::write(path, damage.to_string()) {
             tracing::warn!(%error, "cannot record the damage, so it is neither reported nor repaired");
         }
     }
@@ -75,12 +92,13 @@ impl DataFolder {
     pub(crate) fn finding(&self) -> Option<String> {
         let path = self.store().join(DAMAGED);
         let text = path.exists().then(|| fs::read_to_string(path).unwrap_or_default())?;
-        Some(finding_in(&text).unwrap_or(&text).to_owned())
+        // The file's existence marks the damage. Its text is only displayed, without the advice.
+        Some(text.strip_suffix(REPLACE_DATA).map_or(&*text, |finding| finding.trim_end_matches([':', ' '])).to_owned())
     }
 
     /// Records that reading the current store has crashed a process.
-    pub(crate) fn note_crash(&self, what: &str) -> io::Result<()> {
-        note(&self.store(), what);
+    pub(crate) fn note_crash(&self, damage: &Damage) -> io::Result<()> {
+        note(&self.store(), damage);
         File::create(self.store().join(CRASHED)).map(drop)
     }
 
@@ -138,7 +156,7 @@ pub(crate) struct SetAside(pub(crate) PathBuf);
 
 impl SetAside {
     /// Its name in the data folder.
-    pub(crate) fn name(&self) -> impl std::fmt::Display {
+    pub(crate) fn name(&self) -> impl Display {
         self.0.file_name().unwrap_or_default().display()
     }
 

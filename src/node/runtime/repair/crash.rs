@@ -7,8 +7,7 @@ use std::process::Command;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::runtime::place::HostPlace;
-use crate::store::{DataFolder, StoreId, on_crash};
-use gaggle_base::error::REPLACE_DATA;
+use crate::store::{Damage, DataFolder, StoreId, on_crash};
 
 /// The store that this process has opened last. A crash in it says nothing about a store that has replaced it since.
 #[derive(Debug, Clone, Default)]
@@ -24,12 +23,12 @@ impl OpenedStore {
     }
 }
 
-fn message(signal: &str) -> String {
-    format!("reading data.mdb raised {signal}: {REPLACE_DATA}")
+fn damage(signal: &str) -> Damage {
+    Damage(format!("reading data.mdb raised {signal}"))
 }
 
 fn note(folder: &DataFolder, opened: Option<StoreId>, signal: &str) -> io::Result<()> {
-    if folder.store_id() == opened { folder.note_crash(&message(signal)) } else { Ok(()) }
+    if folder.store_id() == opened { folder.note_crash(&damage(signal)) } else { Ok(()) }
 }
 
 /// This process's command line.
@@ -55,11 +54,11 @@ pub fn exit_on_crash(place: &HostPlace, report: impl FnOnce(String) + Send + 'st
     on_crash(move |signal| {
         // The report matters more, and the host's own processes will find the damage too.
         let _ = note(&folder, opened, signal);
-        report(message(signal));
+        report(damage(signal).to_string());
     })
 }
 
 /// The same for any store below `data`, such as that of a renamed host. It records nothing.
 pub fn exit_on_crash_below(data: PathBuf, report: impl FnOnce(String) + Send + 'static) -> io::Result<()> {
-    on_crash(move |signal| report(format!("a store in {} is damaged: {}", data.display(), message(signal))))
+    on_crash(move |signal| report(format!("a store in {} is damaged: {}", data.display(), damage(signal))))
 }

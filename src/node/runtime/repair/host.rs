@@ -12,10 +12,10 @@ use super::crash::{OpenedStore, restart_on_crash};
 use super::last_replica::LastReplica;
 use crate::files::Files;
 use crate::runtime::clock::sleep_until_beat;
+use crate::runtime::driver::Outcome;
 use crate::runtime::place::HostPlace;
 use crate::runtime::restart::try_program;
-use crate::store::{DataFolder, LmdbStore, Scrub, Store, carve, disk_bytes, finding_in};
-use gaggle_base::error::REPLACE_DATA;
+use crate::store::{Damage, DataFolder, LmdbStore, OpenError, OpenFailure, Scrub, Store, carve, disk_bytes};
 use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_engine::core::damage::{self, Condition, DamagedStore, Obstacle, Refill};
@@ -37,6 +37,24 @@ enum Kept {
     Obstacle(#[from] Obstacle),
     #[error("its folder cannot be renamed ({0})")]
     Io(#[from] io::Error),
+}
+
+/// Why a process has no store.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::runtime) enum Unopened {
+    #[error(transparent)]
+    Damaged(#[from] Damage),
+    #[error(transparent)]
+    Other(OpenError),
+}
+
+impl From<OpenFailure> for Unopened {
+    fn from(failure: OpenFailure) -> Self {
+        match failure {
+            OpenFailure::Damaged { path, damage } => Self::Damaged(damage.context(path)),
+            OpenFailure::Other(error) => Self::Other(error),
+        }
+    }
 }
 
 /// The entries beyond a vector in the files of a damaged store. Blocks.
@@ -85,13 +103,9 @@ impl Repair {
         self.place.topology.hosts.len() - 1
     }
 
-    /// Opens the store with `open`. If it is too damaged for that, waits until it can be replaced. A cluster of one host has
-    /// nothing to wait for, and fails with `failed`.
-    pub(in crate::runtime) async fn open<E: std::fmt::Display>(
-        &self,
-        open: impl Fn(&HostPlace) -> Result<LmdbStore, E>,
-        failed: impl Fn(String) -> E,
-    ) -> Result<LmdbStore, E> {
+    /// Opens the store. If it is too damaged for that, waits until it can be replaced. A cluster of one host has nothing to
+    /// wait for, and fails.
+    pub(in crate::runtime) async fn open(&self) -> Result<LmdbStore, Unopened> {
         let mut reported = String::new();
         loop {
             self.opened.set(self.folder.store_id());
@@ -107,27 +121,40 @@ impl Repair {
                 {
                     continue;
                 }
-                Some(_) | None => match open(&self.place) {
-                    Ok(store) => {
-                        // If a sibling has just replaced it, the earlier id is the right one.
-                        let id = self.folder.store_id();
-                        self.opened.set(if store.check().is_ok() { id } else { self.opened.get() });
-                        return Ok(store);
-                    }
-                    Err(error) => finding_in(&error.to_string()).map(str::to_owned).ok_or(error)?,
+                Some(_) | None => match self.open_once() {
+                    Err(Unopened::Damaged(Damage(finding))) => finding,
+                    opened => return opened,
                 },
             };
             if self.peer_count() == 0 {
-                return Err(failed(format!("{finding}: {REPLACE_DATA}")));
+                return Err(Damage(finding).into());
             }
             // Either way, the next round opens whatever is there.
             let _ = self.attempt(&finding, Condition::Unreadable, None, &mut reported).await;
         }
     }
 
-    /// Whether a process that has failed for this reason should start again in place, to repair or reopen the store.
-    pub(in crate::runtime) fn needs_restart(&self, reason: &str) -> bool {
-        finding_in(reason).is_some() || self.opened.get().is_some_and(|id| self.folder.was_set_aside(id))
+    /// Opens the store, and checks that no damage hides its state.
+    fn open_once(&self) -> Result<LmdbStore, Unopened> {
+        let store = self.place.open()?;
+        // The caller reads the state too, and reports any other error.
+        let read = store.read(&mut |rows| drop(commit::store_state(rows)));
+        if let Some(damage) = read.err().and_then(|error| store.damage_behind(&error)) {
+            return Err(damage.into());
+        }
+        // If a sibling has just replaced it, the earlier id is the right one.
+        let id = self.folder.store_id();
+        self.opened.set(if store.check().is_ok() { id } else { self.opened.get() });
+        Ok(store)
+    }
+
+    /// Whether a process should start again in place, to repair or reopen its store.
+    pub(in crate::runtime) fn needs_restart(&self, outcome: &Outcome) -> bool {
+        match outcome {
+            Outcome::Damaged(_) => true,
+            Outcome::Failed(_) => self.opened.get().is_some_and(|id| self.folder.was_set_aside(id)),
+            Outcome::ShutDown | Outcome::Aborted => false,
+        }
     }
 
     /// Waits until the open store is found damaged and is set aside. Each process then notices that its files are gone.

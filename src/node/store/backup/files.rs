@@ -48,6 +48,19 @@ pub(super) fn frames(
     }
 }
 
+/// What is wrong with a frame of a file.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FileError {
+    #[error("the hash of a file is missing")]
+    NoHash,
+    #[error("its files are not in order")]
+    Unordered,
+    #[error("the hash of a missing file is invalid")]
+    InvalidHash,
+    #[error("the file {0} does not match its hash")]
+    Mismatch(FileHash),
+}
+
 /// Checks the files of a backup against their hashes.
 #[derive(Debug, Default)]
 pub(super) struct FileChecker {
@@ -60,11 +73,11 @@ pub(super) struct FileChecker {
 
 impl FileChecker {
     /// Reads the body of a frame after its kind.
-    pub(super) fn part(&mut self, body: &[u8], visit: &mut VisitFile<'_>) -> Result<(), String> {
-        let (hash, part) = body.split_first_chunk().ok_or("the hash of a file is missing")?;
+    pub(super) fn part(&mut self, body: &[u8], visit: &mut VisitFile<'_>) -> Result<(), FileError> {
+        let (hash, part) = body.split_first_chunk().ok_or(FileError::NoHash)?;
         let (hash, last) = (FileHash(*hash), self.current.as_ref().map(|(last, _)| *last));
         if last > Some(hash) {
-            return Err("its files are not in order".to_owned());
+            return Err(FileError::Unordered);
         }
         if last != Some(hash) {
             self.finish()?;
@@ -76,21 +89,15 @@ impl FileChecker {
     }
 
     /// Reads the body of a frame that names a missing file, after its kind.
-    pub(super) fn note_missing(&mut self, body: &[u8]) -> Result<(), String> {
+    pub(super) fn note_missing(&mut self, body: &[u8]) -> Result<(), FileError> {
         self.missing += 1;
-        if body.len() == size_of::<FileHash>() {
-            Ok(())
-        } else {
-            Err("the hash of a missing file is invalid".to_owned())
-        }
+        if body.len() == size_of::<FileHash>() { Ok(()) } else { Err(FileError::InvalidHash) }
     }
 
     /// Ends the current file.
-    pub(super) fn finish(&mut self) -> Result<(), String> {
+    pub(super) fn finish(&mut self) -> Result<(), FileError> {
         match self.current.take() {
-            Some((hash, hasher)) if hash != hasher.finalize().into() => {
-                Err(format!("the file {hash} does not match its hash"))
-            }
+            Some((hash, hasher)) if hash != hasher.finalize().into() => Err(FileError::Mismatch(hash)),
             Some(_) | None => Ok(()),
         }
     }

@@ -19,9 +19,8 @@ use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 use super::journal::{JOURNAL, Journal, SYNCED};
 use super::tables::{Db, Dbs, FORMAT_PACKED, KEY_FORMAT};
 use super::trap::InStore;
-use crate::store::damage::SUBFOLDER;
-use crate::store::interface::{OpenError, disk_bytes};
-use gaggle_base::error::REPLACE_DATA;
+use crate::store::damage::{Damage, SUBFOLDER};
+use crate::store::interface::{OpenError, StoreError, disk_bytes};
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_engine::service::rows::Table;
@@ -99,8 +98,9 @@ impl Files {
 
     /// The size of the data file. Fails if the paths no longer lead to the files that are open: another process would
     /// then take another write lock, and what this one commits would be lost.
-    pub(super) fn check(&self) -> Result<u64, String> {
-        let replaced = |why: String| format!("the data folder was replaced while it was in use: {why}");
+    pub(super) fn check(&self) -> Result<u64, StoreError> {
+        let replaced =
+            |why: String| StoreError::Failed(format!("the data folder was replaced while it was in use: {why}"));
         let (found, bytes) = Self::look(&self.folder).map_err(|error| replaced(error.to_string()))?;
         match found == self.opened {
             true => Ok(bytes),
@@ -131,11 +131,36 @@ pub(super) fn is_damaged_page(error: &heed::Error) -> bool {
     matches!(error, heed::Error::Mdb(BadDbi | Corrupted | PageNotFound | CursorFull | PageFull | Incompatible))
 }
 
-/// The message for an LMDB error, with advice if it means that the data is damaged.
-pub(super) fn explain(error: &heed::Error) -> String {
-    let is_damage =
-        is_damaged_page(error) || matches!(error, heed::Error::Mdb(MdbError::Invalid | MdbError::VersionMismatch));
-    if is_damage { format!("{error}: {REPLACE_DATA}") } else { error.to_string() }
+/// The damage that an LMDB error reveals, if any.
+pub(super) fn damage_in(error: &heed::Error) -> Option<Damage> {
+    let is_damaged_header = matches!(error, heed::Error::Mdb(MdbError::Invalid | MdbError::VersionMismatch));
+    (is_damaged_page(error) || is_damaged_header).then(|| Damage::new(error))
+}
+
+/// Why a data folder was not opened. Unlike the public [`OpenError`], it distinguishes damage, which starts a repair.
+#[derive(Debug)]
+pub(crate) enum OpenFailure {
+    Damaged { path: String, damage: Damage },
+    Other(OpenError),
+}
+
+impl OpenFailure {
+    pub(super) fn damaged(folder: &Path, damage: Damage) -> Self {
+        Self::Damaged { path: folder.display().to_string(), damage }
+    }
+
+    pub(super) fn unusable(folder: &Path, reason: impl std::fmt::Display) -> Self {
+        Self::Other(OpenError::Unusable { path: folder.display().to_string(), reason: reason.to_string() })
+    }
+}
+
+impl From<OpenFailure> for OpenError {
+    fn from(failure: OpenFailure) -> Self {
+        match failure {
+            OpenFailure::Damaged { path, damage } => Self::Unusable { path, reason: damage.to_string() },
+            OpenFailure::Other(error) => error,
+        }
+    }
 }
 
 /// What a data folder contains.
@@ -149,7 +174,7 @@ pub(super) enum Found {
 /// Why databases cannot be opened.
 enum DatabaseError {
     Lmdb(heed::Error),
-    Refused(OpenError),
+    Refused(OpenFailure),
 }
 
 impl From<std::io::Error> for DatabaseError {
@@ -226,13 +251,13 @@ pub(super) fn open(
     identity: &StoreIdentity,
     options: Options,
     if_missing: IfMissing,
-) -> Result<Found, OpenError> {
+) -> Result<Found, OpenFailure> {
     let _in_store = InStore::enter();
     let opener = Opener { folder, identity, journal_bytes: options.journal, if_missing };
     let place = folder.join(SUBFOLDER);
     // LMDB would begin anew.
     if has_lost_tables(&place) {
-        return Err(opener.unusable(format!("{} is missing: {REPLACE_DATA}", Files::DATA)));
+        return Err(opener.damaged(format!("{} is missing", Files::DATA)));
     }
     match if_missing {
         IfMissing::Create => {
@@ -243,19 +268,24 @@ pub(super) fn open(
         IfMissing::Fail if !exists(folder) => return Err(opener.unusable("it has no store")),
         IfMissing::Fail => {}
     }
-    let env = open_widest(&place, options.map).map_err(|error| opener.unusable(explain(&error)))?;
+    let env = open_widest(&place, options.map).map_err(|error| opener.lmdb_failure(&error))?;
     if is_cut_short(&env).map_err(|error| opener.unusable(error))? {
-        return Err(opener.unusable(format!("{} is truncated: {REPLACE_DATA}", Files::DATA)));
+        return Err(opener.damaged(format!("{} is truncated", Files::DATA)));
     }
     let dbs = opener.databases(&env).map_err(|error| match error {
-        DatabaseError::Lmdb(error) => opener.unusable(explain(&error)),
+        DatabaseError::Lmdb(error) => opener.lmdb_failure(&error),
         DatabaseError::Refused(error) => error,
     })?;
     let Some(dbs) = dbs else { return Ok(Found::Early(env)) };
     // As readers see it: LMDB's own count runs ahead of them while another process syncs a transaction.
-    let last = env.read_txn().map_err(|error| opener.unusable(explain(&error)))?.id();
-    let journal =
-        Journal::open(&place, last).map_err(|error| opener.unusable(format!("its journal cannot be read: {error}")))?;
+    let last = env.read_txn().map_err(|error| opener.lmdb_failure(&error))?.id();
+    let journal = Journal::open(&place, last).map_err(|error| {
+        let context = "its journal cannot be read";
+        match Damage::in_io(&error) {
+            Some(damage) => OpenFailure::damaged(folder, damage.context(context)),
+            None => opener.unusable(format!("{context}: {error}")),
+        }
+    })?;
     // LMDB syncs its files, but not the folder entries that lead to them after a power failure.
     [place.as_path(), folder]
         .into_iter()
@@ -317,8 +347,16 @@ impl Opener<'_> {
         self.folder.display().to_string()
     }
 
-    fn unusable(&self, reason: impl std::fmt::Display) -> OpenError {
-        OpenError::Unusable { path: self.path(), reason: reason.to_string() }
+    fn unusable(&self, reason: impl std::fmt::Display) -> OpenFailure {
+        OpenFailure::unusable(self.folder, reason)
+    }
+
+    fn damaged(&self, finding: impl std::fmt::Display) -> OpenFailure {
+        OpenFailure::damaged(self.folder, Damage::new(finding))
+    }
+
+    fn lmdb_failure(&self, error: &heed::Error) -> OpenFailure {
+        damage_in(error).map_or_else(|| self.unusable(error), |damage| OpenFailure::damaged(self.folder, damage))
     }
 
     /// Opens the databases. Only a new folder needs a write transaction, which creates them. None: the early layout.
@@ -364,7 +402,7 @@ impl Opener<'_> {
     }
 
     fn missing(&self, table: Table) -> DatabaseError {
-        DatabaseError::Refused(self.unusable(format!("the table {} is missing: {REPLACE_DATA}", name(table))))
+        DatabaseError::Refused(self.damaged(format!("the table {} is missing", name(table))))
     }
 
     /// Creates the databases. Another process may have done so meanwhile, so the identity is checked again.
@@ -401,22 +439,17 @@ impl Opener<'_> {
         };
         let format = db.get(txn, KEY_FORMAT)?.unwrap_or_default();
         let Ok(format) = format.try_into().map(u32::from_be_bytes) else {
-            return Err(DatabaseError::Refused(
-                self.unusable(format!("its disk format number is invalid: {REPLACE_DATA}")),
-            ));
+            return Err(DatabaseError::Refused(self.damaged("its disk format number is invalid")));
         };
+        let refuse = |error| Err(DatabaseError::Refused(OpenFailure::Other(error)));
         if format > FORMAT_PACKED {
-            return Err(DatabaseError::Refused(OpenError::Newer {
-                path: self.path(),
-                found: format,
-                newest: FORMAT_PACKED,
-            }));
+            return refuse(OpenError::Newer { path: self.path(), found: format, newest: FORMAT_PACKED });
         }
         let found = format!("{}/{}", text(KEY_CLUSTER)?, text(KEY_HOST)?);
         let wanted = self.identity.to_string();
         match found == wanted {
             true => Ok(()),
-            false => Err(DatabaseError::Refused(OpenError::Foreign { path: self.path(), found, wanted })),
+            false => refuse(OpenError::Foreign { path: self.path(), found, wanted }),
         }
     }
 }

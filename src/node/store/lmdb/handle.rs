@@ -2,21 +2,20 @@
 
 use std::path::Path;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 use heed::MdbError;
 use rustix::io::Errno;
 
-use super::env::{self, Files, Options, StoreEnv, explain, is_damaged_page};
+use super::env::{self, Files, Options, StoreEnv, damage_in, is_damaged_page};
 use super::history::History;
 use super::journal::{self, Journal, Place};
 use super::rows::{FirstError, Newer, RowError, View, WriteView};
 use super::tables::{Dbs, KEY_FORMAT, open_value};
 use super::trap::InStore;
-use crate::store::damage::{self, DataFolder};
+use crate::store::damage::{self, Damage, DataFolder};
 use crate::store::interface::{Store, StoreError, disk_bytes};
-use gaggle_base::error::REPLACE_DATA;
 use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -41,6 +40,10 @@ pub struct LmdbStore {
     files: Files,
     /// The first failure. After it, nothing is written.
     failed: OnceLock<String>,
+    /// The first damage that this handle has found. [`StoreError`] carries only its message.
+    damage: OnceLock<Damage>,
+    /// Whether damage has caused a [`StoreError::Failed`].
+    is_unusable: AtomicBool,
     /// The size of the store when dead readers were last cleared.
     cleared_at: AtomicU64,
     /// The configured size limit in bytes.
@@ -80,13 +83,29 @@ impl LmdbStore {
             }
             is_whole = sum.digest() == commit::store_state(rows).digest && missing_entries(rows) == 0;
         })?;
-        if is_whole { Ok(count) } else { Err(self.damaged(format!("rows are missing or outdated: {REPLACE_DATA}"))) }
+        if is_whole { Ok(count) } else { Err(self.damaged(&Damage::new("rows are missing or outdated"))) }
     }
 
     pub(super) fn of(env::Opened { env, dbs, journal, options, files }: env::Opened) -> Self {
         let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
         let (limit, reads) = (options.map as u64, Default::default());
-        Self { env, dbs, journal, history, options, files, failed, cleared_at, limit, reads }
+        let (damage, is_unusable) = Default::default();
+        Self { env, dbs, journal, history, options, files, failed, damage, is_unusable, cleared_at, limit, reads }
+    }
+
+    /// Whether this handle has found damage that makes the whole store unusable.
+    pub(crate) fn is_unusable(&self) -> bool {
+        self.is_unusable.load(Ordering::Acquire)
+    }
+
+    /// If damage has caused an error of this handle, the first damage that it found.
+    pub(crate) fn damage_behind(&self, error: &StoreError) -> Option<Damage> {
+        let first = self.damage.get()?.clone();
+        match error {
+            StoreError::Damaged(_) => Some(first),
+            StoreError::Failed(_) if self.is_unusable() => Some(Damage::new(StoreError::Failed(first.0))),
+            StoreError::Failed(_) | StoreError::Fenced(_) | StoreError::Full(_) => None,
+        }
     }
 
     /// The same store with another size limit, if one is given.
@@ -118,7 +137,7 @@ impl LmdbStore {
                 None => db.is_empty(&txn),
             });
             if !is_intact.unwrap_or(false) {
-                return Err(self.damaged(format!("the table {table:?} cannot be read: {REPLACE_DATA}")));
+                return Err(self.damaged(&Damage(format!("the table {table:?} cannot be read"))));
             }
         }
         Ok(())
@@ -130,7 +149,9 @@ impl LmdbStore {
             Ok(Some(_)) => Ok(()),
             // Nothing can be served, so the process must not continue.
             Ok(None) | Err(_) => {
-                Err(StoreError::Failed(self.damaged(format!("its tables cannot be found: {REPLACE_DATA}")).to_string()))
+                let damage = Damage::new("its tables cannot be found");
+                self.note(&damage);
+                Err(self.unusable(&damage))
             }
         }
     }
@@ -147,7 +168,7 @@ impl LmdbStore {
     pub(crate) fn rewrite_journal(&self) -> Result<(), StoreError> {
         let _in_store = InStore::enter();
         let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
-        let last = self.journal.last(txn.id() - 1).map_err(|_| self.damaged(journal::damaged().to_string()))?;
+        let last = self.journal.last(txn.id() - 1).map_err(|_| self.damaged(&journal::damage()))?;
         self.fill_tables(txn, &last.newer).inspect_err(|error| self.remember(error))
     }
 
@@ -183,9 +204,9 @@ impl LmdbStore {
         // The write lock, which no other process gets before the end.
         let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
         // Inside the transaction, because the files may have been replaced while this process waited for the lock.
-        self.files.check().map_err(StoreError::Failed)?;
+        self.files.check()?;
         self.check_catalogue(&txn)?;
-        let mut last = self.journal.last(txn.id() - 1).map_err(failed)?;
+        let mut last = self.journal.last(txn.id() - 1).map_err(|error| self.journal_error(&error))?;
         let error = FirstError::default();
         // As the tables have it: that is all that an older program would see.
         let (dbs, version, history) = (&self.dbs, last.version(), &self.history);
@@ -211,7 +232,7 @@ impl LmdbStore {
             next if has_journal && next.is_within(journal_end) => {
                 history.push(version, next.version(), &record);
                 self.journal.append(&last, &next, &record).map_err(|error| self.classify(error.into()))?;
-                self.journal.sync(next).map_err(failed)?;
+                self.journal.sync(next).map_err(|error| self.journal_error(&error))?;
                 txn.abort();
             }
             next => {
@@ -220,7 +241,7 @@ impl LmdbStore {
             }
         }
         let sync = if record.is_empty() { Default::default() } else { begun.elapsed() };
-        let bytes = self.files.check().map_err(StoreError::Failed)?;
+        let bytes = self.files.check()?;
         self.clear_dead_readers_after_growth(bytes);
         Ok((value, StoreDisk { used: bytes, free: self.room(bytes), sync }))
     }
@@ -229,7 +250,7 @@ impl LmdbStore {
     #[doc(hidden)]
     pub fn reassign(self, host: gaggle_base::id::HostId) -> Result<(), StoreError> {
         let mut txn = self.env.write_txn().map_err(|error| self.classify(error))?;
-        let last = self.journal.last(txn.id() - 1).map_err(failed)?;
+        let last = self.journal.last(txn.id() - 1).map_err(|error| self.journal_error(&error))?;
         self.dbs
             .identity
             .put(&mut txn, env::KEY_HOST, host.to_string().as_bytes())
@@ -265,23 +286,47 @@ impl LmdbStore {
     fn row_error(&self, error: RowError) -> StoreError {
         match error {
             RowError::Lmdb(error) => self.classify(error),
-            RowError::Damaged(row) => self.damaged(row),
+            RowError::Damaged(damage) => self.damaged(&damage),
         }
     }
 
-    /// Notes damage for all processes.
-    fn damaged(&self, what: String) -> StoreError {
+    /// Records damage for all processes.
+    fn note(&self, damage: &Damage) {
         // The path may already lead to its replacement.
         if self.files.check().is_ok() {
-            damage::note(self.files.folder(), &what);
+            damage::note(self.files.folder(), damage);
         }
-        StoreError::Damaged(what)
+    }
+
+    /// The error for damage that leaves the rest of the store usable.
+    fn damaged(&self, damage: &Damage) -> StoreError {
+        self.note(damage);
+        self.damage.get_or_init(|| damage.clone());
+        StoreError::Damaged(damage.to_string())
+    }
+
+    /// The error for damage after which the process must end.
+    fn unusable(&self, damage: &Damage) -> StoreError {
+        self.damage.get_or_init(|| damage.clone());
+        self.is_unusable.store(true, Ordering::Release);
+        StoreError::Failed(damage.to_string())
+    }
+
+    /// The error for a failure of the journal, after which the state of the disk is unknown.
+    fn journal_error(&self, error: &std::io::Error) -> StoreError {
+        let is_truncated = error.kind() == std::io::ErrorKind::UnexpectedEof;
+        match is_truncated.then(journal::damage).or_else(|| Damage::in_io(error)) {
+            Some(damage) => self.unusable(&damage),
+            None => StoreError::Failed(error.to_string()),
+        }
     }
 
     /// Tells a full disk from a damaged and from a failed one.
     fn classify(&self, error: heed::Error) -> StoreError {
+        if let Some(damage) = damage_in(&error) {
+            return if is_damaged_page(&error) { self.damaged(&damage) } else { self.unusable(&damage) };
+        }
         let full = match &error {
-            error if is_damaged_page(error) => return self.damaged(explain(error)),
             heed::Error::Mdb(error) => *error == MdbError::MapFull,
             heed::Error::Io(error) => match error.raw_os_error().map(Errno::from_raw_os_error) {
                 Some(Errno::NOSPC | Errno::DQUOT) => true,
@@ -293,7 +338,7 @@ impl LmdbStore {
         };
         match full {
             true => StoreError::Full(error.to_string()),
-            false => StoreError::Failed(explain(&error)),
+            false => StoreError::Failed(error.to_string()),
         }
     }
 
@@ -339,12 +384,16 @@ impl LmdbStore {
     fn begin_read(&self) -> Result<(heed::RoTxn<'_, heed::WithoutTls>, Place), StoreError> {
         for _ in 0..READ_ATTEMPTS_MAX {
             let txn = self.read_txn()?;
-            let place = self.journal.over(txn.id()).map_err(failed).inspect_err(|error| self.remember(error))?;
+            let place = self
+                .journal
+                .over(txn.id())
+                .map_err(|error| self.journal_error(&error))
+                .inspect_err(|error| self.remember(error))?;
             if let Some(place) = place {
                 return Ok((txn, place));
             }
         }
-        Err(failed(journal::damaged())).inspect_err(|error| self.remember(error))
+        Err(self.unusable(&journal::damage())).inspect_err(|error| self.remember(error))
     }
 
     /// Begins a read transaction. If dead processes hold all reader slots, it frees those first.
@@ -361,12 +410,6 @@ impl LmdbStore {
         passed.fetch_add(1, Ordering::Relaxed);
         begun.map_err(|error| self.classify(error)).inspect_err(|error| self.remember(error))
     }
-}
-
-/// A failure after which nobody knows what is on the disk.
-fn failed(error: std::io::Error) -> StoreError {
-    let is_truncated = error.kind() == std::io::ErrorKind::UnexpectedEof;
-    StoreError::Failed(if is_truncated { journal::damaged() } else { error }.to_string())
 }
 
 impl Store for LmdbStore {
@@ -415,10 +458,10 @@ impl Store for LmdbStore {
 
     fn check(&self) -> Result<(), StoreError> {
         // A read in the background may have found that the whole store is unusable.
-        if let Some(reason) = self.failed.get().filter(|reason| damage::finding_in(reason).is_some()) {
+        if let Some(reason) = self.failed.get().filter(|_| self.is_unusable()) {
             return Err(StoreError::Failed(reason.clone()));
         }
-        self.files.check().map(drop).map_err(StoreError::Failed)
+        self.files.check().map(drop)
     }
 }
 

@@ -18,8 +18,8 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::rows::Newer;
+use crate::store::damage::Damage;
 use gaggle_base::convert::to_usize;
-use gaggle_base::error::REPLACE_DATA;
 use gaggle_engine::service::rows::RowsVersion;
 
 /// The file's name.
@@ -74,9 +74,13 @@ impl Place {
     }
 }
 
-/// Commits are missing that were on disk.
-pub(super) fn damaged() -> io::Error {
-    io::Error::new(ErrorKind::InvalidData, format!("the journal is damaged: {REPLACE_DATA}"))
+/// The finding that commits are missing which were on disk.
+pub(super) fn damage() -> Damage {
+    Damage::new("the journal is damaged")
+}
+
+fn damaged() -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, damage())
 }
 
 /// Visits the records of a damaged store's journal whose checksums match, also those after a damaged one.

@@ -20,6 +20,7 @@ mod trap;
 
 pub(crate) use carve::{carve, carve_requests};
 pub(super) use env::FORMAT;
+pub(crate) use env::OpenFailure;
 pub use env::StoreIdentity;
 #[cfg(test)]
 pub(super) use env::{Options, create_early};

@@ -13,12 +13,12 @@ use std::path::Path;
 
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 
-use super::env::{self, Found, IfMissing, Options, StoreEnv, StoreIdentity};
+use super::env::{self, Found, IfMissing, OpenFailure, Options, StoreEnv, StoreIdentity};
 use super::handle::LmdbStore;
 use super::history::History;
 use super::rows::{FirstError, Newer, RowError, View};
 use super::trap::InStore;
-use crate::store::damage::SUBFOLDER;
+use crate::store::damage::{Damage, SUBFOLDER};
 use crate::store::early;
 use crate::store::interface::OpenError;
 use gaggle_engine::service::rows::{Rows, RowsVersion};
@@ -39,15 +39,20 @@ enum Layout {
 impl LmdbStore {
     /// Opens the data folder of a host. Creates it if it is missing, and migrates it if it has the early layout.
     pub fn open(folder: &Path, identity: &StoreIdentity) -> Result<Self, OpenError> {
+        Ok(Self::open_or_diagnose(folder, identity)?)
+    }
+
+    /// As [`Self::open`], with an error that distinguishes damage.
+    pub(crate) fn open_or_diagnose(folder: &Path, identity: &StoreIdentity) -> Result<Self, OpenFailure> {
         Self::open_with(folder, identity, Options::default())
     }
 
-    /// As [`Self::open`], with these options.
+    /// As [`Self::open_or_diagnose`], with these options.
     pub(in crate::store) fn open_with(
         folder: &Path,
         identity: &StoreIdentity,
         options: Options,
-    ) -> Result<Self, OpenError> {
+    ) -> Result<Self, OpenFailure> {
         let open = || layout(folder, identity, options, IfMissing::Create);
         let shared = lock_shared(folder);
         if let Layout::Current(store) = open()? {
@@ -55,15 +60,19 @@ impl LmdbStore {
         }
         drop(shared);
         let exclusive = File::open(folder).and_then(|file| file.lock().map(|()| file));
-        let _exclusive =
-            exclusive.map_err(|error| unusable(folder, format!("cannot lock it for a migration: {error}")))?;
+        let _exclusive = exclusive
+            .map_err(|error| OpenFailure::unusable(folder, format!("cannot lock it for a migration: {error}")))?;
         // Another process may have migrated it meanwhile.
         let migrated = match open()? {
             Layout::Current(store) => return Ok(store),
             Layout::Early(env) => migrate(folder, identity, &env, None),
             Layout::Mixed(store) => migrate(folder, identity, &store.env, Some(&store)),
         };
-        migrated.map_err(|error| unusable(folder, format!("the migration from the early layout failed: {error}")))?;
+        let context = "the migration from the early layout failed";
+        migrated.map_err(|error| match error.downcast::<Damage>() {
+            Ok(damage) => OpenFailure::damaged(folder, damage.context(context)),
+            Err(error) => OpenFailure::unusable(folder, format!("{context}: {error}")),
+        })?;
         require_current(folder, open()?)
     }
 
@@ -71,7 +80,7 @@ impl LmdbStore {
     /// takes no write lock.
     pub fn open_existing(folder: &Path, identity: &StoreIdentity) -> Result<Self, OpenError> {
         let _shared = lock_shared(folder);
-        require_current(folder, layout(folder, identity, Options::default(), IfMissing::Fail)?)
+        Ok(require_current(folder, layout(folder, identity, Options::default(), IfMissing::Fail)?)?)
     }
 }
 
@@ -80,11 +89,12 @@ fn lock_shared(folder: &Path) -> Option<File> {
     File::open(folder).ok().filter(|file| file.lock_shared().is_ok())
 }
 
-fn unusable(folder: &Path, reason: impl Into<String>) -> OpenError {
-    OpenError::Unusable { path: folder.display().to_string(), reason: reason.into() }
-}
-
-fn layout(folder: &Path, identity: &StoreIdentity, options: Options, missing: IfMissing) -> Result<Layout, OpenError> {
+fn layout(
+    folder: &Path,
+    identity: &StoreIdentity,
+    options: Options,
+    missing: IfMissing,
+) -> Result<Layout, OpenFailure> {
     let store = match env::open(folder, identity, options, missing)? {
         Found::Current(opened) => LmdbStore::of(*opened),
         Found::Early(env) => return Ok(Layout::Early(env)),
@@ -95,12 +105,12 @@ fn layout(folder: &Path, identity: &StoreIdentity, options: Options, missing: If
     Ok(if is_mixed { Layout::Mixed(store) } else { Layout::Current(store) })
 }
 
-fn require_current(folder: &Path, layout: Layout) -> Result<LmdbStore, OpenError> {
+fn require_current(folder: &Path, layout: Layout) -> Result<LmdbStore, OpenFailure> {
     let advice = "it has the early disk layout: stop all processes of the cluster, then start them with this version, \
                   which migrates the data";
     match layout {
         Layout::Current(store) => Ok(store),
-        Layout::Early(_) | Layout::Mixed(_) => Err(unusable(folder, advice)),
+        Layout::Early(_) | Layout::Mixed(_) => Err(OpenFailure::unusable(folder, advice)),
     }
 }
 
@@ -119,14 +129,16 @@ fn migrate(
     if draft.try_exists()? {
         fs::remove_dir_all(&draft)?;
     }
-    let new = require_current(&draft, layout(&draft, identity, Options::default(), IfMissing::Create)?)?;
+    let new = layout(&draft, identity, Options::default(), IfMissing::Create);
+    let new = new.and_then(|layout| require_current(&draft, layout)).map_err(OpenError::from)?;
     let (txn, history, error) = (old.read_txn()?, History::default(), FirstError::default());
     let (newer, version) = (Newer::default(), RowsVersion(0, 0));
     let view = tables.as_ref().map(|dbs| View { dbs, txn: &txn, newer, version, history: &history, error: &error });
     let early_rows = view.as_ref().map(|view| view as &dyn Rows);
     let mut converted = Err("its tables are missing".into());
     if let Some(store) = mixed {
-        check(store.inspect(&mut |rows| converted = early::convert(early_rows.unwrap_or(rows), Some(rows), &new))?)?;
+        let read = store.inspect(&mut |rows| converted = early::convert(early_rows.unwrap_or(rows), Some(rows), &new));
+        check(read.map_err(|error| damage_or(store.damage_behind(&error), error))?)?;
     } else if let Some(rows) = early_rows {
         converted = early::convert(rows, None, &new);
     }
@@ -142,10 +154,15 @@ fn migrate(
     Ok(())
 }
 
-fn check(error: Option<RowError>) -> Result<(), String> {
+fn check(error: Option<RowError>) -> Result<(), Box<dyn Error>> {
     match error {
         None => Ok(()),
-        Some(RowError::Lmdb(error)) => Err(env::explain(&error)),
-        Some(RowError::Damaged(row)) => Err(row),
+        Some(RowError::Lmdb(error)) => Err(damage_or(env::damage_in(&error), error)),
+        Some(RowError::Damaged(damage)) => Err(damage.into()),
     }
+}
+
+/// A migration fails with a [`Damage`] if the old store is damaged.
+fn damage_or(damage: Option<Damage>, error: impl Error + 'static) -> Box<dyn Error> {
+    damage.map_or_else(|| error.into(), Into::into)
 }

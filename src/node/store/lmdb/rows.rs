@@ -14,8 +14,8 @@ use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 use super::block::Row;
 use super::history::History;
 use super::tables::{Dbs, open_value, seal_value};
+use crate::store::damage::Damage;
 use gaggle_base::convert;
-use gaggle_base::error::REPLACE_DATA;
 use gaggle_engine::service::rows::{Changed, KEY_BYTES_MAX, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
 
 /// Whether a row can have this key. LMDB returns an error if it is asked for any other.
@@ -29,7 +29,16 @@ pub(super) enum RowError {
     /// LMDB or the operating system failed.
     Lmdb(heed::Error),
     /// A row's checksum does not match.
-    Damaged(String),
+    Damaged(Damage),
+}
+
+/// Why the rows of a journal record cannot be decoded.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RecordError {
+    #[error("{0}")]
+    Encoding(postcard::Error),
+    #[error("there is no table {0}")]
+    UnknownTable(u8),
 }
 
 /// The first error of a transaction.
@@ -56,7 +65,7 @@ impl FirstError {
 }
 
 fn damaged(table: Table, key: &[u8]) -> RowError {
-    RowError::Damaged(format!("damaged row in {table:?} at {}: {REPLACE_DATA}", HEXLOWER.encode(key)))
+    RowError::Damaged(Damage(format!("damaged row in {table:?} at {}", HEXLOWER.encode(key))))
 }
 
 /// Rows that are newer than those of the tables. A copy costs nothing until one of the two changes.
@@ -77,7 +86,7 @@ impl Newer {
     }
 
     /// Adds the rows of a record.
-    pub(super) fn add(&mut self, record: &[u8]) -> Result<(), String> {
+    pub(super) fn add(&mut self, record: &[u8]) -> Result<(), RecordError> {
         each_row(record, |table, key, value| self.set(table, key, value))
     }
 
@@ -99,11 +108,11 @@ impl Newer {
 type RecordRow<'a> = (u8, &'a serde_bytes::Bytes, Option<&'a serde_bytes::Bytes>);
 
 /// Visits the rows of a record.
-fn each_row(mut record: &[u8], mut visit: impl FnMut(Table, &[u8], Option<&[u8]>)) -> Result<(), String> {
+fn each_row(mut record: &[u8], mut visit: impl FnMut(Table, &[u8], Option<&[u8]>)) -> Result<(), RecordError> {
     while !record.is_empty() {
-        let (row, rest) = postcard::take_from_bytes(record).map_err(|error| error.to_string())?;
+        let (row, rest) = postcard::take_from_bytes(record).map_err(RecordError::Encoding)?;
         let (number, key, value): RecordRow<'_> = row;
-        let table = Table::ALL.get(usize::from(number)).ok_or_else(|| format!("there is no table {number}"))?;
+        let table = Table::ALL.get(usize::from(number)).ok_or(RecordError::UnknownTable(number))?;
         visit(*table, key, value.map(|value| &**value));
         record = rest;
     }

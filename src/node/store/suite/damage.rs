@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{LmdbStore, RowStore, Store, Table, begin, identity, lmdb, requests, with_journal, writer};
-use crate::store::{DataFolder, Scrub, carve, finding_in};
+use crate::store::{DataFolder, OpenFailure, Scrub, StoreIdentity, carve};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Wall;
 use gaggle_engine::service::rows::{Rows, Walk};
@@ -77,7 +77,30 @@ fn a_store_that_has_lost_the_names_of_its_tables_is_not_created_again() {
         bytes[at + 7] ^= 1;
     }
     std::fs::write(path, bytes).unwrap();
-    assert!(finding_in(&LmdbStore::open(folder.path(), &identity()).unwrap_err().to_string()).is_some());
+    assert!(matches!(LmdbStore::open_or_diagnose(folder.path(), &identity()), Err(OpenFailure::Damaged { .. })));
+}
+
+#[test]
+fn a_missing_journal_is_damage_and_a_foreign_store_is_not() {
+    let folder = tempfile::tempdir().unwrap();
+    drop(lmdb(folder.path()));
+    let other = StoreIdentity { cluster: "another".to_owned(), ..identity() };
+    assert!(matches!(LmdbStore::open_or_diagnose(folder.path(), &other), Err(OpenFailure::Other(_))));
+    std::fs::remove_file(folder.path().join("store/journal")).unwrap();
+    let outcome = LmdbStore::open_or_diagnose(folder.path(), &identity());
+    let Err(OpenFailure::Damaged { damage, .. }) = outcome else { panic!("{outcome:?}") };
+    assert_eq!(damage.0, "its journal cannot be read: the journal is damaged");
+}
+
+#[test]
+fn a_truncated_journal_makes_an_open_store_unusable() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = lmdb(folder.path());
+    assert!(!store.is_unusable());
+    std::fs::write(folder.path().join("store/journal"), []).unwrap();
+    let error = store.take_epoch(&writer("W1", 1)).unwrap_err();
+    assert_eq!(store.damage_behind(&error).unwrap().to_string(), error.to_string());
+    assert!(store.is_unusable() && store.check().is_err());
 }
 
 #[test]
