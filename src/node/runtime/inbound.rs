@@ -5,6 +5,7 @@
 //! clone: a connection from another address does not replace an open one from the address in the topology.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use quinn::RecvStream;
@@ -100,7 +101,7 @@ async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
     };
     let (hello, control) = match hello {
         Ok(Ok(hello)) => hello,
-        Ok(Err(reason)) => return tracing::debug!(peer = %from, reason, "rejected a connection"),
+        Ok(Err(reason)) => return tracing::debug!(peer = %from, %reason, "rejected a connection"),
         Err(_) => return link.close(CloseCode::BadFrame, "no Hello message"),
     };
     let ended = CancellationToken::new();
@@ -151,23 +152,26 @@ async fn report_clone(shared: &Shared, from: ProcessId, boot_id: u64, link: &Lin
 type Ended = Option<(CloseCode, String)>;
 
 /// Reads `Hello` on the control lane, and sends ours on a stream in the other direction.
-async fn exchange_hello(shared: &Shared, link: &Link) -> Result<(PeerHello, FrameReader<RecvStream>), String> {
-    let mut stream = link.accept_uni().await.map_err(|end| end.to_string())?;
+async fn exchange_hello(
+    shared: &Shared,
+    link: &Link,
+) -> Result<(PeerHello, FrameReader<RecvStream>), Box<dyn Error + Send + Sync>> {
+    let mut stream = link.accept_uni().await?;
     if read_lane_byte(&mut stream).await != Some(Lane::Control) {
         link.close(CloseCode::BadFrame, "the first stream must be the control lane");
-        return Err("no control lane".to_owned());
+        return Err("no control lane".into());
     }
     let mut control = FrameReader::new(stream);
-    let hello: PeerHello = control.read_within(limits::CONNECT_TIMEOUT).await.map_err(|error| error.to_string())?;
+    let hello: PeerHello = control.read_within(limits::CONNECT_TIMEOUT).await?;
     if let Err((code, reason)) = check_hello(&hello, &shared.hello) {
         link.close(code, reason);
-        return Err(reason.to_owned());
+        return Err(reason.into());
     }
-    let back = link.open_uni().await.map_err(|error| error.to_string())?;
+    let back = link.open_uni().await?;
     let (answer, writer) = FrameWriter::new(back, 1);
-    answer.try_send(&shared.hello).map_err(|error| error.to_string())?;
+    answer.try_send(&shared.hello)?;
     drop(answer);
-    writer.run().await.map_err(|error| error.to_string())?;
+    writer.run().await?;
     Ok((hello, control))
 }
 

@@ -205,12 +205,6 @@ enum OpenError {
     Network(String),
 }
 
-impl From<String> for OpenError {
-    fn from(reason: String) -> Self {
-        Self::Network(reason)
-    }
-}
-
 /// A new link, with the writers of its lanes.
 struct Opened {
     hello: PeerHello,
@@ -255,7 +249,7 @@ impl Connector {
                     continue;
                 }
                 Ok(Err(error)) => self.log(error, pause),
-                Err(_) => self.log(format!("{} does not answer", self.addr).into(), pause),
+                Err(_) => self.log(OpenError::Network(format!("{} does not answer", self.addr)), pause),
             }
             tokio::select! {
                 () = tokio::time::sleep(pause) => pause = (pause * 2).min(PAUSE_MAX),
@@ -289,14 +283,14 @@ impl Connector {
             if let DialError::WrongIdentity { addr, .. } = error {
                 OpenError::Distrust(format!("the key of {addr} does not match {file}: copy that file from its machine"))
             } else {
-                OpenError::Network(error.to_string())
+                network(error)
             }
         })?;
-        let first = frame::encode(&self.shared.hello).map_err(text)?;
+        let first = frame::encode(&self.shared.hello).map_err(network)?;
         let opened = open_lane(&link, Lane::Control, &first).await;
-        let control = opened.map_err(|reason| link.close_reason().map_or(OpenError::Network(reason), refused))?;
+        let control = opened.map_err(|error| link.close_reason().map_or(error, refused))?;
         let answer = link.accept_uni().await.map_err(refused)?;
-        let hello: PeerHello = FrameReader::new(answer).read_within(limits::CONNECT_TIMEOUT).await.map_err(text)?;
+        let hello: PeerHello = FrameReader::new(answer).read_within(limits::CONNECT_TIMEOUT).await.map_err(network)?;
         let version = check_hello(&hello, &self.shared.hello).map_err(|(code, reason)| {
             link.close(code, reason);
             OpenError::Distrust(format!("{} is incompatible ({reason})", self.addr))
@@ -306,7 +300,8 @@ impl Connector {
         // QUIC makes room in steps of 156 KB, which on a thin line are many seconds apart. A dead peer ends the link by its silence.
         let (bulk, bulk_writer) =
             FrameWriter::with_wait(bulk, limits::PEER_FRAMES_WAITING_MAX, limits::REPLICATION_STALL_MAX);
-        let pulses = self.shared.endpoint.pulse_sender(&link).ok_or_else(|| text("TLS exported no key for pulses"))?;
+        let pulses =
+            self.shared.endpoint.pulse_sender(&link).ok_or_else(|| network("TLS exported no key for pulses"))?;
         let lanes = Lanes { control, bulk, link, pulses, version, boot_id: hello.boot_id, serial };
         Ok(Opened { hello, lanes, control: control_writer, bulk: bulk_writer })
     }
@@ -361,15 +356,15 @@ fn encode_heartbeat(heartbeat: Heartbeat) -> (Vec<u8>, bool) {
 }
 
 /// Opens a stream and writes its first bytes: the other side does not see a stream before it has data.
-async fn open_lane(link: &Link, lane: Lane, first: &[u8]) -> Result<quinn::SendStream, String> {
-    let mut stream = link.open_uni().await.map_err(text)?;
+async fn open_lane(link: &Link, lane: Lane, first: &[u8]) -> Result<quinn::SendStream, OpenError> {
+    let mut stream = link.open_uni().await.map_err(network)?;
     let priority = match lane {
         Lane::Control => 1,
         Lane::Bulk => 0,
     };
-    stream.set_priority(priority).map_err(text)?;
-    stream.write_all(&[lane_byte(lane)]).await.map_err(text)?;
-    stream.write_all(first).await.map_err(text)?;
+    stream.set_priority(priority).map_err(network)?;
+    stream.write_all(&[lane_byte(lane)]).await.map_err(network)?;
+    stream.write_all(first).await.map_err(network)?;
     Ok(stream)
 }
 
@@ -386,8 +381,8 @@ fn refused(end: CloseReason) -> OpenError {
     }
 }
 
-fn text(error: impl std::fmt::Display) -> String {
-    error.to_string()
+fn network(error: impl std::fmt::Display) -> OpenError {
+    OpenError::Network(error.to_string())
 }
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tower::{Layer, service_fn};
 
 use super::event::Event;
-use gaggle_base::id::ProcessId;
+use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::{convert, limits};
 use gaggle_engine::core::io::Input;
 use gaggle_engine::wire::client::{ClusterStatus, HostStatus};
@@ -36,6 +36,26 @@ const HEADERS_MAX: usize = 16 << 10;
 /// Connections in all, and of one address: the process needs its open files for other things.
 const CONNECTIONS_MAX: usize = 128;
 const ADDRESS_CONNECTIONS_MAX: usize = 16;
+
+/// Why an endpoint responds with 503.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum Unavailable {
+    #[error("{0} does not respond")]
+    Hung(ProcessId),
+    #[error("{0} is not in the cluster")]
+    NotMember(ProcessId),
+    #[error("{0} is drained")]
+    Drained(ProcessId),
+    #[error("{0} has no primary")]
+    NoPrimary(HostId),
+    #[error("the cluster is enabling its features")]
+    Starting,
+    /// With the code of its alarm.
+    #[error("its gateway reports {0}")]
+    Gateway(String),
+    #[error(transparent)]
+    Encoding(#[from] std::fmt::Error),
+}
 
 /// The process, and the way to its driver.
 #[derive(Debug, Clone)]
@@ -102,19 +122,15 @@ async fn serve(listener: TcpListener, me: ProcessId, events: mpsc::Sender<Event>
     server.serve(service_fn(admit)).await
 }
 
-fn answer(result: Result<(), String>) -> (StatusCode, String) {
+fn answer(result: Result<(), Unavailable>) -> (StatusCode, String) {
     match result {
         Ok(()) => (StatusCode::OK, "ok\n".to_owned()),
-        Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason + "\n"),
+        Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
     }
 }
 
 async fn metrics(State(watched): State<Watched>) -> axum::response::Response {
-    match watched
-        .status()
-        .await
-        .and_then(|(status, health)| encode(&status, &health).map_err(|error| error.to_string()))
-    {
+    match watched.status().await.and_then(|(status, health)| Ok(encode(&status, &health)?)) {
         Ok(text) => {
             let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             ([(header::CONTENT_TYPE, kind)], text).into_response()
@@ -125,36 +141,35 @@ async fn metrics(State(watched): State<Watched>) -> axum::response::Response {
 
 impl Watched {
     /// What the process knows now. One that hangs does not answer.
-    async fn status(&self) -> Result<(ClusterStatus, ClusterHealth), String> {
+    async fn status(&self) -> Result<(ClusterStatus, ClusterHealth), Unavailable> {
         let (answer, status) = oneshot::channel();
         let ask = async {
             self.events.send(Event::Status(answer)).await.ok()?;
             status.await.ok()
         };
         let status = timeout(limits::STREAM_TIMEOUT, ask).await.ok().flatten();
-        status.ok_or_else(|| format!("{} does not respond", self.me))
+        status.ok_or(Unavailable::Hung(self.me))
     }
 
-    async fn readiness(&self) -> Result<(), String> {
+    async fn readiness(&self) -> Result<(), Unavailable> {
         let (status, health) = self.status().await?;
         readiness(&status, self.me)?;
         if health.is_starting() {
-            return Err("the cluster is enabling its features".to_owned());
+            return Err(Unavailable::Starting);
         }
         let own = health.gateways.into_iter().find(|gateway| gateway.process == self.me);
-        own.and_then(|gateway| gateway.problem)
-            .map_or(Ok(()), |problem| Err(format!("its gateway reports {}", problem.code)))
+        own.and_then(|gateway| gateway.problem).map_or(Ok(()), |problem| Err(Unavailable::Gateway(problem.code)))
     }
 }
 
 /// Whether people can be sent to this process: another one may do the work, but one must.
-fn readiness(status: &ClusterStatus, me: ProcessId) -> Result<(), String> {
+fn readiness(status: &ClusterStatus, me: ProcessId) -> Result<(), Unavailable> {
     let is_mine = |host: &&HostStatus| host.processes.iter().any(|process| process.id == me);
-    let host = status.hosts.iter().find(is_mine).ok_or_else(|| format!("{me} is not in the cluster"))?;
+    let host = status.hosts.iter().find(is_mine).ok_or(Unavailable::NotMember(me))?;
     if host.report.as_ref().is_some_and(|report| report.health.drained.contains(&me)) {
-        return Err(format!("{me} is drained"));
+        return Err(Unavailable::Drained(me));
     }
-    host.serving.map(|_| ()).ok_or_else(|| format!("{} has no primary", host.name))
+    host.serving.map(|_| ()).ok_or(Unavailable::NoPrimary(host.name))
 }
 
 type Labels = Vec<(&'static str, String)>;

@@ -9,7 +9,6 @@
 //! A topology file or a program with which the successor could not start changes nothing. The log says why, and a file beside the pid file
 //! tells `gaggle restart`.
 
-use std::fmt::Display;
 use std::fs::{File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
@@ -30,9 +29,9 @@ use super::event::Event;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
 use crate::settings::{Loss, report};
 use crate::store::LmdbStore;
-use gaggle_base::id::ProcessId;
+use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::shared::{Key, Layers, Origin, Resolved};
-use gaggle_base::topology::{ProcessSpec, Settings, Topology};
+use gaggle_base::topology::{ProcessSpec, Settings, Topology, TopologyError};
 use gaggle_engine::core::io::Input;
 use gaggle_net::{Handover, lookup};
 
@@ -73,10 +72,29 @@ enum Change {
     Costs(Vec<Loss>),
 }
 
+/// Why a process could not start again, and so keeps running.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RestartError {
+    #[error(transparent)]
+    Unreadable(#[from] io::Error),
+    #[error(transparent)]
+    Invalid(#[from] TopologyError),
+    #[error("`cluster` cannot be changed; to change `data` or `certs`, stop the whole host first")]
+    FixedKey,
+    #[error("{0} has the data of {1}: a host cannot be renamed; to replace it, remove it first")]
+    Renamed(ProcessId, HostId),
+    #[error("{0} cannot use its new address: {1}")]
+    Address(ProcessId, io::Error),
+    #[error("{} cannot start: {reason}", program.display())]
+    ProgramFails { program: PathBuf, reason: String },
+    #[error("{} did not respond within {PROGRAM_WAIT:?}: check whether the disk is busy", .0.display())]
+    ProgramHangs(PathBuf),
+}
+
 /// Announces the layers that this process runs with.
 type Applied = watch::Sender<Option<Layers>>;
 
-/// Environment variable of a trial: where the present process serves browsers and apps.
+/// The environment variable that passes the running process's gateway address to `--check`.
 pub const OPEN_DOOR: &str = "GAGGLE_OPEN_DOOR";
 
 /// Waits until the process must start again.
@@ -138,7 +156,7 @@ impl Restart {
         let mut last = self.layers.clone();
         self.settle().await;
         let (mut refused, mut asked, mut has_moved) = (String::new(), false, false);
-        let door = self.topology.process(self.me).and_then(|process| process.http);
+        let gateway = self.topology.process(self.me).and_then(|process| process.http);
         let mut pause = LOOK;
         let mut moved = std::pin::pin!(self.moved().fuse());
         loop {
@@ -150,7 +168,7 @@ impl Restart {
             pause = LOOK;
             let mut is_waiting = false;
             let change = self.look(&mut last, applied);
-            let is_changed = change != Ok(Change::Nothing);
+            let is_changed = !matches!(change, Ok(Change::Nothing));
             let reason = match change {
                 Ok(Change::Unsettled) => continue,
                 Ok(Change::Nothing) if !asked && !has_moved => {
@@ -165,15 +183,15 @@ impl Restart {
                         drop(lock);
                         return Successor::None;
                     }
-                    Ok(lock) => match try_program(&self.program, door).await {
+                    Ok(lock) => match try_program(&self.program, gateway).await {
                         Ok(()) => {
                             // On a full disk the next one goes, whatever becomes of this one.
                             let _ = std::fs::write(&self.turn, self.me.to_string());
                             return Successor::Itself(lock);
                         }
-                        Err(reason) => {
+                        Err(error) => {
                             pause = LOOK_AFTER_TRIAL;
-                            reason
+                            error.to_string()
                         }
                     },
                     Err(TryLockError::WouldBlock) => continue,
@@ -182,7 +200,7 @@ impl Restart {
                         error.to_string()
                     }
                 },
-                Err(reason) => reason,
+                Err(error) => error.to_string(),
             };
             if reason != refused {
                 tracing::warn!(file = %self.file.display(), reason, "not restarting: the process keeps running unchanged");
@@ -211,9 +229,9 @@ impl Restart {
 
     /// What the file and the cluster's settings mean now. `last` is what they were at the previous read, and `applied` is
     /// known to change nothing: parsing them each time would be a twelfth of an idle process's work.
-    fn look(&self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, String> {
+    fn look(&self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, RestartError> {
         let Some(layers) = last.as_ref().filter(|layers| layers.is_current()) else {
-            *last = Some(Layers::read(&self.file).map_err(|error| error.to_string())?);
+            *last = Some(Layers::read(&self.file)?);
             return Ok(Change::Unsettled);
         };
         if applied.borrow().as_ref() == Some(layers) {
@@ -228,18 +246,15 @@ impl Restart {
     }
 
     /// What these layers mean for this process, or why it could not start with them.
-    fn change(&self, layers: &Layers) -> Result<Change, String> {
-        let Resolved { topology, settings, .. } =
-            layers.resolve(&self.file.to_string_lossy()).map_err(|error| error.to_string())?;
+    fn change(&self, layers: &Layers) -> Result<Change, RestartError> {
+        let Resolved { topology, settings, .. } = layers.resolve(&self.file.to_string_lossy())?;
         let is_alike = topology.process(self.me).is_some_and(|me| settings.is_alike_for(&self.settings, me));
         if is_alike && topology == self.settings.unresolved(&self.topology) {
             return Ok(Change::Nothing);
         }
         let fixed = |topology: &Topology| (topology.cluster.clone(), topology.data.clone(), topology.certs.clone());
         if fixed(&topology) != fixed(&self.topology) {
-            return Err(
-                "`cluster` cannot be changed; to change `data` or `certs`, stop the whole host first".to_owned()
-            );
+            return Err(RestartError::FixedKey);
         }
         // Also another host: it would refuse the file, and go on alone.
         let runs = |host| self.topology.host(host).is_some();
@@ -248,21 +263,17 @@ impl Restart {
         };
         // In a managed file, a new host at the address of a removed one is a replacement.
         if let Some(old) = self.topology.processes().find(is_renamed).filter(|_| settings.this_host.is_none()) {
-            return Err(format!(
-                "{} has the data of {}: a host cannot be renamed; to replace it, remove it first",
-                old.id, old.host
-            ));
+            return Err(RestartError::Renamed(old.id, old.host));
         }
         let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
             return Ok(Change::Removed);
         };
-        let cannot_use = |error| format!("{} cannot use its new address: {error}", self.me);
         let (listen, before) = (settings.listen(new), self.settings.listen(old));
         if listen != before
             && let Err(error) = UdpSocket::bind(listen)
             && (error.kind() != ErrorKind::AddrInUse || !overlap(listen, before))
         {
-            return Err(cannot_use(error));
+            return Err(RestartError::Address(self.me, error));
         }
         // This process still has its present ports.
         let is_own = |addr: SocketAddr| [old.http, old.metrics].iter().flatten().any(|own| overlap(*own, addr));
@@ -271,7 +282,7 @@ impl Restart {
                 && let Err(error) = TcpListener::bind(addr)
                 && (error.kind() != ErrorKind::AddrInUse || !is_own(addr))
             {
-                return Err(cannot_use(error));
+                return Err(RestartError::Address(self.me, error));
             }
         }
         let store_bytes = || self.store.upgrade()?.taken().ok();
@@ -330,25 +341,22 @@ fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
     one.port() == other.port() && (one.ip().is_unspecified() || other.ip().is_unspecified())
 }
 
-/// Tries whether a program could start in this one's place: it may be for another system, or too old for the data. The present one may
-/// have a door for browsers and apps here.
-pub(super) async fn try_program(program: &Path, door: Option<SocketAddr>) -> Result<(), String> {
-    let cannot = |reason: &dyn Display| Err(format!("{} cannot start: {reason}", program.display()));
+/// Checks that a program could replace this one: it may be built for another system, or be too old for the data.
+/// `gateway` is the address on which the running process serves HTTP.
+pub(super) async fn try_program(program: &Path, gateway: Option<SocketAddr>) -> Result<(), RestartError> {
+    let cannot = |reason| Err(RestartError::ProgramFails { program: program.to_owned(), reason });
     let mut command = tokio::process::Command::new(program);
-    command.envs(door.map(|door| (OPEN_DOOR, door.to_string())));
+    command.envs(gateway.map(|gateway| (OPEN_DOOR, gateway.to_string())));
     let trial =
         command.args(std::env::args_os().skip(1)).arg("--check").stdin(Stdio::null()).kill_on_drop(true).output();
     match tokio::time::timeout(PROGRAM_WAIT, trial).await {
         Ok(Ok(output)) if output.status.success() => Ok(()),
         Ok(Ok(output)) => {
             let reason = String::from_utf8_lossy(&output.stderr);
-            cannot(&format!("{} ({})", reason.trim(), output.status))
+            cannot(format!("{} ({})", reason.trim(), output.status))
         }
-        Ok(Err(error)) => cannot(&error),
-        Err(_) => Err(format!(
-            "{} did not respond within {PROGRAM_WAIT:?}: check whether the disk is busy",
-            program.display()
-        )),
+        Ok(Err(error)) => cannot(error.to_string()),
+        Err(_) => Err(RestartError::ProgramHangs(program.to_owned())),
     }
 }
 

@@ -141,14 +141,14 @@ async fn who_spreads_unread_answers_over_many_connections_is_given_up_all_the_sa
         let refusal = Refusal::new(ErrorCode::NotJoined, "x".repeat(bytes));
         ServerFrame::Response { number: 1, token: SessionToken::default(), result: Err(refusal) }
     };
-    let (other, door) = (1_000, 1_001);
+    let (other, gateway) = (1_000, 1_001);
     let mut open: Vec<_> = (0..127).map(|client| rig.open(client)).collect();
     open.push(rig.open_as(other, Rank::Person, Ipv4Addr::new(10, 0, 0, 1)));
-    open.push(rig.open_as(door, Rank::Operator, Ipv4Addr::LOCALHOST));
+    open.push(rig.open_as(gateway, Rank::Operator, Ipv4Addr::LOCALHOST));
     for client in 0..127 {
         rig.driver.reply(ClientId(client), &of_size(limits::ANSWERS_WAITING_BYTES_MAX / 128));
     }
-    for client in [door, other] {
+    for client in [gateway, other] {
         rig.driver.reply(ClientId(client), &of_size(1 << 20));
     }
     let closed = Vec::from(std::mem::take(&mut rig.driver.next));

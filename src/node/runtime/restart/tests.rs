@@ -8,10 +8,14 @@ use gaggle_engine::core::testing::TWO_HOSTS;
 
 #[tokio::test]
 async fn a_program_that_cannot_start_is_refused() {
-    assert_eq!(try_program(Path::new("true"), None).await, Ok(()));
+    try_program(Path::new("true"), None).await.unwrap();
     for program in ["false", "/dev/null", "/missing"] {
         assert!(
-            try_program(Path::new(program), None).await.unwrap_err().starts_with(&format!("{program} cannot start"))
+            try_program(Path::new(program), None)
+                .await
+                .unwrap_err()
+                .to_string()
+                .starts_with(&format!("{program} cannot start"))
         );
     }
 }
@@ -68,7 +72,7 @@ fn a_process_may_need_a_port_that_it_has_itself() {
         TWO_HOSTS.replace(addr, &format!("{addr}\nmetrics = \"{metrics}:{port}\""))
     };
     let has_it = restart(&with("127.0.0.1"), PathBuf::new());
-    assert_eq!(has_it.change(&file(&with("0.0.0.0"))), Ok(Change::Something));
+    assert_eq!(has_it.change(&file(&with("0.0.0.0"))).unwrap(), Change::Something);
     assert!(has_it.change(&file(&with("192.0.2.1"))).is_err(), "an address of no machine");
     let other = restart(TWO_HOSTS, PathBuf::new());
     assert!(other.change(&file(&with("0.0.0.0"))).is_err(), "another program has it");
@@ -78,21 +82,23 @@ fn a_process_may_need_a_port_that_it_has_itself() {
 fn a_file_with_which_the_process_could_not_start_is_refused() {
     let restart = restart(TWO_HOSTS, PathBuf::new());
     let change = |from: &str, to: &str| restart.change(&file(&TWO_HOSTS.replace(from, to)));
-    assert_eq!(change("cluster", " cluster"), Ok(Change::Nothing));
-    assert_eq!(change("127.0.0.1:7002", "127.0.0.1:7003"), Ok(Change::Something));
-    assert_eq!(change("127.0.0.1:7001", "127.0.0.9:10009"), Ok(Change::Something));
-    assert_eq!(change("W1", "W3"), Ok(Change::Removed));
+    assert_eq!(change("cluster", " cluster").unwrap(), Change::Nothing);
+    assert_eq!(change("127.0.0.1:7002", "127.0.0.1:7003").unwrap(), Change::Something);
+    assert_eq!(change("127.0.0.1:7001", "127.0.0.9:10009").unwrap(), Change::Something);
+    assert_eq!(change("W1", "W3").unwrap(), Change::Removed);
     // An address of no machine.
-    assert!(change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().starts_with("W1 cannot use its new address"));
-    assert!(change("\"test\"", "\"other\"").unwrap_err().contains("stop the whole host"));
-    assert!(change("\"a\"", "\"z\"").unwrap_err().contains("cannot be renamed"));
+    assert!(
+        change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().to_string().starts_with("W1 cannot use its new address")
+    );
+    assert!(change("\"test\"", "\"other\"").unwrap_err().to_string().contains("stop the whole host"));
+    assert!(change("\"a\"", "\"z\"").unwrap_err().to_string().contains("cannot be renamed"));
     let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"").replace("W1", "Z1");
-    assert!(restart.change(&file(&renamed)).unwrap_err().contains("cannot be renamed"));
-    assert!(change("\"b\"", "\"z\"").unwrap_err().contains("cannot be renamed"), "it would go on alone");
+    assert!(restart.change(&file(&renamed)).unwrap_err().to_string().contains("cannot be renamed"));
+    assert!(change("\"b\"", "\"z\"").unwrap_err().to_string().contains("cannot be renamed"), "it would go on alone");
     let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
     assert_eq!(
-        restart.change(&file(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001"))),
-        Ok(Change::Something)
+        restart.change(&file(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001"))).unwrap(),
+        Change::Something
     );
     assert!(change("worker", "boss").is_err());
 }
@@ -117,10 +123,10 @@ fn file_with(settings: &str) -> Layers {
 fn an_edit_that_costs_data_needs_confirmation() {
     let change = |old, new| restart_with(file_with(old), PathBuf::new()).change(&file_with(new));
     for (old, new, loss) in COSTLY {
-        assert_eq!(change(old, new), Ok(Change::Costs(vec![loss])), "{new}");
-        assert!(new.contains("s3://b/c") || change(new, old) == Ok(Change::Something), "{old}");
+        assert_eq!(change(old, new).unwrap(), Change::Costs(vec![loss]), "{new}");
+        assert!(new.contains("s3://b/c") || change(new, old).unwrap() == Change::Something, "{old}");
     }
-    assert_eq!(change("media.s3 = 's3://b'", "media = { s3 = 's3://b/', cache = '1 GB' }"), Ok(Change::Something));
+    assert_eq!(change("media.s3 = 's3://b'", "media = { s3 = 's3://b/', cache = '1 GB' }").unwrap(), Change::Something);
 }
 
 #[test]
@@ -132,7 +138,7 @@ fn a_command_is_not_confirmed_twice() {
     for before in [many, managed] {
         for command in [Command::set(keep, "2").unwrap(), Command::unset(keep)] {
             let after = changed(&before, command);
-            assert_eq!(restart_with(before.clone(), PathBuf::new()).change(&after), Ok(Change::Something));
+            assert_eq!(restart_with(before.clone(), PathBuf::new()).change(&after).unwrap(), Change::Something);
         }
     }
 }
