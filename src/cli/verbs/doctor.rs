@@ -25,7 +25,7 @@ impl Verb for Doctor {
 }
 
 fn print(output: Output, findings: &[Finding]) -> Result<(), Failure> {
-    for Finding { check, message, hint } in findings {
+    for Finding { check, message, hint, .. } in findings {
         let value = json!({"check": check, "ok": hint.is_none(), "message": message, "hint": hint});
         let (mark, text) = match hint {
             Some(hint) => (output.paint(Paint::Bad, "!"), format!("{message}: {hint}")),

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use super::finding::{Finding, bad, good};
+use super::alarms::Subject;
+use super::finding::{Finding, GatewayEvidence, bad, good};
 use crate::clock::unix_time;
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::HostId;
@@ -66,14 +67,22 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
         findings.push(good("network", message));
     }
     // The port checks have already explained these.
-    status.alarms.retain(|alarm| !stopped.iter().any(|host| alarm.starts_with(&format!("{host} is down"))));
+    status
+        .alarms
+        .retain(|alarm| !matches!(Subject::of(alarm), Some(Subject::HostDown(host)) if stopped.contains(&host)));
     findings.extend(check_clock(&status, offset));
     findings.push(check_versions(&status));
-    findings.extend(status.alarms.iter().map(|alarm| match alarm.split_once(": ") {
-        Some((message, hint)) => bad("cluster", message, hint),
-        None => bad("cluster", alarm, "see `gaggle status`"),
-    }));
+    findings.extend(status.alarms.iter().map(|alarm| of_alarm(alarm)));
     findings
+}
+
+fn of_alarm(alarm: &str) -> Finding {
+    let (message, hint) = alarm.split_once(": ").unwrap_or((alarm, "see `gaggle status`"));
+    let gateway = match Subject::of(alarm) {
+        Some(Subject::Gateway(process)) => Some(GatewayEvidence::Report(process)),
+        Some(Subject::HostDown(_) | Subject::Clocks) | None => None,
+    };
+    Finding { gateway, ..bad("cluster", message, hint) }
 }
 
 /// The status, and the difference between the process's time and this machine's clock.
@@ -114,7 +123,7 @@ fn check_clock(status: &ClusterStatus, offset: Duration) -> Option<Finding> {
     if offset <= CLOCK_OFFSET_MAX {
         return Some(good("clock", "in sync with the cluster"));
     }
-    let is_about_clocks = |alarm: &String| ["the clock", "new posts "].iter().any(|start| alarm.starts_with(start));
+    let is_about_clocks = |alarm: &String| Subject::of(alarm) == Some(Subject::Clocks);
     let message = format!("the cluster's time and this machine's clock differ by {} s", offset.as_secs());
     let hint = "run `timedatectl` on each machine";
     (!status.alarms.iter().any(is_about_clocks)).then(|| bad("clock", message, hint))

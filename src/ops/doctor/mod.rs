@@ -3,6 +3,7 @@
 //!
 //! Each problem is reported once, by the check that is closest to its cause, with the command that fixes it.
 
+mod alarms;
 mod cluster;
 mod federation;
 mod finding;
@@ -13,7 +14,7 @@ mod storage;
 use crate::file_alarms::RENEW;
 use crate::topology_file::TopologyFile;
 pub use finding::Finding;
-use finding::{bad, good};
+use finding::{GatewayEvidence, bad, good};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::HostSpec;
 use gaggle_client::Keyring;
@@ -52,10 +53,10 @@ pub async fn diagnose(file: &TopologyFile) -> Vec<Finding> {
 
 /// Replaces the result of connecting to a gateway with its own report, if that says why it does not serve.
 fn prefer_own_report(findings: &mut Vec<Finding>, gateway: ProcessId) {
-    let (reported, probed) = (format!("the gateway {gateway} of "), format!("gateway {gateway} is "));
-    if let Some(report) = findings.iter_mut().find(|finding| finding.message.starts_with(&reported)) {
+    let (reported, probed) = (Some(GatewayEvidence::Report(gateway)), Some(GatewayEvidence::Probe(gateway)));
+    if let Some(report) = findings.iter_mut().find(|finding| finding.gateway == reported) {
         report.check = "web";
-        findings.retain(|finding| !finding.message.starts_with(&probed));
+        findings.retain(|finding| finding.gateway != probed);
     }
 }
 

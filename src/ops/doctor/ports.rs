@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use super::finding::{Finding, bad, good};
+use super::finding::{Finding, GatewayEvidence, bad, good};
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
@@ -101,12 +101,12 @@ fn check_paused(host: &HostSpec, paused: &BTreeMap<ProcessId, u32>) -> Option<Fi
 fn check_gateways(host: &HostSpec, paused: &BTreeMap<ProcessId, u32>) -> Vec<Finding> {
     let running = host.processes.iter().filter(|process| !paused.contains_key(&process.id));
     let gateways = running.filter_map(|process| Some((process.id, process.http?)));
-    let check = |(id, addr)| match TcpStream::connect_timeout(&addr, CONNECT_TIMEOUT) {
+    let probe = |id, addr| match TcpStream::connect_timeout(&addr, CONNECT_TIMEOUT) {
         Ok(_) => good("web", format!("gateway {id} is listening on {addr}")),
         Err(error) => {
             let hint = format!("see `journalctl -u gaggle@{id}` or the output of `gaggle up`");
             bad("web", format!("gateway {id} is not listening on {addr} ({error})"), hint)
         }
     };
-    gateways.map(check).collect()
+    gateways.map(|(id, addr)| Finding { gateway: Some(GatewayEvidence::Probe(id)), ..probe(id, addr) }).collect()
 }
