@@ -6,23 +6,23 @@
 use std::net::IpAddr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use rustls::{ClientConfig, RootCertStore};
 use tokio_postgres::config::{SslMode, SslNegotiation};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::{Client as Database, Config};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::parameters::{Environment, Parameters};
 use super::passfile;
-use super::tls::{self, Mode};
+use super::tls::{self, Mode, Rejection};
 use crate::error::Error;
 use gaggle_client::random_bytes;
 
 /// The default connect and TCP timeouts, and how long a statement may take before the operator is notified.
 pub(super) const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How the client library says that a server has no TLS.
-const NO_TLS: &str = "does not support TLS";
 const PLAINTEXT: &str =
     "the database connection is not encrypted: sslmode=verify-full requires TLS, and sslmode=disable accepts this";
 const DEFAULT_PORT: u16 = 5432;
@@ -48,6 +48,63 @@ struct Server {
     address: Option<IpAddr>,
     port: u16,
     mode: Mode,
+}
+
+/// Why a connection attempt failed, as far as that decides the hint or the next attempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Obstacle {
+    NoTls,
+    ClientCertificate,
+    WrongName,
+    Untrusted,
+    Password,
+    Other,
+}
+
+impl Obstacle {
+    fn of(error: &tokio_postgres::Error, rejection: Option<Rejection>) -> Self {
+        let io = std::error::Error::source(error).and_then(|source| source.downcast_ref::<std::io::Error>());
+        let tls = io.and_then(|io| io.get_ref()?.downcast_ref::<rustls::Error>());
+        match (rejection, tls) {
+            (Some(Rejection::WrongName), _) => Self::WrongName,
+            (Some(Rejection::Untrusted), _)
+            | (None, Some(rustls::Error::InvalidCertificate(_) | rustls::Error::NoCertificatesPresented)) => {
+                Self::Untrusted
+            }
+            (None, _) if error.code() == Some(&SqlState::INVALID_PASSWORD) => Self::Password,
+            // tokio-postgres and the server distinguish the remaining cases only by their text.
+            (None, _) => match describe(error) {
+                text if text.contains("does not support TLS") => Self::NoTls,
+                text if text.contains("client certificate") => Self::ClientCertificate,
+                text if text.contains("password") => Self::Password,
+                _ => Self::Other,
+            },
+        }
+    }
+
+    /// `passfile` is why the password file was not used.
+    fn hint(self, passfile: Option<&Error>) -> &str {
+        match self {
+            Self::NoTls => "on a trusted network, add sslmode=disable to the address",
+            Self::ClientCertificate => "name yours with sslcert= and sslkey=",
+            Self::WrongName => "use a host name that it has, or sslmode=verify-ca",
+            Self::Untrusted => "if you trust it, name its issuer's file with sslrootcert=",
+            Self::Password => passfile.map_or("set the password in PGPASSWORD or ~/.pgpass", |error| &error.message),
+            Self::Other => "check the address",
+        }
+    }
+}
+
+/// A failed connection attempt.
+struct Failure {
+    obstacle: Obstacle,
+    error: Error,
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self { obstacle: Obstacle::Other, error }
+    }
 }
 
 /// Opens connections to one database.
@@ -110,9 +167,9 @@ impl Connector {
                         return Ok((database, is_fallback.then_some(PLAINTEXT)));
                     }
                     // TLS is optional in these modes, so the other attempt has the reason.
-                    Err(error) if server.mode < Mode::Require && error.message.contains(NO_TLS) => {}
-                    Err(error) if errors.iter().any(|known| known.message == error.message) => {}
-                    Err(error) => errors.push(error),
+                    Err(Failure { obstacle: Obstacle::NoTls, .. }) if server.mode < Mode::Require => {}
+                    Err(Failure { error, .. }) if errors.iter().any(|known| known.message == error.message) => {}
+                    Err(Failure { error, .. }) => errors.push(error),
                 }
             }
         }
@@ -121,7 +178,7 @@ impl Connector {
     }
 
     #[expect(clippy::disallowed_methods, reason = "the connection's task ends when the returned client is dropped")]
-    async fn attempt(&self, server: &Server, ssl: SslMode) -> Result<Database, Error> {
+    async fn attempt(&self, server: &Server, ssl: SslMode) -> Result<Database, Failure> {
         let mut config = self.config.clone();
         config.host(&server.host).port(server.port).ssl_mode(ssl);
         if let Some(address) = server.address {
@@ -132,15 +189,19 @@ impl Connector {
         if let Ok(Some(password)) = &stored {
             config.password(password);
         }
+        let rejection = Arc::new(OnceLock::new());
         let tls = if ssl == SslMode::Disable {
             ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
         } else {
-            tls::config(&self.parameters, server.mode)?
+            tls::config(&self.parameters, server.mode, Arc::clone(&rejection))?
         };
         let connecting = config.connect(MakeRustlsConnect::new(tls));
         let connected = tokio::time::timeout(self.timeout.unwrap_or(Duration::MAX), connecting).await;
         let connected = connected.map_err(|_| Error::failed("database: no connection within connect_timeout"))?;
-        let (database, connection) = connected.map_err(|error| connect_error(&error, stored.err()))?;
+        let (database, connection) = connected.map_err(|error| {
+            let obstacle = Obstacle::of(&error, rejection.get().copied());
+            Failure { obstacle, error: Error::failed(describe(&error)).hint(obstacle.hint(stored.as_ref().err())) }
+        })?;
         // If the connection fails, the next statement reports it.
         tokio::spawn(async move { drop(connection.await) });
         Ok(database)
@@ -236,25 +297,6 @@ fn shared_config(parameters: &Parameters) -> Result<Config, Error> {
 pub(super) fn describe(error: &tokio_postgres::Error) -> String {
     let causes = std::iter::successors(Some(error as &dyn std::error::Error), |error| error.source());
     format!("database: {}", causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
-}
-
-/// `passfile` is why the password file was not used.
-fn connect_error(error: &tokio_postgres::Error, passfile: Option<Error>) -> Error {
-    let message = describe(error);
-    // The library distinguishes these cases only by their text.
-    let hint = match &message {
-        text if text.contains(NO_TLS) => "on a trusted network, add sslmode=disable to the address",
-        text if text.contains("client certificate") => "name yours with sslcert= and sslkey=",
-        text if text.contains("certificate is not for") => "use a host name that it has, or sslmode=verify-ca",
-        text if text.contains("certificate") && error.code().is_none() => {
-            "if you trust it, name its issuer's file with sslrootcert="
-        }
-        text if text.contains("password") => {
-            passfile.as_ref().map_or("set the password in PGPASSWORD or ~/.pgpass", |error| &error.message)
-        }
-        _ => "check the address",
-    };
-    Error::failed(&message).hint(hint)
 }
 
 #[cfg(test)]

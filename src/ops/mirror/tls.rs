@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -70,10 +70,22 @@ pub(super) fn has_roots(parameters: &Parameters) -> bool {
 /// The default of `sslrootcert`, in the home folder.
 const ROOTS: &str = ".postgresql/root.crt";
 
-/// The configuration for one connection. Its files are read each time, because certificates are renewed.
-pub(super) fn config(parameters: &Parameters, mode: Mode) -> Result<ClientConfig, Error> {
+/// Why a server's certificate was rejected, in the cases for which rustls gets only a message.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Rejection {
+    Untrusted,
+    WrongName,
+}
+
+/// The configuration for one connection, which may set `rejection`. Its files are read each time, because certificates are
+/// renewed.
+pub(super) fn config(
+    parameters: &Parameters,
+    mode: Mode,
+    rejection: Arc<OnceLock<Rejection>>,
+) -> Result<ClientConfig, Error> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let verifier = Verifier::new(parameters, mode, provider.signature_verification_algorithms)?;
+    let verifier = Verifier::new(parameters, mode, provider.signature_verification_algorithms, rejection)?;
     let minors = [("tlsv1", 0), ("tlsv1.1", 1), ("tlsv1.2", 2), ("tlsv1.3", 3)];
     let min = parameters.keyword("ssl_min_protocol_version", &minors)?.unwrap_or(2);
     let max = parameters.keyword("ssl_max_protocol_version", &minors)?.unwrap_or(3);
@@ -143,10 +155,16 @@ struct Verifier {
     revoked: Vec<CertificateList>,
     checks_name: bool,
     algorithms: WebPkiSupportedAlgorithms,
+    rejection: Arc<OnceLock<Rejection>>,
 }
 
 impl Verifier {
-    fn new(parameters: &Parameters, mode: Mode, algorithms: WebPkiSupportedAlgorithms) -> Result<Self, Error> {
+    fn new(
+        parameters: &Parameters,
+        mode: Mode,
+        algorithms: WebPkiSupportedAlgorithms,
+        rejection: Arc<OnceLock<Rejection>>,
+    ) -> Result<Self, Error> {
         let roots = roots(parameters, mode)?.map(|roots| {
             let (mut store, parsed) = (RootCertStore::empty(), parse_all(&roots));
             store.add_parsable_certificates(roots);
@@ -159,7 +177,12 @@ impl Verifier {
                     .push(CertificateList::from_der(&list).map_err(|_| unusable(&file, "it is not an X.509 v2 CRL"))?);
             }
         }
-        Ok(Self { roots, revoked, checks_name: mode == Mode::VerifyFull, algorithms })
+        Ok(Self { roots, revoked, checks_name: mode == Mode::VerifyFull, algorithms, rejection })
+    }
+
+    fn reject(&self, rejection: Rejection, message: String) -> rustls::Error {
+        self.rejection.get_or_init(|| rejection);
+        rustls::Error::General(message)
     }
 
     fn is_revoked(&self, certificate: &CertificateDer<'_>) -> bool {
@@ -207,10 +230,12 @@ impl ServerCertVerifier for Verifier {
             // webpki's objection to the form of a certificate would mislead.
             let is_about_form = matches!(error, rustls::Error::InvalidCertificate(CertificateError::Other(_)));
             let reason = "the server's certificate has expired, or no trusted root has issued it";
-            return Err(if is_about_form { rustls::Error::General(reason.into()) } else { error });
+            return Err(if is_about_form { self.reject(Rejection::Untrusted, reason.into()) } else { error });
         }
         if self.checks_name && !chain::is_for(&server, &name.to_str()) {
-            return Err(rustls::Error::General(format!("the server's certificate is not for {}", name.to_str())));
+            return Err(
+                self.reject(Rejection::WrongName, format!("the server's certificate is not for {}", name.to_str()))
+            );
         }
         Ok(ServerCertVerified::assertion())
     }
