@@ -160,17 +160,37 @@ impl From<&Value> for RecordValue {
     }
 }
 
-impl TryFrom<RecordValue> for Value {
-    type Error = String;
+/// Why a line cannot be imported.
+#[derive(Debug, thiserror::Error)]
+pub enum LineError {
+    #[error(transparent)]
+    Json(#[from] serde_json::Error),
+    #[error("unsupported format version {0}, expected {VERSION_1} to {VERSION_4}")]
+    Version(u8),
+    #[error("a version {0} post needs `visibility`")]
+    NoVisibility(u8),
+    #[error(transparent)]
+    Name(#[from] InvalidName),
+    #[error("{0:?} is not a post id of the form USER/ID")]
+    PostId(String),
+    /// A field breaks this rule.
+    #[error("{0}")]
+    Field(&'static str),
+}
 
-    fn try_from(value: RecordValue) -> Result<Self, String> {
+impl TryFrom<RecordValue> for Value {
+    type Error = LineError;
+
+    fn try_from(value: RecordValue) -> Result<Self, LineError> {
         Ok(match value {
             RecordValue::Toggle(true) => Self::On,
             RecordValue::Toggle(false) => Self::Off,
             RecordValue::Text(text) => Self::Text(text),
-            RecordValue::Typed { cbor } => {
-                Self::Typed(HEXLOWER.decode(cbor.as_bytes()).map_err(|_| "`cbor` must be lowercase hexadecimal")?)
-            }
+            RecordValue::Typed { cbor } => Self::Typed(
+                HEXLOWER
+                    .decode(cbor.as_bytes())
+                    .map_err(|_| LineError::Field("`cbor` must be lowercase hexadecimal"))?,
+            ),
         })
     }
 }
@@ -210,8 +230,8 @@ fn attachment_values(attachments: Option<&[Attachment]>) -> Option<Vec<RecordVal
     attachments.map(|all| all.iter().map(|attachment| RecordValue::from(&Value::of(attachment))).collect())
 }
 
-fn parse_attachments(values: Option<Vec<RecordValue>>) -> Result<Option<Vec<Attachment>>, String> {
-    let parse = |value| Value::try_from(value)?.get().ok_or_else(|| "an attachment is invalid".to_owned());
+fn parse_attachments(values: Option<Vec<RecordValue>>) -> Result<Option<Vec<Attachment>>, LineError> {
+    let parse = |value| Value::try_from(value)?.get().ok_or(LineError::Field("an attachment is invalid"));
     values.map(|values| values.into_iter().map(parse).collect()).transpose()
 }
 
@@ -219,11 +239,11 @@ fn post_text(post: &PostId) -> String {
     format!("{}/{}", post.author, post.request)
 }
 
-fn parse_post(text: &str) -> Result<PostId, String> {
+fn parse_post(text: &str) -> Result<PostId, LineError> {
     let parsed = text
         .split_once('/')
         .and_then(|(author, request)| Some(PostId { author: author.parse().ok()?, request: request.parse().ok()? }));
-    parsed.ok_or_else(|| format!("{text:?} is not a post id of the form USER/ID"))
+    parsed.ok_or_else(|| LineError::PostId(text.to_owned()))
 }
 
 /// The name by which a request refers to the account with this id, whatever it is called in the cluster.
@@ -231,8 +251,8 @@ pub(crate) fn name_by_id(user: UserId) -> String {
     format!("~{user}")
 }
 
-fn parse_account(text: &str) -> Result<String, String> {
-    text.parse().map(name_by_id).map_err(|error: InvalidName| error.to_string())
+fn parse_account(text: &str) -> Result<String, LineError> {
+    Ok(name_by_id(text.parse()?))
 }
 
 impl Line {
@@ -304,11 +324,11 @@ impl Line {
     }
 
     /// Parses a line. The error says what is wrong with it.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let line: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    pub(crate) fn parse(text: &str) -> Result<Self, LineError> {
+        let line: Self = serde_json::from_str(text)?;
         match line.v {
             VERSION_1..=VERSION_4 => Ok(line),
-            other => Err(format!("unsupported format version {other}, expected {VERSION_1} to {VERSION_4}")),
+            other => Err(LineError::Version(other)),
         }
     }
 
@@ -318,13 +338,13 @@ impl Line {
     }
 
     /// Converts the line to the write that imports it.
-    pub fn request(self) -> Result<Request, String> {
+    pub fn request(self) -> Result<Request, LineError> {
         let (at, is_public) = (parse_rfc3339(&self.at).map(Hlc::at), self.v == VERSION_1 && self.visibility.is_none());
         let (mut parent, mut post_created, mut post_audience) = (None, None, None);
         if let Event::Delete { reply_to, created, recipients, .. } = &self.event {
             parent = reply_to.as_deref().map(parse_post).transpose()?;
             post_created = created.as_deref().and_then(parse_rfc3339);
-            let ids = recipients.iter().map(|id| id.parse().map_err(|error: InvalidName| error.to_string()));
+            let ids = recipients.iter().map(|id| id.parse());
             post_audience = self.visibility.zip(Some(ids.collect::<Result<Vec<UserId>, _>>()?));
         }
         let request = self.undated_request()?;
@@ -345,8 +365,8 @@ impl Line {
         })
     }
 
-    fn undated_request(self) -> Result<Request, String> {
-        let key = self.by.map(|by| by.key.parse().map_err(|error: InvalidName| error.to_string())).transpose()?;
+    fn undated_request(self) -> Result<Request, LineError> {
+        let key = self.by.map(|by| by.key.parse()).transpose()?;
         let op = match self.event {
             Event::Person { registered } => Operation::register(registered),
             Event::Post {
@@ -356,10 +376,10 @@ impl Line {
                 let visibility = match self.visibility {
                     Some(visibility) => visibility,
                     None if self.v == VERSION_1 => Visibility::of(None, presentation.as_deref()),
-                    None => return Err(format!("a version {} post needs `visibility`", self.v)),
+                    None => return Err(LineError::NoVisibility(self.v)),
                 };
                 if !visibility.is_restricted() && !recipients.is_empty() {
-                    return Err("only a private or direct post can have `recipients`".into());
+                    return Err(LineError::Field("only a private or direct post can have `recipients`"));
                 }
                 let reply_to = reply_to.as_deref().map(parse_post).transpose()?;
                 let to = recipients.iter().map(|id| parse_account(id)).collect::<Result<_, _>>()?;
@@ -388,18 +408,20 @@ impl Line {
             }
             Event::Delete { post, .. } => Operation::delete(parse_post(&post)?),
             Event::Set { setting: Collection::Device, value: RecordValue::Toggle(false), .. } => {
-                Operation::revoke_device(UserId::of(&key.ok_or("a device record needs `by`")?))
+                Operation::revoke_device(UserId::of(&key.ok_or(LineError::Field("a device record needs `by`"))?))
             }
             Event::Set { setting, person, post, tag, item, value, .. } => {
                 let key = match (person, post, tag, item) {
                     (Some(person), None, None, None) => RecordKey::Account(format!("~{person}")),
                     (None, Some(post), None, None) => RecordKey::Post(parse_post(&post)?),
                     (None, None, Some(tag), None) => RecordKey::Tag(tag),
-                    (None, None, None, Some(id)) => {
-                        RecordKey::Id(id.parse().map_err(|_| "`item` must have 32 hexadecimal digits")?)
-                    }
+                    (None, None, None, Some(id)) => RecordKey::Id(
+                        id.parse().map_err(|_| LineError::Field("`item` must have 32 hexadecimal digits"))?,
+                    ),
                     (None, None, None, None) => RecordKey::Own,
-                    (_, _, _, _) => return Err("only one of `person`, `post`, `tag` and `item` may be set".into()),
+                    (_, _, _, _) => {
+                        return Err(LineError::Field("only one of `person`, `post`, `tag` and `item` may be set"));
+                    }
                 };
                 Operation::set(setting, key, value.try_into()?)
             }
@@ -454,7 +476,8 @@ mod tests {
 
     fn imported(version: u8, fields: &str) -> Result<(Option<Visibility>, Vec<String>), String> {
         let text = format!(r#"{{"v":{version},"id":"a","kind":"post","post":"","text":"hi"{fields}}}"#);
-        let Operation::Post(post) = Line::parse(&text)?.request()?.op else { panic!("not a post") };
+        let request = Line::parse(&text).and_then(Line::request).map_err(|error| error.to_string())?;
+        let Operation::Post(post) = request.op else { panic!("not a post") };
         Ok((post.visibility, post.to))
     }
 
