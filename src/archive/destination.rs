@@ -7,11 +7,6 @@ use gaggle_base::error::Reason;
 use gaggle_client::v2::Attachment;
 use gaggle_client::v2::federation_model::Object;
 
-/// The errors of [`Destination::resolve`]. The report groups rows by their texts, so they name no server.
-pub const NOT_THERE: &str = "its server does not have it, or this site does not federate with that server";
-/// See [`NOT_THERE`].
-pub const UNREACHABLE: &str = "its server cannot be reached: import the file again later";
-
 /// Stores media files, and shows progress.
 pub trait Destination: Sync {
     /// Uploads a file as the user.
@@ -20,9 +15,9 @@ pub trait Destination: Sync {
     /// Makes a file the user's avatar or header.
     fn set_picture(&self, picture: Picture, file: &Path) -> impl Future<Output = Result<(), UploadError>> + Send;
 
-    /// Fetches the account with a handle, or the post at a URL, from another server. The error says why that failed.
+    /// Fetches the account with a handle, or the post at a URL, from another server.
     /// `None` means that the address is not another server's, or that the site does not federate.
-    fn resolve(&self, address: &str) -> impl Future<Output = Option<Result<Object, String>>> + Send;
+    fn resolve(&self, address: &str) -> impl Future<Output = Option<Result<Object, ResolveError>>> + Send;
 
     /// Shows the state of the import. It is called for every post and row.
     fn progress(&self, report: &Report);
@@ -43,6 +38,15 @@ impl Picture {
             Self::Header => "header",
         }
     }
+}
+
+/// Why an account or a post of another server was not fetched. The report groups rows by message, so these name no server.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+pub enum ResolveError {
+    #[error("its server does not have it, or this site does not federate with that server")]
+    NotFound,
+    #[error("its server cannot be reached: import the file again later")]
+    Unreachable,
 }
 
 /// Why an upload failed.

@@ -97,6 +97,12 @@ pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
+/// Parses a time in one of these `strptime` formats or in RFC 3339, as microseconds since 1970.
+pub(super) fn parse_micros(time: &str, formats: &[&str]) -> Option<u64> {
+    let parsed = formats.iter().find_map(|format| jiff::Timestamp::strptime(format, time).ok());
+    parsed.or_else(|| time.parse().ok())?.as_microsecond().try_into().ok()
+}
+
 /// A list field. ActivityStreams may write a list of one without brackets.
 pub(super) fn list(value: &Value) -> &[Value] {
     match value.as_array() {

@@ -29,7 +29,7 @@ mod twitter;
 
 use std::fs::File;
 
-pub use destination::{Destination, NOT_THERE, Picture, UNREACHABLE, UploadError};
+pub use destination::{Destination, Picture, ResolveError, UploadError};
 pub use options::{ListKind, Options};
 pub use report::{Error, Report};
 

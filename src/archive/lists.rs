@@ -108,7 +108,7 @@ impl Writer<'_> {
         }
         let names = match if row.target.contains('@') { destination.resolve(&row.target).await } else { None } {
             Some(Ok(found)) => Vec::from_iter(found.into_account().map(|user| format!("~{user}"))),
-            Some(Err(reason)) => return Ok(Outcome::Skipped(reason)),
+            Some(Err(error)) => return Ok(Outcome::Skipped(error.to_string())),
             None => vec![local_name(&row.target).to_owned(), row.target.clone()],
         };
         let found = self.client.relationships(names).await?.pop();
@@ -181,7 +181,7 @@ impl Writer<'_> {
         }
         match destination.resolve(uri).await {
             Some(Ok(Object::Post(post))) => self.add_bookmark(post).await,
-            Some(Err(reason)) => Ok(Outcome::Skipped(reason)),
+            Some(Err(error)) => Ok(Outcome::Skipped(error.to_string())),
             Some(Ok(Object::Account(_))) | None => Ok(Outcome::Skipped("the post is not on this site".to_owned())),
         }
     }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::html;
-use super::items::{list, text};
+use super::items::{list, parse_micros, text};
 use super::old_post::{OldMedia, OldPost, Skipped, host_of, printable, with_domain};
 use super::old_profile::OldProfile;
 use gaggle_client::v2::Visibility;
@@ -23,8 +23,7 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         "Announce" => return Err(skipped("a boost")),
         _ => return Err(skipped("not a post")),
     }
-    let published = note["published"].as_str().unwrap_or(text(&activity["published"])).parse::<jiff::Timestamp>();
-    let micros = published.ok().and_then(|time| u64::try_from(time.as_microsecond()).ok());
+    let micros = parse_micros(note["published"].as_str().unwrap_or(text(&activity["published"])), &[]);
     let (mut words, mut changes) = (html::to_text(text(&note["content"])), Vec::new());
     let options: String = list(&note["oneOf"]).iter().chain(list(&note["anyOf"])).map(poll_option).collect();
     if !options.is_empty() {

@@ -176,9 +176,14 @@ impl<D: Destination> Writer<'_, D> {
         }
         let (mut changes, mut uploads) = (old.changes.clone(), Vec::new());
         for media in old.media.iter().take(limits::POST_ATTACHMENTS_MAX) {
-            match self.upload(media).await? {
+            let uploaded = match self.extract(media.paths.clone()).await? {
+                Some(file) => self.upload(media, file.path()).await,
+                None => Err(UploadError::Rejected(MISSING.to_owned())),
+            };
+            match uploaded {
                 Ok(upload) => uploads.push(upload),
-                Err(reason) => changes.push(format!("a file was left out: {reason}")),
+                Err(UploadError::Rejected(reason)) => changes.push(format!("a file was left out: {reason}")),
+                Err(UploadError::Later(reason) | UploadError::Fatal(reason)) => return Err(Error::Failed(reason)),
             }
         }
         let outcome = self.publish(old, (id, time), &uploads, &mut changes).await;
@@ -233,34 +238,27 @@ impl<D: Destination> Writer<'_, D> {
         }
     }
 
-    /// Uploads an attachment. The inner error says why its post must do without it.
-    async fn upload(&mut self, media: &OldMedia) -> Result<Result<Attachment, String>, Error> {
-        let Some(file) = self.extract(media.paths.clone()).await? else { return Ok(Err(MISSING.to_owned())) };
+    /// Uploads the extracted file of an attachment.
+    async fn upload(&mut self, media: &OldMedia, file: &Path) -> Result<Attachment, UploadError> {
         let description: String = printable(&media.description).chars().take(limits::DESCRIPTION_CHARS_MAX).collect();
         if media.description.chars().count() > limits::DESCRIPTION_CHARS_MAX {
             self.report.note("an alt text was shortened", &description);
         }
         let description = Some(description).filter(|text| !text.trim().is_empty());
-        Ok(self
-            .upload_patiently(file.path())
-            .await?
-            .map(|upload| build!(Attachment { description, focus: media.focus, ..upload })))
+        let upload = self.upload_patiently(file).await?;
+        Ok(build!(Attachment { description, focus: media.focus, ..upload }))
     }
 
-    async fn upload_patiently(&mut self, file: &Path) -> Result<Result<Attachment, String>, Error> {
+    async fn upload_patiently(&mut self, file: &Path) -> Result<Attachment, UploadError> {
         for _ in 0..UPLOAD_ATTEMPTS_MAX {
             let result = self.destination.upload(file).await;
             self.report.waiting = None;
-            match result {
-                Ok(upload) => return Ok(Ok(upload)),
-                Err(UploadError::Rejected(reason)) => return Ok(Err(reason)),
-                Err(UploadError::Fatal(reason)) => return Err(Error::Failed(reason)),
-                Err(UploadError::Later(reason)) => self.report.waiting = Some(reason),
-            }
+            let Err(UploadError::Later(reason)) = result else { return result };
+            self.report.waiting = Some(reason);
             self.destination.progress(self.report);
             tokio::time::sleep(UPLOAD_PAUSE).await;
         }
-        Err(Error::Failed(self.report.waiting.take().unwrap_or_default()))
+        Err(UploadError::Fatal(self.report.waiting.take().unwrap_or_default()))
     }
 }
 

@@ -2,14 +2,12 @@
 
 use serde_json::Value;
 
-use super::items::text;
+use super::items::{parse_micros, text};
 use gaggle_base::limits;
 
 /// A time in any of the formats that archives have had, in microseconds since 1970.
 pub(super) fn micros(time: &Value) -> Option<u64> {
-    let parse = |format| jiff::Timestamp::strptime(format, text(time)).ok();
-    let parsed = ["%a %b %d %H:%M:%S %z %Y", "%Y-%m-%d %H:%M:%S %z"].into_iter().find_map(parse);
-    parsed.or_else(|| text(time).parse().ok())?.as_microsecond().try_into().ok()
+    parse_micros(text(time), &["%a %b %d %H:%M:%S %z %Y", "%Y-%m-%d %H:%M:%S %z"])
 }
 
 /// A text without the three HTML entities that Twitter writes.

@@ -52,7 +52,7 @@ mod token;
 mod ui;
 
 #[doc(hidden)]
-pub use acme::Issuance;
+pub use acme::{AttemptError, Issuance};
 #[doc(hidden)]
 pub use dns::delegation;
 #[doc(hidden)]

@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use crate::runner::{Verb, as_operator};
 use gaggle_base::time::Wall;
 use gaggle_ops::clock::rfc3339;
-use gaggle_web::{Issuance, shown_time};
+use gaggle_web::{AttemptError, Issuance, shown_time};
 
 const RENEW_HELP: &str = "Run it on a machine of the cluster. It skips the pause after a failed order, but counts against the CA's rate limits. Gateways present the new certificate within seconds.\n\nExample:\n  gaggle cert renew";
 
@@ -38,9 +38,13 @@ impl Verb for Cert {
         };
         as_operator(context, async |session| {
             let issuance = Issuance::new(session.client().clone(), acme.clone(), file.base(), name);
-            let expires = issuance.renew_now(gateway.id).await?.map_err(|error| {
-                let hint = format!("check that this machine reaches the CA, and the CA port {} of {name}", acme.http);
-                Failure::failed(format!("the order failed: {}", escape(&error))).hint(hint)
+            let expires = issuance.renew_now(gateway.id).await.map_err(|error| match error {
+                AttemptError::Cluster(error) => error.into(),
+                AttemptError::Order(error) => {
+                    let hint =
+                        format!("check that this machine reaches the CA, and the CA port {} of {name}", acme.http);
+                    Failure::failed(format!("the order failed: {}", escape(&error))).hint(hint)
+                }
             })?;
             let text = format!("the new certificate for {name} is valid until {}", shown_time(expires));
             let expires = rfc3339(Wall(expires.saturating_mul(1_000_000)));

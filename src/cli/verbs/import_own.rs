@@ -11,7 +11,9 @@ use crate::failure::{Failure, Kind};
 use crate::output::Output;
 use crate::session::Session;
 use crate::session::gateway::Uploader;
-use gaggle_archive::{self as archive, Destination, Error, ListKind, Options, Picture, Report, UploadError};
+use gaggle_archive::{
+    self as archive, Destination, Error, ListKind, Options, Picture, Report, ResolveError, UploadError,
+};
 use gaggle_base::convert::text::Lines;
 use gaggle_base::error::ErrorCode;
 use gaggle_client::v2::Attachment;
@@ -110,18 +112,16 @@ impl Destination for ThroughGateway<'_> {
         result.map_err(|failure| upload_error(failure, file))
     }
 
-    async fn resolve(&self, address: &str) -> Option<Result<Object, String>> {
+    async fn resolve(&self, address: &str) -> Option<Result<Object, ResolveError>> {
         let session = self.session;
         if !session.is_remote(address) || !*self.is_federating.get_or_init(|| session.is_federating()).await {
             return None;
         }
-        let Ok(login) = self.uploader().await else { return Some(Err(archive::UNREACHABLE.to_owned())) };
+        let Ok(login) = self.uploader().await else { return Some(Err(ResolveError::Unreachable)) };
         Some(match session.fetch_object(login, address).await {
             Ok(Some(object)) => Ok(object),
-            Ok(None) | Err(Failure { kind: Kind::Refused(ErrorCode::UnknownUser), .. }) => {
-                Err(archive::NOT_THERE.to_owned())
-            }
-            Err(_) => Err(archive::UNREACHABLE.to_owned()),
+            Ok(None) | Err(Failure { kind: Kind::Refused(ErrorCode::UnknownUser), .. }) => Err(ResolveError::NotFound),
+            Err(_) => Err(ResolveError::Unreachable),
         })
     }
 

@@ -21,6 +21,17 @@ use gaggle_client::v2::{Client, key_of};
 const STORE_TRIES: u32 = 60;
 const STORE_PAUSE: Duration = Duration::from_secs(5);
 
+/// Why an attempt brought no certificate.
+#[derive(Debug, thiserror::Error)]
+pub enum AttemptError {
+    /// The order failed, and the cluster has recorded this reason.
+    #[error("{0}")]
+    Order(String),
+    /// The attempt could not be recorded.
+    #[error(transparent)]
+    Cluster(#[from] ClientError),
+}
+
 /// Obtains certificates for one name.
 pub struct Issuance {
     pub(super) client: Client,
@@ -48,23 +59,23 @@ impl Issuance {
     }
 
     /// Makes an [attempt](Self::attempt) in the name of a gateway, whatever the schedule says.
-    pub async fn renew_now(&self, gateway: ProcessId) -> Result<Result<u64, String>, ClientError> {
+    pub async fn renew_now(&self, gateway: ProcessId) -> Result<u64, AttemptError> {
         // The backoff starts again, so that an operator's tries never postpone the next automatic one for long.
         let begun = schedule::begin(unix_now(), gateway, None);
         self.client.put_record(self.key(), &begun).await?;
         self.attempt(&begun).await
     }
 
-    /// Orders, and records the outcome. That is when the new certificate expires, in seconds since 1970, or the error.
-    pub(super) async fn attempt(&self, begun: &Attempt) -> Result<Result<u64, String>, ClientError> {
+    /// Orders, and records the outcome. Returns when the new certificate expires, in seconds since 1970.
+    pub(super) async fn attempt(&self, begun: &Attempt) -> Result<u64, AttemptError> {
         let (ended, outcome) = match self.obtain().await {
             Ok(validity) => (schedule::succeeded(unix_now(), begun, validity), Ok(validity.until)),
             Err(Failure { kind, message, .. }) => {
-                (schedule::failed(unix_now(), begun, kind, message.clone()), Err(message))
+                (schedule::failed(unix_now(), begun, kind, message.clone()), Err(AttemptError::Order(message)))
             }
         };
         self.client.put_record(self.key(), &ended).await?;
-        Ok(outcome)
+        outcome
     }
 
     /// Orders a certificate, checks it and stores it.

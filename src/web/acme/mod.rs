@@ -34,7 +34,7 @@ use crate::server::tls::{CurrentCertificate, unix_now};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Acme, Web};
 use gaggle_engine::jobs::Turns;
-pub use issuance::Issuance;
+pub use issuance::{AttemptError, Issuance};
 use renewal::Renewal;
 use renewal_info::RenewalInfo;
 use schedule::Schedule;

@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::time::sleep;
 
 use super::exposure;
-use super::issuance::{Issuance, account_key};
+use super::issuance::{AttemptError, Issuance, account_key};
 use super::order::Authority;
 use super::renewal_info::RenewalInfo;
 use super::schedule::{self, Schedule};
@@ -68,8 +68,12 @@ impl Renewal {
         self.issuance.client.put_record(self.issuance.key(), &begun).await?;
         // Of two gateways that begin at once, the one with the later timestamp continues.
         if self.issuance.client.record::<Attempt>(self.issuance.key()).await?.as_ref() == Some(&begun) {
-            if let Err(error) = self.issuance.attempt(&begun).await? {
-                tracing::warn!(name = self.issuance.name, error, "cannot obtain a certificate");
+            match self.issuance.attempt(&begun).await {
+                Ok(_) => {}
+                Err(AttemptError::Order(error)) => {
+                    tracing::warn!(name = self.issuance.name, error, "cannot obtain a certificate")
+                }
+                Err(AttemptError::Cluster(error)) => return Err(error),
             }
             self.install().await?;
         }

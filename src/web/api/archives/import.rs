@@ -20,7 +20,7 @@ use crate::federation::resolve;
 use crate::federation::site::Site;
 use crate::media::{form, uploads};
 use crate::server::caller::{Caller, User};
-use gaggle_archive::{self as archive, Destination, ListKind, Options, Picture, Report, UploadError};
+use gaggle_archive::{self as archive, Destination, ListKind, Options, Picture, Report, ResolveError, UploadError};
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{Attachment, Collection, Operation, Value, Visibility};
@@ -144,7 +144,7 @@ impl Destination for InGateway {
         written.map(drop).map_err(|error| upload_error(error.into()))
     }
 
-    async fn resolve(&self, address: &str) -> Option<Result<Object, String>> {
+    async fn resolve(&self, address: &str) -> Option<Result<Object, ResolveError>> {
         let gateway = &self.caller.gateway;
         if gateway.federation.is_none()
             || Handle::parse(address).is_some_and(|one| domain::is_own(gateway, &one.domain))
@@ -153,8 +153,8 @@ impl Destination for InGateway {
         }
         let found = async { resolve::any(&Site::required(gateway).await?, address).await };
         let reason = |error: ApiError| match error.is_client_error() {
-            true => gaggle_archive::NOT_THERE.to_owned(),
-            false => gaggle_archive::UNREACHABLE.to_owned(),
+            true => ResolveError::NotFound,
+            false => ResolveError::Unreachable,
         };
         Some(Box::pin(found).await.map_err(reason))
     }
