@@ -77,6 +77,8 @@ pub(crate) struct Failure {
     pub(crate) message: String,
     /// What to do next.
     pub(crate) hint: Option<String>,
+    /// Whether the hint is about `--id`, which not every command has.
+    pub(crate) hints_at_id: bool,
     /// The request's id, when its outcome is unknown.
     pub(crate) id: Option<String>,
     /// The line of standard input that failed.
@@ -85,7 +87,7 @@ pub(crate) struct Failure {
 
 impl Failure {
     pub(crate) fn new(kind: Kind, message: impl Into<String>) -> Self {
-        Self { reason: None, kind, message: message.into(), hint: None, id: None, line: None }
+        Self { reason: None, kind, message: message.into(), hint: None, hints_at_id: false, id: None, line: None }
     }
 
     pub(crate) fn usage(message: impl Into<String>) -> Self {
@@ -120,8 +122,18 @@ impl Failure {
 
     #[must_use]
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
-        self.hint = Some(hint.into());
+        (self.hint, self.hints_at_id) = (Some(hint.into()), false);
         self
+    }
+
+    /// Adds the hint for a write whose outcome is unknown.
+    #[must_use]
+    pub(crate) fn retry_hint(self, retry: Retry, id: &RequestId) -> Self {
+        let hint = match retry {
+            Retry::ById => format!("retry with --id {id}; the request takes effect only once"),
+            Retry::Anew => "run the command again".to_owned(),
+        };
+        Self { hints_at_id: retry == Retry::ById, ..self.hint(hint) }
     }
 
     /// Names the line of standard input that failed.
@@ -149,8 +161,13 @@ impl Failure {
         self.line.map(|line| format!("line {line}: ")).unwrap_or_default()
     }
 
-    /// For people, in one line. Most refusals say in their own words what to do next.
+    /// One line for users, with the program's name.
     pub(crate) fn to_text(&self) -> String {
+        format!("gaggle: {}", self.explanation())
+    }
+
+    /// The message and the hint. Most errors of a server already say what to do next, and get no hint.
+    pub(crate) fn explanation(&self) -> String {
         let hint = match self.kind {
             Kind::Refused(code) if !matches!(code, ErrorCode::NotRegistered | ErrorCode::NotLoggedIn) => None,
             Kind::Refused(_)
@@ -166,7 +183,7 @@ impl Failure {
         let hint = hint.map(|hint| format!("; {}", escape(hint))).unwrap_or_default();
         let is_refused = matches!(self.kind, Kind::Refused(_));
         let message = if is_refused { with_short_ids(&self.message) } else { self.message.clone() };
-        format!("gaggle: {}{}{hint}", self.line_text(), escape(&message))
+        format!("{}{}{hint}", self.line_text(), escape(&message))
     }
 }
 
@@ -199,6 +216,7 @@ impl From<Refusal> for Failure {
         let hint = hint_for(refusal.code);
         Self {
             hint: Some(hint.into()),
+            hints_at_id: refusal.code == ErrorCode::IdReused,
             reason: refusal.reason(),
             ..Self::new(Kind::Refused(refusal.code), refusal.message)
         }
@@ -220,7 +238,7 @@ impl From<ClientError> for Failure {
                 .hint("check that the cluster is running and that the topology file is correct (--topology FILE)"),
             ClientError::OutcomeUnknown { id, .. } => Self {
                 id: Some(id.as_str().to_owned()),
-                ..Self::new(Kind::OutcomeUnknown, message).hint(Retry::ById.hint(&id))
+                ..Self::new(Kind::OutcomeUnknown, message).retry_hint(Retry::ById, &id)
             },
             ClientError::Identity { process, .. } => Self::identity(message)
                 .hint(format!("check that the certs directory has the current public key of {process}")),
@@ -240,15 +258,6 @@ pub(crate) enum Retry {
     ById,
     /// As it was.
     Anew,
-}
-
-impl Retry {
-    pub(crate) fn hint(self, id: &RequestId) -> String {
-        match self {
-            Self::ById => format!("retry with --id {id}; the request takes effect only once"),
-            Self::Anew => "run the command again".to_owned(),
-        }
-    }
 }
 
 /// For failures without a hint of their own: programs always get one.

@@ -160,7 +160,7 @@ fn interrupted_writes(session: &Session) -> Failure {
         1 => format!("interrupted: the outcome of request {first} is unknown"),
         _ => format!("interrupted: the outcome of {count} requests is unknown, starting with {first}"),
     };
-    let mut failure = Failure::new(Kind::Interrupted, message).hint(retry.hint(&first));
+    let mut failure = Failure::new(Kind::Interrupted, message).retry_hint(retry, &first);
     failure.id = Some(first.as_str().to_owned());
     failure
 }

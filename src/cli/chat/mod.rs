@@ -475,14 +475,14 @@ impl Chat {
         if self.input.text().is_empty() && self.place == Place::Chat {
             let slash = if typed.starts_with('/') { "/" } else { "" };
             self.input.set(format!("{slash}{typed}"));
-            self.refusal = Some(reason(failure));
+            self.refusal = Some(failure.explanation());
             return Vec::new();
         }
         vec![self.refused(typed, failure)]
     }
 
     fn refused(&self, typed: &str, failure: &Failure) -> Effect {
-        Effect::Print(format!("{}: {}", escape_lines(typed), self.output.paint(Paint::Bad, &reason(failure))))
+        Effect::Print(format!("{}: {}", escape_lines(typed), self.output.paint(Paint::Bad, &failure.explanation())))
     }
 
     fn leave(&mut self, left: Left) -> Vec<Effect> {
@@ -516,10 +516,4 @@ impl Chat {
         });
         lines.join("\n")
     }
-}
-
-/// Why something was refused, without who says it.
-fn reason(failure: &Failure) -> String {
-    let text = failure.to_text();
-    text.strip_prefix("gaggle: ").unwrap_or(&text).to_owned()
 }

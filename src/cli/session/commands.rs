@@ -71,7 +71,7 @@ impl Session {
         let result = call.await.map_err(Failure::from);
         self.pending(|pending| pending.remove(id));
         result.map_err(
-            |failure| if failure.kind == Kind::OutcomeUnknown { failure.hint(retry.hint(id)) } else { failure },
+            |failure| if failure.kind == Kind::OutcomeUnknown { failure.retry_hint(retry, id) } else { failure },
         )
     }
 

@@ -103,7 +103,7 @@ impl<'a> Uploader<'a> {
     }
 
     /// Makes the site fetch a handle or a URL. Returns the results of the search, or why it has failed.
-    pub(super) async fn resolve(&self, text: &str) -> Result<Json, String> {
+    pub(super) async fn resolve(&self, text: &str) -> Result<Json, Failure> {
         let query: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
         let mut last = String::new();
         for base in self.session.gateways() {
@@ -112,10 +112,10 @@ impl<'a> Uploader<'a> {
             match get(&self.http, request, FETCH_WAIT).await {
                 Ok((StatusCode::OK, found)) => return Ok(found),
                 Ok((status, body)) => last = body["error"].as_str().unwrap_or(status.as_str()).to_owned(),
-                Err(error) => last = format!("{base}: {error}"),
+                Err(failure) => last = format!("{base}: {}", failure.message),
             }
         }
-        Err(last)
+        Err(failed(last))
     }
 
     /// Revokes the token, and passes the result of the work on.
@@ -140,11 +140,10 @@ impl<'a> Uploader<'a> {
                     _ => request.header(header::AUTHORIZATION, format!("Bearer {}", self.token)),
                 };
                 let request = with_content(request, content).await?;
-                let response = tokio::time::timeout(wait, send(&self.http, request)).await;
-                let (status, body) = match response.unwrap_or_else(|_| Err("timed out".to_owned())) {
+                let (status, body) = match send(&self.http, request, wait).await {
                     Ok(response) => response,
-                    Err(error) => {
-                        last = format!("{base}: {error}");
+                    Err(failure) => {
+                        last = format!("{base}: {}", failure.message);
                         continue;
                     }
                 };
@@ -174,16 +173,18 @@ pub(super) async fn federates(gateways: &[String]) -> Option<bool> {
     None
 }
 
-async fn get(http: &HttpClient<Body>, request: Builder, wait: Duration) -> Result<(StatusCode, Json), String> {
-    let request = request.body(Body::empty()).map_err(|error| error.to_string())?;
-    tokio::time::timeout(wait, send(http, request)).await.unwrap_or_else(|_| Err("timed out".to_owned()))
+async fn get(http: &HttpClient<Body>, request: Builder, wait: Duration) -> Result<(StatusCode, Json), Failure> {
+    send(http, request.body(Body::empty()).map_err(failed)?, wait).await
 }
 
-async fn send(http: &HttpClient<Body>, request: Request<Body>) -> Result<(StatusCode, Json), String> {
-    let cause = |error: &dyn std::error::Error| error.source().unwrap_or(error).to_string();
-    let (head, body) = http.request(request).await.map_err(|error| cause(&error))?.into_parts();
-    let bytes = to_bytes(Body::new(body), RESPONSE_BYTES_MAX).await.map_err(|error| cause(&error))?;
-    Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
+async fn send(http: &HttpClient<Body>, request: Request<Body>, wait: Duration) -> Result<(StatusCode, Json), Failure> {
+    let cause = |error: &dyn std::error::Error| failed(error.source().unwrap_or(error));
+    let exchange = async {
+        let (head, body) = http.request(request).await.map_err(|error| cause(&error))?.into_parts();
+        let bytes = to_bytes(Body::new(body), RESPONSE_BYTES_MAX).await.map_err(|error| cause(&error))?;
+        Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
+    };
+    tokio::time::timeout(wait, exchange).await.map_err(|_| failed("timed out"))?
 }
 
 fn failed(error: impl std::fmt::Display) -> Failure {

@@ -84,12 +84,12 @@ impl Session {
     /// Fetches the account with a handle or the post at a URL, with a login that the caller keeps for many of them.
     pub(crate) async fn fetch_object(&self, login: &Uploader<'_>, address: &str) -> Result<Option<Object>, Failure> {
         if http_url(address).is_some() {
-            let found = login.resolve(address).await.map_err(Failure::failed)?;
+            let found = login.resolve(address).await?;
             return Ok(self.wait_for_post(&found).await?.map(Object::Post));
         }
         let handle = self.local_name(address);
         if !self.is_stored(&handle).await? {
-            self.wait_for_account(&handle, &login.resolve(&handle).await.map_err(Failure::failed)?).await?;
+            self.wait_for_account(&handle, &login.resolve(&handle).await?).await?;
         }
         Ok(self.0.client.relationships(vec![handle]).await?.pop().map(|other| Object::Account(other.user)))
     }
@@ -218,9 +218,10 @@ impl Session {
     async fn resolve(&self, texts: &[String]) -> Result<Vec<Result<Json, Failure>>, Failure> {
         let login = Uploader::open(self, &[]).await?;
         let results = join_all(texts.iter().map(|text| login.resolve(text))).await;
-        let explain = |(text, result): (&String, Result<Json, String>)| {
-            let failure = |reason| Failure::failed(format!("cannot look up {text}: {reason}")).hint("try again later");
-            result.map_err(failure)
+        let explain = |(text, result): (&String, Result<Json, Failure>)| {
+            result.map_err(|why| {
+                Failure::failed(format!("cannot look up {text}: {}", why.message)).hint("try again later")
+            })
         };
         login.close(Ok(texts.iter().zip(results).map(explain).collect())).await
     }

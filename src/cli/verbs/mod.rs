@@ -294,10 +294,9 @@ impl Entry {
         (self.add_arguments)(Command::new(self.name))
     }
 
-    /// Not every verb can be asked again with an id.
+    /// Replaces a hint about `--id` if this command has no such option.
     fn advise(&self, failure: Failure) -> Failure {
-        let names_id = failure.hint.as_ref().is_some_and(|hint| hint.contains("--id"));
-        if !names_id || commands::is_write(&self.command()) {
+        if !failure.hints_at_id || commands::is_write(&self.command()) {
             return failure;
         }
         failure.hint("check whether it took effect before you retry")

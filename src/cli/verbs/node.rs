@@ -67,8 +67,8 @@ impl Verb for Node {
             }
             check_node(&options).map_err(failure)?;
             let open = std::env::var(OPEN_DOOR).ok().and_then(|addr| addr.parse().ok());
-            let Some(((door, _), open)) = door_of(&file, self.id).zip(open) else { return Ok(()) };
-            return web::check(&door, open).map_err(|error| Failure::failed(error.to_string()));
+            let Some(((gateway, _), open)) = gateway_of(&file, self.id).zip(open) else { return Ok(()) };
+            return web::check(&gateway, open).map_err(|error| Failure::failed(error.to_string()));
         }
         start_log(self.log.filter()?);
         report_store_crashes(context, &file)?;
@@ -77,7 +77,7 @@ impl Verb for Node {
         Handover::get()
             .receive(gateway)
             .map_err(|error| Failure::failed(format!("cannot keep the restart lock: {error}")))?;
-        open_door(&file, self.id)?;
+        start_gateway(&file, self.id)?;
         agent::start(&file, self.id)?;
         gaggle_ops::backups::scheduler::start(&file, self.id)?;
         run_node_with(options, file.settings, file.path).map_err(failure)
@@ -139,18 +139,18 @@ impl MakeWriter<'_> for Journal {
     }
 }
 
-/// Where a process serves browsers and apps, if the topology says so.
-fn door_of(file: &TopologyFile, id: ProcessId) -> Option<(DoorOptions, SocketAddr)> {
+/// The options and the address of a process's gateway, if the topology gives it one.
+fn gateway_of(file: &TopologyFile, id: ProcessId) -> Option<(DoorOptions, SocketAddr)> {
     let addr = file.topology.process(id)?.http?;
     Some((DoorOptions { topology: file.topology.clone(), file: file.path.clone(), id }, addr))
 }
 
-/// Serves them beside the process. In a thread of its own: the process's must not wait.
-fn open_door(file: &TopologyFile, id: ProcessId) -> Result<(), Failure> {
-    let Some((options, addr)) = door_of(file, id) else { return Ok(()) };
-    let door = thread::Builder::new().name("web".to_owned());
+/// Runs the gateway in its own thread, so that it never delays the process's.
+fn start_gateway(file: &TopologyFile, id: ProcessId) -> Result<(), Failure> {
+    let Some((options, addr)) = gateway_of(file, id) else { return Ok(()) };
+    let builder = thread::Builder::new().name("web".to_owned());
     let settings = file.settings.clone();
-    let started = door.spawn(move || {
+    let started = builder.spawn(move || {
         if let Err(error) = web::run_forever(&options, &settings, addr) {
             tracing::error!(%addr, %error, "the gateway has stopped");
         }
@@ -181,7 +181,7 @@ mod tests {
     use gaggle_ops::clock::now;
 
     #[test]
-    fn a_door_opens_when_its_certificate_is_there() {
+    fn a_gateway_starts_once_its_certificate_exists() {
         let folder = tempfile::tempdir().unwrap();
         let addr = TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).unwrap();
         let path = folder.path().join("t.toml");
@@ -193,7 +193,7 @@ mod tests {
         let options = DoorOptions { topology: file.topology.clone(), file: path, id: "A1".parse().unwrap() };
         let refused = web::run(&options, addr).unwrap_err().to_string();
         assert!(refused.contains("c.pem") && refused.contains("c.key"), "{refused}");
-        open_door(&file, options.id).unwrap();
+        start_gateway(&file, options.id).unwrap();
 
         let key = rcgen::KeyPair::generate().unwrap();
         let cert = rcgen::CertificateParams::new(vec!["c.example".to_owned()]).unwrap().self_signed(&key).unwrap();
@@ -202,7 +202,7 @@ mod tests {
         fs::write(folder.path().join("c.pem"), pem("CERTIFICATE", cert.der())).unwrap();
         let begun = now();
         while TcpStream::connect(addr).is_err() {
-            assert!(begun.elapsed() < Duration::from_secs(30), "the door stays closed");
+            assert!(begun.elapsed() < Duration::from_secs(30), "the gateway does not listen");
             thread::sleep(Duration::from_millis(10));
         }
     }

@@ -52,13 +52,8 @@ impl PersonVerb for NewPoll {
         });
         poll.check().map_err(|problem| Failure::usage(problem.to_owned()))?;
         let (visibility, id) = (self.audience.visibility, self.request.id(session.client()));
-        let op = Operation::Post(build!(NewPost {
-            poll: Some(Box::new(poll)),
-            visibility,
-            ..self.labels.before(&self.text)?
-        }));
-        let response = session.write(id.clone(), op, None).await?;
-        post::print(session.output(), "posted", &id, &response)
+        let post = build!(NewPost { poll: Some(Box::new(poll)), visibility, ..self.labels.before(&self.text)? });
+        post::publish(session, id, post).await
     }
 }
 

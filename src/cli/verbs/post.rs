@@ -155,6 +155,12 @@ impl Verb for Post {
     }
 }
 
+/// Writes one post, and prints its acknowledgement.
+pub(super) async fn publish(session: &Session, id: RequestId, post: NewPost) -> Result<(), Failure> {
+    let response = session.write(id.clone(), Operation::Post(post), None).await?;
+    print(session.output(), "posted", &id, &response)
+}
+
 /// Prints the acknowledgement of a post; `done` is its first word.
 pub(super) fn print(output: Output, done: &str, id: &RequestId, answer: &Acknowledged) -> Result<(), Failure> {
     let (written, accepted) = (&answer.written, &answer.written.accepted);

@@ -8,7 +8,7 @@ use crate::runner::PersonVerb;
 use crate::session::Session;
 use crate::verbs::post::{self, Audience, Labels};
 use gaggle_base::build;
-use gaggle_client::v2::{NewPost, Operation};
+use gaggle_client::v2::NewPost;
 
 /// Quote a post, with your own text above it
 #[derive(Debug, Args)]
@@ -31,7 +31,6 @@ impl PersonVerb for Quote {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let (comment, id) = (self.labels.before(&self.text)?, self.request.id(session.client()));
         let quote = Some(session.parent_for(&id, &self.post).await?);
-        let op = Operation::Post(build!(NewPost { quote, visibility: self.audience.visibility, ..comment }));
-        post::print(session.output(), "posted", &id, &session.write(id.clone(), op, None).await?)
+        post::publish(session, id, build!(NewPost { quote, visibility: self.audience.visibility, ..comment })).await
     }
 }

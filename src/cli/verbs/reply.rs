@@ -9,7 +9,7 @@ use crate::session::Session;
 use crate::verbs::post::{self, Audience, Labels};
 use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
-use gaggle_client::v2::{NewPost, Operation, PostId, Timeline, Visibility};
+use gaggle_client::v2::{NewPost, PostId, Timeline, Visibility};
 
 /// Reply to a post
 #[derive(Debug, Args)]
@@ -38,9 +38,7 @@ impl PersonVerb for Reply {
         // Without a visibility, the cluster copies the parent's, and its participants.
         let is_restricted = visibility.is_some_and(Visibility::is_restricted);
         let to = if is_restricted { participants(session, &parent).await? } else { Vec::new() };
-        let op = Operation::Post(build!(NewPost { reply_to: Some(parent), visibility, to, ..reply }));
-        let answer = session.write(id.clone(), op, None).await?;
-        post::print(session.output(), "posted", &id, &answer)
+        post::publish(session, id, build!(NewPost { reply_to: Some(parent), visibility, to, ..reply })).await
     }
 }
 
