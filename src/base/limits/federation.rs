@@ -25,7 +25,7 @@ pub const ACTIVITY_RETRY_WINDOW: Duration = Duration::from_secs(600);
 /// How often one account's activity with one id counts anew within the retention. A further one is rejected.
 pub const ACTIVITY_REPEATS_MAX: usize = 32;
 /// How many activities with different ids may turn on a like, boost, follow or block that stays on, within the retention.
-/// Finding out since when it is on reads them all, so a further one is rejected.
+/// Finding out since when it is on reads them all, so a further one does not write it again.
 pub const TOGGLE_REPEATS_MAX: usize = 64;
 /// The newest writes of a remote account's like, boost, follow, block or vote that decide its value.
 pub const REMOTE_WRITES_SETTLED: usize = 64;

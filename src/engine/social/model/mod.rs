@@ -43,4 +43,5 @@ pub mod response;
 pub mod site;
 pub mod tagged;
 pub mod text;
+mod time_range;
 pub mod trend;

@@ -2,7 +2,7 @@
 
 mod policy;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows;
@@ -11,13 +11,14 @@ use crate::social::model::payload::Kind;
 use crate::social::model::personal::Verdict;
 use crate::social::model::post::Visibility;
 use crate::social::model::query::{ReadOnes, Scope};
-use crate::social::model::record::{RecordKey, Value};
+use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::{Notification, NotificationKind, PostView, QueryResponse};
 use crate::social::moderation;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
 use gaggle_base::convert::to_usize;
@@ -57,18 +58,18 @@ fn select(
         sources.extend(authors.map(|(author, since)| Source { topic: Some(Topic::By(author)), after: Some(since) }));
     }
     let (mut renderer, interests) = (Renderer::new(view), Interests::new(view, user));
-    let (mut scanned, mut upto, mut toggled) = (0, Hlc::ZERO, BTreeSet::new());
+    let (mut scanned, mut upto, mut writes) = (0, Hlc::ZERO, BTreeMap::new());
     let found: Vec<Notification> = Merged::new(view, &sources, before)
         .take(limits::ANSWER_EFFECTS_MAX)
         .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
         .take_while(|item| item.timestamp.hlc > marker)
         // Of the viewer's own records, only the end of a poll is in the inbox.
         .filter(|item| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
-        // Of a local account's toggle, only the last write can notify.
+        // One lookup settles all writes of a record.
         .filter(|item| {
+            let write = || notifying_write(view, item);
             item.kind != Kind::Record
-                || toggled.insert((item.user, item.subject.clone()))
-                || names::is_remote(view.rows, item.user)
+                || *writes.entry((item.user, item.subject.clone())).or_insert_with(write) == Some(item.timestamp)
         })
         .filter_map(|item| {
             let found = match item.revised_post() {
@@ -153,15 +154,9 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
         }
     } else {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
+        notifying_write(view, item).filter(|at| *at == item.timestamp)?;
         let (last, row) = view.record(item.user, record.collection, &record.key)?;
-        // Other servers repeat an activity under a new id, so their first write notifies. Otherwise the last one does.
-        let is_notifying = match names::is_remote(view.rows, item.user) {
-            true => view.on_since(item.user, record.collection, &record.key) == Some(view.timestamp_of(item)),
-            false => last == item.timestamp,
-        };
-        if !is_notifying {
-            return None;
-        }
+        // Only the last write of a toggle is rendered.
         if last != item.timestamp {
             post = shown(Renderer::new(view).render(&Item {
                 timestamp: last,
@@ -184,6 +179,17 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
     };
     let by = post.as_ref().filter(|_| kind == NotificationKind::Poll).map_or(by, |post| post.author.clone());
     Some(Notification { kind, by, timestamp: item.timestamp, post, warning: None, date: None })
+}
+
+/// The one write of an item's record that may notify: the last. Of a remote account it is the one that turned the toggle on,
+/// because servers repeat an activity under a new id.
+fn notifying_write(view: View<'_>, item: &Item) -> Option<Timestamp> {
+    let Record { collection, key, .. } = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
+    let write = match names::is_remote(view.rows, item.user) {
+        true => view.turned_on(item.user, collection, &key),
+        false => view.record(item.user, collection, &key),
+    };
+    write.map(|(at, _)| at)
 }
 
 /// The notification for a warning. As in Mastodon it comes from the warned account, because apps need one.

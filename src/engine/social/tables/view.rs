@@ -17,6 +17,7 @@ use crate::social::tables::newest::NewestCache;
 use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::limits;
 
 /// A scan steps over so many writes of one record. After that, a seek to the last write is cheaper.
 const WRITES_SCANNED: usize = 16;
@@ -136,20 +137,30 @@ impl<'a> View<'a> {
         self.rows.has_any(Table::Settings, &first, &keys::end(&last))
     }
 
-    /// Since when a toggle is on. Each side of a partition may have turned it on, and another server may have repeated
-    /// its activity. Then the first write counts.
+    /// Since when a toggle is on.
     pub(crate) fn on_since(&self, owner: UserId, collection: Collection, key: &RecordKey) -> Option<Timestamp> {
-        let (prefix, mut first) = (records::prefix(owner, collection, key), None);
+        self.turned_on(owner, collection, key).map(|(at, row)| self.first_seen(owner, at, &row.cause))
+    }
+
+    /// The write that turned a toggle on. Each side of a partition may have made one, and another server may have repeated
+    /// its activity. Then the first counts.
+    pub(crate) fn turned_on(
+        &self,
+        owner: UserId,
+        collection: Collection,
+        key: &RecordKey,
+    ) -> Option<(Timestamp, RecordRow)> {
+        let (prefix, mut first, mut writes) = (records::prefix(owner, collection, key), None, 0);
         self.rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
             match self.visible(key, value) {
                 Some((_, row)) if !row.is_on() => return Walk::Stop,
-                Some(write) => first = Some(write),
+                Some(write) => (first, writes) = (Some(write), writes + 1),
                 None => {}
             }
-            Walk::On
+            // The inbox limits the repeats of a remote account. A local one can repeat a mute at will, but not a follow.
+            if writes == limits::HOSTS_MAX && !names::is_remote(self.rows, owner) { Walk::Stop } else { Walk::On }
         });
-        let (at, row) = first?;
-        Some(self.first_seen(owner, at, &row.cause))
+        first
     }
 
     /// The smallest timestamp among the visible entries of an effect.

@@ -6,7 +6,7 @@ use super::cases::{self, NEW_KEY};
 use super::*;
 use crate::social::commands::stored::CommandRequest;
 use crate::social::model::numbered;
-use crate::social::model::personal::{FilterContext, FilterSettings, ListMember, ListSettings};
+use crate::social::model::personal::{FilterContext, FilterSettings, ListMember, ListSettings, MuteOptions};
 use gaggle_base::time::Wall;
 
 /// The usual size, which fills a page.
@@ -164,4 +164,23 @@ fn no_cost_grows_faster_than_its_result_needs() {
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// With options, each repeat is stored.
+#[test]
+fn a_mute_costs_the_same_however_often_it_was_repeated() {
+    let (mut site, _) = community(FIRST);
+    let options = MuteOptions { keeps_notifications: true, expires: None };
+    site.run(0, relate(Collection::Mute, 1));
+    site.run(0, Operation::set_account(Collection::MuteOptions, name(1), Value::of(&options)));
+    let [usual, tenfold] = [USUAL, 10 * USUAL].map(|repeats| {
+        site.run_all((0..repeats).map(|_| (0, relate(Collection::Mute, 1))));
+        let write = site.write(0, relate(Collection::Mute, 1));
+        let (outcomes, rows) = site.commit(vec![write], limits::LOG_BLOCK_ENTRIES);
+        assert!(matches!(outcomes[0].1, WriteOutcome::Request(Ok(_))), "{outcomes:?}");
+        let cost = rows.cost.get();
+        rows.rows.undo();
+        cost
+    });
+    assert!(tenfold <= usual + SLACK, "{usual} and {tenfold}");
 }

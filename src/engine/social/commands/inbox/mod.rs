@@ -15,13 +15,15 @@ pub(crate) use steps::Sender;
 use steps::name;
 
 use super::plan::{Condition, Plan};
-use crate::replica::rows;
+use crate::replica::requests::RequestRow;
+use crate::replica::{keys, rows};
 use crate::social::context::bad_request;
 use crate::social::federation::arrivals::{Arrivals, Form};
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
+use crate::social::model::payload::Payload;
 use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::tables::{names, records};
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -89,13 +91,6 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     if known >= limits::ACTIVITY_REPEATS_MAX && !is_retry {
         return Err(bad_request("the id of this activity was used too often"));
     }
-    let is_often_repeated = || {
-        let writes = records::newest_writes(view.rows, user, &target.subject(collection), limits::TOGGLE_REPEATS_MAX);
-        writes.iter().filter(|(_, write)| write.is_on()).count() == limits::TOGGLE_REPEATS_MAX
-    };
-    if known == 0 && on_at.is_some() && is_often_repeated() {
-        return Err(bad_request("this activity is in effect, and was repeated too often"));
-    }
     let mut store = |value: Option<Value>| {
         let last = arrivals.last_id(Purpose::Activity).filter(|_| is_retry);
         let (form, op) = value.map_or_else(|| (Form::Marker, marker(user)), |value| (Form::Write, set(toggle, value)));
@@ -107,13 +102,22 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
         store(ends_follow.then_some(Value::Off));
         return Ok(());
     }
-    // One write per id is enough. But the other side of a partition may have an undo, so the arrival is stored.
-    store((known == 0 || on_at.is_none()).then_some(Value::On));
+    let writes = || records::newest_writes(view.rows, user, &target.subject(collection), limits::TOGGLE_REPEATS_MAX);
+    let is_excess = known == 0
+        && on_at.is_some()
+        && writes().iter().filter(|(_, write)| write.is_on()).count() == limits::TOGGLE_REPEATS_MAX;
+    if !is_excess {
+        // One write per id is enough. But the other side of a partition may have an undo, so the arrival is stored.
+        store((known == 0 || on_at.is_none()).then_some(Value::On));
+    }
     match toggle {
         // Each write of this is accepted again: a server repeats a follow if it has lost the response.
         Toggle::Follow(followee) => {
             let op = Operation::set_account(Collection::FollowActivity, name(*followee), Value::of(&uri));
-            plan.push_erasable(op, Condition::Always);
+            match is_excess {
+                true => plan.push_as(excess_id(key_of(uri)), op, Condition::UnlessDone),
+                false => plan.push_erasable(op, Condition::Always),
+            }
         }
         // The other server has ended the follows in both directions.
         Toggle::Block(blocked) if !is_retry => {
@@ -134,7 +138,11 @@ fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, tog
         let last = arrivals.last_id(Purpose::Undo).filter(|_| !arrivals.takes_undo());
         last.unwrap_or_else(|| arrivals.next_id(Purpose::Undo, form))
     };
-    let Some(toggle) = toggle.filter(|_| arrivals.of(Purpose::Activity).is_empty()) else {
+    let excess = || {
+        let row = RequestRow::<Payload>::get(view.rows, user, &excess_id(key))?;
+        keys::parse_user(row.subject.get(1..)?).map(Toggle::Follow)
+    };
+    let Some(toggle) = &toggle.cloned().or_else(excess).filter(|_| arrivals.of(Purpose::Activity).is_empty()) else {
         return plan.push_as(id(Form::Marker), marker(user), Condition::UnlessDone);
     };
     let (collection, target) = record(toggle);
@@ -147,6 +155,12 @@ fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, tog
         id(Form::Write)
     };
     plan.push_as(id, set(toggle, Value::Off), Condition::UnlessDone);
+}
+
+/// The id under which only the URI of a follow is stored, if it is past the limit of repeats. To an undo, that follow is
+/// unknown, and this request names its followee.
+fn excess_id(key: UserId) -> RequestId {
+    Purpose::Activity.id(key_of(rows::encode(&("excess", key))))
 }
 
 /// A write without an effect. Its id says that an activity or an undo has arrived.

@@ -274,9 +274,8 @@ fn few_requests_are_stored_for_one_id() {
     }
 }
 
-fn repeat(host: &mut Host, toggle: &Toggle, number: usize) -> Result<(), ErrorCode> {
-    let received = Received::Toggle(FAY.url(&format!("repeat/{number}")), toggle.clone());
-    host.perform(FAY.key(), Action::Receive(received)).map(drop).map_err(|error| error.code)
+fn repeat(host: &mut Host, toggle: &Toggle, number: usize) {
+    host.receive(FAY, Received::Toggle(FAY.url(&format!("repeat/{number}")), toggle.clone()));
 }
 
 #[test]
@@ -287,19 +286,20 @@ fn an_approved_follower_stays_one_however_often_the_follow_is_repeated() {
     arrive(&mut host, &follow.0, "a");
     host.run(ANN, Operation::approve_follower(FAY.handle()));
     let mut other = current("b", Some(&host));
-    for number in 1..limits::TOGGLE_REPEATS_MAX {
-        repeat(&mut host, &follow.0, number).unwrap();
-        repeat(&mut other, &follow.0, 1_000 + number).unwrap();
+    for number in 0..2 * limits::TOGGLE_REPEATS_MAX {
+        repeat(&mut host, &follow.0, number);
+        repeat(&mut other, &follow.0, 1_000 + number);
     }
+    assert_eq!(records::history(&host.rows, FAY.id(), follow.1, &follow.2).len(), limits::TOGGLE_REPEATS_MAX);
     merge(&mut host, &mut other);
+    while !host.drain().is_empty() {}
+    repeat(&mut host, &follow.0, 2_000);
+    repeat(&mut host, &follow.0, 2_000);
+    assert_eq!(host.drain(), [(Activity::Accept, vec![FAY.url("inbox")])]);
     assert!(Follows::new(View::of_all(&host.rows)).is_following(FAY.id(), user(ANN)));
-    assert_eq!(
-        (repeat(&mut host, &follow.0, 1), repeat(&mut host, &follow.0, 0)),
-        (Ok(()), Err(ErrorCode::BadRequest))
-    );
-    host.receive(FAY, Received::Undo(FAY.url("repeat/0"), Some(follow.0.clone())));
+    host.receive(FAY, Received::Undo(FAY.url("repeat/2000"), None));
     assert!(!is_on(&host, &follow));
-    repeat(&mut host, &follow.0, 2_000).unwrap();
+    repeat(&mut host, &follow.0, 2_001);
     assert!(is_on(&host, &follow));
 }
 
