@@ -8,8 +8,10 @@ mod order;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
+use futures_util::stream::{LocalBoxStream, StreamExt as _};
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::Work;
 use crate::error::Error;
 use crate::export::line::{Line, Request};
 use crate::export::respell::respelled;
@@ -96,9 +98,13 @@ pub struct Importer<'a> {
 }
 
 impl Importer<'_> {
-    /// Imports the numbered lines that `next_line` yields, which must be cancel-safe. Run this on a single-threaded runtime,
-    /// where requests are sent in the order in which they are spawned.
-    pub async fn run(&self, mut next_line: impl AsyncFnMut() -> Option<(u64, String)>) -> Result<Summary, Error> {
+    /// Imports numbered lines. Run this on a single-threaded runtime, where requests are sent in the order in which they
+    /// are spawned.
+    pub fn run<'a>(&'a self, lines: LocalBoxStream<'a, (u64, String)>) -> Work<'a, Summary> {
+        Box::pin(self.import(lines))
+    }
+
+    async fn import(&self, mut lines: LocalBoxStream<'_, (u64, String)>) -> Result<Summary, Error> {
         let (mut summary, mut in_flight, mut known) = (Summary::default(), VecDeque::new(), Known::default());
         let (mut is_input_open, mut next) = (true, None::<(u64, Claims, Request)>);
         let mut claimed = Claimed::default();
@@ -123,7 +129,7 @@ impl Importer<'_> {
                     accepted = accepted.max(sent.request.version);
                     self.finish(sent, response?, &mut summary).await?;
                 }
-                line = next_line(), if is_input_open && next.is_none() && in_flight.len() < IN_FLIGHT_MAX => match line {
+                line = lines.next(), if is_input_open && next.is_none() && in_flight.len() < IN_FLIGHT_MAX => match line {
                     Some((_, text)) if text.trim().is_empty() => {}
                     Some((number, text)) => match self.prepare(number, &text, &mut known, &mut summary).await {
                         Ok(request) => next = Some((number, Claims::of(&request), request)),

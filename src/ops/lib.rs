@@ -29,3 +29,6 @@ pub mod settings;
 pub mod site_pictures;
 pub mod temporary_cluster;
 pub mod topology_file;
+
+/// Work whose speed matters. An `async fn` is compiled into the crate that awaits it, and the CLI is not optimised.
+pub type Work<'a, T> = futures_util::future::LocalBoxFuture<'a, Result<T, error::Error>>;

@@ -7,6 +7,8 @@ use clap::Args;
 use serde_json::json;
 
 use super::import_own;
+use futures_util::stream;
+
 use crate::context::Context;
 use crate::failure::{Failure, Kind};
 use crate::input;
@@ -60,13 +62,14 @@ impl Verb for Import {
         as_operator(context, async |session| {
             // An unreadable line ends the input. The lines before it are still imported.
             let mut unreadable = None;
-            let next_line = async || {
-                let input::Line { number, text } = lines.recv().await?;
+            let mut numbered = |line: Option<input::Line>| {
+                let input::Line { number, text } = line?;
                 let text = text.map_err(|failure| unreadable = Some(failure.at_line(number))).ok()?;
                 Some((number, text))
             };
+            let lines = Box::pin(stream::poll_fn(move |task| lines.poll_recv(task).map(&mut numbered)));
             let summary =
-                Importer { client: session.client(), hosts, media, reporter: &context.output }.run(next_line).await?;
+                Importer { client: session.client(), hosts, media, reporter: &context.output }.run(lines).await?;
             print(context.output, &summary)?;
             let skipped = summary.skipped.map(|code| Failure::status(Kind::Refused(code)));
             unreadable.or(summary.invalid.map(Failure::from)).or(skipped).map_or(Ok(()), Err)

@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
+use crate::Work;
 use crate::error::Error;
 use crate::reporter::Reporter;
 use gaggle_base::convert::to_usize;
@@ -77,7 +78,11 @@ impl Report {
 }
 
 /// Runs a benchmark. Its accounts and posts stay in the cluster.
-pub async fn run(subject: Subject, plan: &Plan, reporter: &dyn Reporter) -> Result<Report, Error> {
+pub fn run<'a>(subject: Subject, plan: &'a Plan, reporter: &'a dyn Reporter) -> Work<'a, Report> {
+    Box::pin(run_plan(subject, plan, reporter))
+}
+
+async fn run_plan(subject: Subject, plan: &Plan, reporter: &dyn Reporter) -> Result<Report, Error> {
     let (users, setup) = match plan.workload {
         Workload::Idle => {
             reporter.progress("measuring the idle cluster");

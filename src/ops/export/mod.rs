@@ -5,6 +5,7 @@ pub(super) mod respell;
 
 use std::time::Duration;
 
+use crate::Work;
 use crate::error::Error;
 use crate::reporter::Reporter;
 use gaggle_base::id::HostId;
@@ -61,7 +62,11 @@ impl<'a> Exporter<'a> {
     }
 
     /// The next page, which may be empty, or `None` at the end.
-    pub async fn next_page(&mut self) -> Result<Option<Page>, Error> {
+    pub fn next_page(&mut self) -> Work<'_, Option<Page>> {
+        Box::pin(self.read_page())
+    }
+
+    async fn read_page(&mut self) -> Result<Option<Page>, Error> {
         if self.has_caught_up && self.until == Until::CaughtUp {
             // The host may have lost its disk a moment ago, and the export would then be incomplete.
             if let Some((host, _)) = self.client.served_by() {

@@ -20,6 +20,7 @@ use std::time::Duration;
 use tokio_postgres::Client as Database;
 use tokio_postgres::error::SqlState;
 
+use crate::Work;
 use crate::error::Error;
 use crate::export::{Exporter, Page, Until};
 use crate::reporter::Reporter;
@@ -89,7 +90,11 @@ pub struct Mirror<'a> {
 
 impl Mirror<'_> {
     /// Runs until a fatal error. The first connection must succeed; after that, it reconnects without limit.
-    pub async fn run(&self) -> Result<(), Error> {
+    pub fn run(&self) -> Work<'_, ()> {
+        Box::pin(self.keep_mirroring())
+    }
+
+    async fn keep_mirroring(&self) -> Result<(), Error> {
         let (mut database, mut plaintext) = self.wait_for(self.database.connect()).await?;
         self.reporter.notice("mirroring", &format!("mirroring {} into the database", self.cluster));
         if let Some(warning) = self.database.warning() {
