@@ -20,6 +20,7 @@ use super::event::Event;
 use super::inline_reads::InlineReads;
 use super::links::Links;
 use super::multiplex::FeedSink;
+use super::outcome::Outcome;
 use super::reader::{self, ReaderThreads};
 use super::repair::last_replica::LastReplica;
 use super::siblings::Command;
@@ -55,19 +56,6 @@ const LATE: Duration = Duration::from_millis(200);
 
 /// How long a key is taken to speak for the same person. After that, a revoked one no longer uses up the share of its owner.
 const IDENTIFIED_FOR: Duration = Duration::from_secs(1);
-
-/// How the driver ended.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Outcome {
-    /// The node has handed over its duties.
-    ShutDown,
-    /// The node or the store failed.
-    Failed(String),
-    /// The process cannot continue with its damaged store.
-    Damaged(String),
-    /// A second signal interrupted the shutdown.
-    Aborted,
-}
 
 /// What the driver reads from and writes to.
 pub(super) struct DriverChannels {

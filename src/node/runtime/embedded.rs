@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use super::clock::Clock;
-use super::driver::Outcome;
+use super::outcome::Outcome;
 use super::process::{LocalProcess, NodeOptions, RunError, node_config, start_error};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;

@@ -29,6 +29,7 @@ mod lanes;
 mod links;
 mod monitoring;
 mod multiplex;
+mod outcome;
 mod pids;
 mod place;
 mod pool;

@@ -18,9 +18,9 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use super::clock::Clock;
 use super::demo::DemoFolder;
-use super::driver::Outcome;
 use super::event::Event;
 use super::monitoring;
+use super::outcome::Outcome;
 use super::pids::{self, PidFile, ProcessHandle};
 use super::place::{HostPlace, check_no_host_is_renamed};
 use super::repair::crash::own_command;

@@ -12,7 +12,7 @@ use super::crash::{OpenedStore, restart_on_crash};
 use super::last_replica::LastReplica;
 use crate::files::Files;
 use crate::runtime::clock::sleep_until_beat;
-use crate::runtime::driver::Outcome;
+use crate::runtime::outcome::Outcome;
 use crate::runtime::place::HostPlace;
 use crate::runtime::restart::try_program;
 use crate::store::{Damage, DataFolder, LmdbStore, OpenError, OpenFailure, Scrub, Store, carve, disk_bytes};
