@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use super::arrivals::Arrivals;
+use super::arrivals::{Arrivals, is_marker};
 use super::outbox;
 use crate::replica::commit::Commit;
 use crate::replica::fork::Conflict;
@@ -45,7 +45,7 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
     for Conflict { user, request, subject } in conflicts.iter().filter(|one| names::is_remote(&commit.rows, one.user)) {
         let arrivals = activity_id::parse(request).map(|(_, key)| Arrivals::load(&commit.rows, *user, key));
         let related = arrivals.iter().flat_map(Arrivals::subjects);
-        records.extend(related.chain([&subject[..]]).map(|subject| (*user, subject.to_vec())));
+        records.extend(related.chain([&subject[..]]).map(|subject| (*user, settled_subject(subject))));
     }
     let key = |(user, subject): &(UserId, Vec<u8>)| [WAITING, &user.0, subject].concat();
     // During a snapshot, a record may lack some of its activities.
@@ -63,6 +63,14 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
         if let Err(error) = correct(commit, user, &subject) {
             tracing::warn!(error, "cannot correct a record of a remote account");
         }
+    }
+}
+
+/// The subject of the record that a request with this subject bears on. For a follow's URI, that is the follow.
+fn settled_subject(subject: &[u8]) -> Vec<u8> {
+    match subject {
+        [_, key @ ..] if is_marker(subject) => [&[Collection::Follow as u8], key].concat(),
+        _ => subject.to_vec(),
     }
 }
 
@@ -106,13 +114,29 @@ fn correction(rows: &dyn Rows, user: UserId, subject: &[u8]) -> Option<((Timesta
             None => Value::Off,
             // Servers repeat a follow under a new id, and undo only the last. That looks like an old follow that arrives
             // late and is then undone. Private posts must not go to a former follower, so the follow ends in both cases.
-            Some((1.., follow)) if collection == Collection::Follow => {
+            Some((later, follow))
+                if collection == Collection::Follow
+                    && (later > 0 || is_repeat_undone(rows, user, &last.1.record.key, follow.at)) =>
+            {
                 return Some((last, Correction::Rejection(follow)));
             }
             Some(_) => Value::On,
         }
     };
     (value != last.1.record.value).then_some((last, Correction::Value(value)))
+}
+
+/// Whether the latest follow after `after` is undone. Past the limit of repeats, a follow stores only its URI.
+fn is_repeat_undone(rows: &dyn Rows, user: UserId, followee: &RecordKey, after: Timestamp) -> bool {
+    let subject = followee.subject(Collection::FollowActivity);
+    let uris = records::newest_writes(rows, user, &subject, limits::REMOTE_WRITES_SETTLED);
+    let is_arrival =
+        |write: &RecordRow, key| activity_id::parse(&write.cause.request) == Some((Purpose::Activity, key));
+    let latest = uris.iter().take_while(|(at, _)| *at > after).find_map(|(at, write)| {
+        let key = key_of(write.record.value.get::<String>()?);
+        is_arrival(write, key).then_some((at, key))
+    });
+    latest.is_some_and(|(at, key)| Arrivals::load(rows, user, key).is_undone(at.hlc.wall()))
 }
 
 /// A write that has turned a toggle on.

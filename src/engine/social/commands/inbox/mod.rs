@@ -15,15 +15,13 @@ pub(crate) use steps::Sender;
 use steps::name;
 
 use super::plan::{Condition, Plan};
-use crate::replica::requests::RequestRow;
-use crate::replica::{keys, rows};
+use crate::replica::rows;
 use crate::social::context::bad_request;
 use crate::social::federation::arrivals::{Arrivals, Form};
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
 use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::tables::{names, records};
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -115,7 +113,8 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
         Toggle::Follow(followee) => {
             let op = Operation::set_account(Collection::FollowActivity, name(*followee), Value::of(&uri));
             match is_excess {
-                true => plan.push_as(excess_id(key_of(uri)), op, Condition::UnlessDone),
+                // It doubles as the marker, which leads from an undo to the follow.
+                true => plan.push_as(arrivals.next_id(Purpose::Activity, Form::Marker), op, Condition::Always),
                 false => plan.push_erasable(op, Condition::Always),
             }
         }
@@ -138,11 +137,7 @@ fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, tog
         let last = arrivals.last_id(Purpose::Undo).filter(|_| !arrivals.takes_undo());
         last.unwrap_or_else(|| arrivals.next_id(Purpose::Undo, form))
     };
-    let excess = || {
-        let row = RequestRow::<Payload>::get(view.rows, user, &excess_id(key))?;
-        keys::parse_user(row.subject.get(1..)?).map(Toggle::Follow)
-    };
-    let Some(toggle) = &toggle.cloned().or_else(excess).filter(|_| arrivals.of(Purpose::Activity).is_empty()) else {
+    let Some(toggle) = toggle.filter(|_| arrivals.of(Purpose::Activity).is_empty()) else {
         return plan.push_as(id(Form::Marker), marker(user), Condition::UnlessDone);
     };
     let (collection, target) = record(toggle);
@@ -155,12 +150,6 @@ fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, tog
         id(Form::Write)
     };
     plan.push_as(id, set(toggle, Value::Off), Condition::UnlessDone);
-}
-
-/// The id under which only the URI of a follow is stored, if it is past the limit of repeats. To an undo, that follow is
-/// unknown, and this request names its followee.
-fn excess_id(key: UserId) -> RequestId {
-    Purpose::Activity.id(key_of(rows::encode(&("excess", key))))
 }
 
 /// A write without an effect. Its id says that an activity or an undo has arrived.

@@ -293,13 +293,21 @@ fn an_approved_follower_stays_one_however_often_the_follow_is_repeated() {
     assert_eq!(records::history(&host.rows, FAY.id(), follow.1, &follow.2).len(), limits::TOGGLE_REPEATS_MAX);
     merge(&mut host, &mut other);
     while !host.drain().is_empty() {}
-    repeat(&mut host, &follow.0, 2_000);
-    repeat(&mut host, &follow.0, 2_000);
-    assert_eq!(host.drain(), [(Activity::Accept, vec![FAY.url("inbox")])]);
+    other.pull(&host);
+    for number in [2_000, 2_001, 2_000] {
+        repeat(&mut host, &follow.0, number);
+        assert_eq!(host.drain(), [(Activity::Accept, vec![FAY.url("inbox")])]);
+    }
+    let undo = |number| Received::Undo(FAY.url(&format!("repeat/{number}")), None);
+    host.receive(FAY, undo(2_000));
     assert!(Follows::new(View::of_all(&host.rows)).is_following(FAY.id(), user(ANN)));
-    host.receive(FAY, Received::Undo(FAY.url("repeat/2000"), None));
-    assert!(!is_on(&host, &follow));
-    repeat(&mut host, &follow.0, 2_001);
+    other.wall.0 += 1_000_000;
+    other.receive(FAY, undo(2_001));
+    let before = Host { rows: other.rows.clone(), ..Host::new("b", other.wall.0) };
+    other.pull(&host);
+    host.pull(&before);
+    assert_eq!([&host, &other].map(|host| is_on(host, &follow)), [false, false]);
+    repeat(&mut host, &follow.0, 2_002);
     assert!(is_on(&host, &follow));
 }
 
