@@ -81,7 +81,10 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     };
     let event = Event::new(action).account(profile.user).detail(reason);
     let mut resolution = report.and_then(|(id, report)| reports::resolution(&staff, id, &report));
-    if let Some((resolved, triage)) = resolution.clone() {
+    // An older primary takes the steps one by one, and could log a resolution that it then rejects.
+    if let Some((resolved, triage)) = resolution.clone()
+        && staff.operator().has_version_10().await?
+    {
         match staff.act_all(vec![event.clone(), resolved], [&ops[..], &[triage]].concat()).await {
             Ok(true) => resolution = None,
             Err(error) if !error.is_out_of_space() => return Err(error),
