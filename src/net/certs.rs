@@ -15,7 +15,7 @@ use crate::identity::write_new;
 use gaggle_base::convert::text::read_file;
 use gaggle_base::id::{ProcessId, PublicKey};
 
-/// Shortest time between two reads of the folder.
+/// Shortest time between two reads of a folder that has not just changed.
 const REREAD_AFTER: Duration = Duration::from_millis(200);
 /// A file that was changed more recently than this is read again, even if its modification time is the same.
 const YOUNG: Duration = Duration::from_secs(2);
@@ -137,14 +137,16 @@ impl Keyring {
     }
 
     /// Reads the folder again, unless it was read in the last 200 ms, so that clients with unknown keys cannot keep the
-    /// disk busy. Returns whether the keys changed.
+    /// disk busy. A folder that has just changed is always read, because a new process connects right after it has
+    /// published its key. Returns whether the keys changed.
     #[expect(clippy::disallowed_methods, reason = "only limits how often the disk is read")]
     pub fn refresh(&mut self) -> bool {
         self.refresh_at(Instant::now())
     }
 
     pub(super) fn refresh_at(&mut self, now: Instant) -> bool {
-        if now.saturating_duration_since(self.read_at) < REREAD_AFTER {
+        let age = || fs::metadata(&self.folder).ok()?.modified().ok()?.elapsed().ok();
+        if now.saturating_duration_since(self.read_at) < REREAD_AFTER && age().is_none_or(|age| age >= YOUNG) {
             return false;
         }
         self.read_at = now;

@@ -462,6 +462,10 @@ fn published_keys_are_found_and_never_replaced() {
     let error = certs::publish(&certs, n1, &two).unwrap_err();
     assert!(matches!(error, CertError::Conflict { published, own, .. } if published == one && own == two), "{error}");
 
+    // The syncs above may have been slow, so this changes the folder again.
+    fs::create_dir(certs.join("private")).unwrap();
+    assert!(keyring.clone().refresh_at(begun), "a key that was just published is found at once");
+    fs::File::open(&certs).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
     assert!(!keyring.refresh_at(begun) && keyring.key(n1).is_none(), "the folder was read just now");
     std::thread::sleep(Duration::from_millis(210));
     assert!(keyring.refresh());
