@@ -16,6 +16,7 @@ use crate::messages::{Command, Shared};
 use crate::options::{ClientOptions, ServerAddr};
 use crate::session::{Ask, CallId};
 use gaggle_base::convert;
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
@@ -37,6 +38,8 @@ pub struct Client {
     pub(super) session: Arc<Handle>,
     /// The caller, if it is not the session's own key.
     key: Option<PublicKey>,
+    /// Whether the session's own key is that of a process of the cluster.
+    is_process: bool,
 }
 
 /// What the clones of a client share.
@@ -63,7 +66,7 @@ impl Client {
         let (permits, next_id, _stop) =
             (Arc::new(Semaphore::new(CALLS_MAX)), AtomicU64::new(0), cancel.clone().drop_guard());
         let session = Handle { commands, shared, permits, next_id, timeout, cancel, _stop, tasks };
-        let client = Self { session: Arc::new(session), key: None };
+        let client = Self { session: Arc::new(session), key: None, is_process: false };
         client.call(RequestBody::Assign, client.deadline(), |_| Some(())).await?;
         Ok(client)
     }
@@ -72,12 +75,21 @@ impl Client {
     /// processes of the cluster.
     #[must_use]
     pub fn on_behalf_of(&self, key: PublicKey) -> Self {
-        Self { session: Arc::clone(&self.session), key: Some(key) }
+        Self { key: Some(key), ..self.clone() }
     }
 
     /// The same session with its own key.
     pub(super) fn as_itself(&self) -> Self {
-        Self { session: Arc::clone(&self.session), key: None }
+        Self { key: None, ..self.clone() }
+    }
+
+    /// Marks the session's key as that of a process. A primary that lacks its public key takes it for a user without an
+    /// account. Its own requests then fail with [`ErrorCode::NotOperator`], as those for users do, so that a gateway does
+    /// not blame its caller's credentials.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_process(self) -> Self {
+        Self { is_process: true, ..self }
     }
 
     /// Replaces the servers after a change of the topology or of a key. Calls and streams continue.
@@ -171,6 +183,13 @@ impl Client {
         let ask = Ask { key: self.key, body };
         let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
-        answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))?
+        match answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))? {
+            Err(ClientError::Refused(error))
+                if error.code == ErrorCode::NotRegistered && self.is_process && self.key.is_none() =>
+            {
+                Err(Refusal::new(ErrorCode::NotOperator, "the primary lacks the public key of this process").into())
+            }
+            result => result,
+        }
     }
 }

@@ -218,7 +218,8 @@ async fn try_connect(options: &DoorOptions) -> Result<(Client, Vec<ServerAddr>),
     // Prefer the primary on this host, so that reads do not cross the network.
     let own = options.topology.process(options.id).and_then(|me| options.topology.host(me.host));
     let near = own.filter(|host| host.has_workers()).map(|host| host.id);
-    Ok((Client::connect(servers.identity(identity).near(near).standby(Standby::Next)).await?, known))
+    let client = gaggle_client::Client::connect(servers.identity(identity).near(near).standby(Standby::Next)).await?;
+    Ok((client.of_process().into(), known))
 }
 
 /// Passes new public keys to the client. At a cluster's first start, a gateway may come up before every process has a key.

@@ -1,4 +1,4 @@
-//! A new cluster has every feature once it says that it is ready. No request here is retried.
+//! A new cluster has every feature once it says that it is ready, and a gateway that is not ready says so.
 
 use std::net::Ipv4Addr;
 
@@ -40,4 +40,21 @@ async fn readyz_waits_for_the_version_but_not_for_a_host_that_is_down() {
     site.start(&["B1"]).await;
     wait_ready(&site, "B1").await;
     assert_eq!(post_poll(site.gateway("B1").to_string(), "bob"), 200);
+}
+
+/// A 401 would make an app discard its credentials.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gateway_whose_key_the_primary_lacks_is_unavailable() {
+    let mut site = Site::new(&[("A1", None), ("A2", Some(Ipv4Addr::LOCALHOST))], SETTINGS);
+    site.start(&["A1"]).await;
+    site.start(&["A2"]).await;
+    wait_ready(&site, "A2").await;
+    let next_status = async |before: u16| {
+        let status = || Some(get(site.gateway("A2"), NAME, "/api/v2/instance").ok()?.status);
+        eventually("another status", async || status().filter(|status| *status != before).ok_or(before)).await
+    };
+    std::fs::rename(site.path("certs/A2.pub"), site.path("A2.pub")).unwrap();
+    assert_eq!(next_status(200).await, 503);
+    std::fs::rename(site.path("A2.pub"), site.path("certs/A2.pub")).unwrap();
+    assert_eq!(next_status(503).await, 200);
 }
