@@ -16,7 +16,7 @@ use gaggle_engine::social::commands;
 use gaggle_engine::social::commands::plan::{Facts, Plan, Step, Target};
 use gaggle_engine::social::model::access::InviteTerms;
 use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::command::{Action, Outcome, PostRef};
+use gaggle_engine::social::model::command::{Action, Outcome, PostRef, ProfileUpdate};
 use gaggle_engine::social::model::operation::Operation;
 use gaggle_engine::social::model::post::PostId;
 use gaggle_engine::social::model::query::{Query, Timeline};
@@ -30,6 +30,40 @@ pub fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, Clien
     match result {
         Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Ok(None),
         result => result.map(Some),
+    }
+}
+
+impl Client {
+    /// Stores a password and a registration in one transaction, so that a rejected sign-up stores nothing. A primary of
+    /// version 9 gets them one by one.
+    #[doc(hidden)]
+    pub async fn sign_up(&self, password: Option<Operation>, registration: Operation) -> Result<(), ClientError> {
+        if let Some(password) = password {
+            let both = Action::Write(vec![password.clone(), registration.clone()]);
+            match self.perform_as(self.new_request_id(), both, Some(AckLevel::All)).await {
+                Err(ClientError::Refused(error))
+                    if matches!(error.code, ErrorCode::NotRegistered | ErrorCode::BadRequest) => {}
+                result => return result.map(drop),
+            }
+            self.write(password).await?;
+        }
+        self.write(registration).await.map(drop)
+    }
+
+    /// Updates the profile together with writes that need cluster version 9. If an older cluster rejects those, the rest
+    /// still takes effect: apps hide the error, and the update may lock the account.
+    #[doc(hidden)]
+    pub async fn update_profile_with(
+        &self,
+        update: ProfileUpdate,
+        extras: Vec<Operation>,
+    ) -> Result<Outcome, ClientError> {
+        let whole = ProfileUpdate { ops: [&extras[..], &update.ops[..]].concat(), ..update.clone() };
+        let outcome = self.perform(Action::UpdateProfile(whole)).await;
+        if !extras.is_empty() && matches!(&outcome, Err(ClientError::Refused(error)) if error.code.may_need_upgrade()) {
+            self.perform(Action::UpdateProfile(update)).await?;
+        }
+        outcome
     }
 }
 

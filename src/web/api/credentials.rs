@@ -22,10 +22,9 @@ use crate::server::caller::{Caller, User, Visitor};
 use crate::server::state::Routes;
 use crate::token::Token;
 use gaggle_base::convert;
-use gaggle_client::ClientError;
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::QuotePolicy;
-use gaggle_client::v2::{Action, Collection, Operation, ProfileUpdate, QueryResponse, Value, Visibility};
+use gaggle_client::v2::{Collection, Operation, ProfileUpdate, QueryResponse, Value, Visibility};
 use gaggle_media::Purpose;
 
 pub(super) fn routes() -> Routes {
@@ -153,12 +152,7 @@ async fn remove_picture(User(caller): User, collection: Collection) -> ApiResult
 
 /// Updates the profile, and responds with the account. `extra_ops` need cluster version 9.
 async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>) -> ApiResult {
-    let whole = ProfileUpdate { ops: [&extra_ops[..], &update.ops[..]].concat(), ..update.clone() };
-    let outcome = caller.client.perform(Action::UpdateProfile(whole)).await;
-    if !extra_ops.is_empty() && matches!(&outcome, Err(ClientError::Refused(error)) if error.code.may_need_upgrade()) {
-        // Apps hide the error, so the rest of the form must take effect: it may lock the account.
-        caller.client.perform(Action::UpdateProfile(update)).await?;
-    }
+    let outcome = caller.client.update_profile_with(update, extra_ops).await;
     caller.gateway.forget(&caller.me()?.name);
     let take =
         |response| if let QueryResponse::Profiles { mut profiles, .. } = response { profiles.pop() } else { None };

@@ -22,8 +22,8 @@ use gaggle_base::id::{UserId, UserName};
 use gaggle_base::limits::REASON_CHARS_MAX;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::{Action, Client, Operation, Query, QueryResponse, if_upgraded};
-use gaggle_client::{AckLevel, ClientError, ErrorCode, password_spellings, read_code};
+use gaggle_client::v2::{Operation, Query, QueryResponse, if_upgraded};
+use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
 
 /// The error code of a login that has the right password, and no valid two-factor code.
 pub(super) const MFA_REQUIRED: &str = "mfa_required";
@@ -179,7 +179,7 @@ pub(crate) async fn sign_up(
         return Ok(SignedUp::AwaitsApproval);
     }
     let is_first = staff::is_new_site(gateway).await;
-    register(&client, set_password, Operation::register_with(name, invite)).await?;
+    client.sign_up(set_password, Operation::register_with(name, invite)).await?;
     if is_first {
         staff::offer_admin(gateway, UserId::of(&token.key())).await;
     }
@@ -189,21 +189,6 @@ pub(crate) async fn sign_up(
         tracing::warn!(error = error.message(), "cannot store the e-mail address of a new account");
     }
     Ok(SignedUp::Registered)
-}
-
-/// Stores the password and the registration in one transaction, so that a rejected sign-up stores nothing.
-async fn register(client: &Client, password: Option<Operation>, registration: Operation) -> Result<(), ClientError> {
-    if let Some(password) = password {
-        let both = Action::Write(vec![password.clone(), registration.clone()]);
-        match client.perform_as(client.new_request_id(), both, Some(AckLevel::All)).await {
-            // A primary of version 9 accepts no such command.
-            Err(ClientError::Refused(error))
-                if matches!(error.code, ErrorCode::NotRegistered | ErrorCode::BadRequest) => {}
-            result => return result.map(drop),
-        }
-        client.write(password).await?;
-    }
-    client.write(registration).await.map(drop)
 }
 
 /// Whether staff have issued this invite, and it has not expired. The primary checks the rest.
