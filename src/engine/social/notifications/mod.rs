@@ -67,7 +67,7 @@ fn select(
         .filter(|item| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
         // One lookup settles all writes of a record.
         .filter(|item| {
-            let write = || notifying_write(view, item);
+            let write = || Toggle::of(view, item).map(|toggle| toggle.notifying);
             item.kind != Kind::Record
                 || *writes.entry((item.user, item.subject.clone())).or_insert_with(write) == Some(item.timestamp)
         })
@@ -153,9 +153,8 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             is_addressed(viewer, post).then_some(NotificationKind::Mention)?
         }
     } else {
-        let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-        notifying_write(view, item).filter(|at| *at == item.timestamp)?;
-        let (last, row) = view.record(item.user, record.collection, &record.key)?;
+        let Toggle { record, last: (last, row), .. } =
+            Toggle::of(view, item).filter(|toggle| toggle.notifying == item.timestamp)?;
         // Only the last write of a toggle is rendered.
         if last != item.timestamp {
             post = shown(Renderer::new(view).render(&Item {
@@ -181,15 +180,25 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
     Some(Notification { kind, by, timestamp: item.timestamp, post, warning: None, date: None })
 }
 
-/// The one write of an item's record that may notify: the last. Of a remote account it is the one that turned the toggle on,
-/// because servers repeat an activity under a new id.
-fn notifying_write(view: View<'_>, item: &Item) -> Option<Timestamp> {
-    let Record { collection, key, .. } = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-    let write = match names::is_remote(view.rows, item.user) {
-        true => view.turned_on(item.user, collection, &key),
-        false => view.record(item.user, collection, &key),
-    };
-    write.map(|(at, _)| at)
+/// The record that an item wrote, with its writes that matter for notifications.
+struct Toggle {
+    record: Record,
+    last: (Timestamp, RecordRow),
+    /// The one write that may notify: the last. Of a remote account it is the one that turned the toggle on, because servers
+    /// repeat an activity under a new id.
+    notifying: Timestamp,
+}
+
+impl Toggle {
+    fn of(view: View<'_>, item: &Item) -> Option<Self> {
+        let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
+        let last = view.record(item.user, record.collection, &record.key)?;
+        let notifying = match names::is_remote(view.rows, item.user) {
+            true => view.turned_on(item.user, record.collection, &record.key)?.0,
+            false => last.0,
+        };
+        Some(Self { record, last, notifying })
+    }
 }
 
 /// The notification for a warning. As in Mastodon it comes from the warned account, because apps need one.
