@@ -25,6 +25,19 @@ use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVec
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
+/// Why another host's batch is rejected, with the position of the entry at fault.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BatchError {
+    #[error("a batch of {0} begins at no entry")]
+    NoStart(Origin),
+    #[error("{} {:?}: {}", .0.origin, .0.seq, .1)]
+    Entry(EntryId, EntryError),
+    #[error("{} {:?}: holds the entry {:?}", .0.origin, .0.seq, .1)]
+    Misplaced(EntryId, EntryId),
+    #[error("{} {:?}: its timestamp does not rise", .0.origin, .0.seq)]
+    Backwards(EntryId),
+}
+
 /// A newer epoch was taken, so the caller is no longer the primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("fenced: the store's epoch is {newest:?}")]
@@ -134,7 +147,7 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Moves dependencies into entries without an effect, until the next entry has space for the rest. Call this before
     /// choosing that entry's id.
-    pub(crate) fn shorten_dependencies(&mut self) -> Result<(), String> {
+    pub(crate) fn shorten_dependencies(&mut self) -> Result<(), EntryError> {
         while self.meta.news.len() > limits::TOKEN_ORIGINS_MAX && self.next_id().is_some() {
             let rest = self.meta.news.iter().skip(limits::TOKEN_ORIGINS_MAX).collect();
             self.meta.news = self.meta.news.iter().take(limits::TOKEN_ORIGINS_MAX).collect();
@@ -161,7 +174,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     }
 
     /// Creates an entry that no client requested, if the log has begun and every process understands it.
-    pub(crate) fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), String> {
+    pub(crate) fn create_own(&mut self, user: UserId, request: RequestId, payload: P) -> Result<(), EntryError> {
         self.create_dated(user, request, payload, None)
     }
 
@@ -172,7 +185,7 @@ impl<'a, P: Payload> Commit<'a, P> {
         request: RequestId,
         payload: P,
         backdated: Option<Hlc>,
-    ) -> Result<(), String> {
+    ) -> Result<(), EntryError> {
         if payload.since() > self.meta.version {
             return Ok(());
         }
@@ -186,11 +199,11 @@ impl<'a, P: Payload> Commit<'a, P> {
         request: RequestId,
         payload: P,
         backdated: Option<Hlc>,
-    ) -> Result<(), String> {
+    ) -> Result<(), EntryError> {
         if let Some(id) = self.next_id() {
             let hlc = self.meta.hlc.max(self.floor).tick_at(self.wall, id.origin);
             let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated };
-            self.create(entry).map_err(|error| error.to_string())?;
+            self.create(entry)?;
         }
         Ok(())
     }
@@ -209,10 +222,14 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Applies another host's entries, and skips those that are held. Stops at the first entry with a missing
     /// dependency, and returns that dependency.
-    pub(crate) fn apply_batch(&mut self, batch: &EntryBatch, gained: &mut Gained) -> Result<Option<EntryId>, String> {
+    pub(crate) fn apply_batch(
+        &mut self,
+        batch: &EntryBatch,
+        gained: &mut Gained,
+    ) -> Result<Option<EntryId>, BatchError> {
         let held = self.meta.vector.get(batch.origin);
         if batch.from == Seq::ZERO {
-            return Err(format!("the batch {batch:?} begins at no entry"));
+            return Err(BatchError::NoStart(batch.origin));
         }
         if batch.from.0 > held.0.saturating_add(1) {
             return Ok(Some(EntryId { origin: batch.origin, seq: Seq(batch.from.0 - 1) }));
@@ -222,12 +239,13 @@ impl<'a, P: Payload> Commit<'a, P> {
         let (mut newest, mut seq) = (Hlc::ZERO, held);
         for bytes in batch.entries.iter().skip(skipped) {
             seq = seq.next();
-            let entry = entry::decode::<P>(bytes).map_err(|error| format!("{} {seq:?}: {error}", batch.origin))?;
-            if entry.id != (EntryId { origin: batch.origin, seq }) {
-                return Err(format!("{} {seq:?}: holds the entry {:?}", batch.origin, entry.id));
+            let at = EntryId { origin: batch.origin, seq };
+            let entry = entry::decode::<P>(bytes).map_err(|error| BatchError::Entry(at, error))?;
+            if entry.id != at {
+                return Err(BatchError::Misplaced(at, entry.id));
             }
             if entry.hlc <= newest {
-                return Err(format!("{} {seq:?}: its timestamp does not rise", batch.origin));
+                return Err(BatchError::Backwards(at));
             }
             newest = entry.hlc;
             entries.push((entry, bytes));
@@ -312,7 +330,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     }
 
     /// [Erases](erasure) requests at every host.
-    pub(crate) fn erase(&mut self, requests: &BTreeSet<erasure::Request>) -> Result<(), String> {
+    pub(crate) fn erase(&mut self, requests: &BTreeSet<erasure::Request>) -> Result<(), EntryError> {
         for scope in erasure::sets_for::<P>(&self.rows, requests).into_iter().map(Scope::Entries) {
             let hash = blake3::hash(&rows::encode(&scope));
             let id = request_age::timed(self.wall, UserId(std::array::from_fn(|index| hash.as_bytes()[index])));
@@ -322,7 +340,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     }
 
     /// Creates a trim entry if one is due.
-    pub(crate) fn trim(&mut self, keep: &RetentionLimits) -> Result<(), String> {
+    pub(crate) fn trim(&mut self, keep: &RetentionLimits) -> Result<(), EntryError> {
         let Some(before) = trim::due::<P>(&self.rows, self.meta.trim, keep, self.wall) else { return Ok(()) };
         let has_cutoffs = P::cutoff(&Scope::Forgettable).since() <= self.meta.version;
         match trim::partial::<P>(&self.rows, before).filter(|_| has_cutoffs) {
@@ -332,12 +350,12 @@ impl<'a, P: Payload> Commit<'a, P> {
     }
 
     /// Creates a [cutoff](super::cutoff).
-    pub(crate) fn create_cutoff(&mut self, scope: &Scope, id: Uuid) -> Result<(), String> {
+    pub(crate) fn create_cutoff(&mut self, scope: &Scope, id: Uuid) -> Result<(), EntryError> {
         self.create_own(scope.owner(), id.into(), P::cutoff(scope))
     }
 
     /// Performs one step of a sweep (see [`sweep`]), and abandons an unfinished snapshot.
-    pub(crate) fn sweep(&mut self) -> Result<(), String> {
+    pub(crate) fn sweep(&mut self) -> Result<(), EntryError> {
         if self.meta.unheld.vector.is_empty() {
             return Ok(());
         }

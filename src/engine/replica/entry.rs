@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::replica::keys::Timestamp;
 use crate::replica::payload::{Action, Carrier, Payload};
 use gaggle_base::convert;
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -46,6 +47,12 @@ pub enum EntryError {
     /// They are not the canonical bytes of an entry.
     #[error("not an entry: {0}")]
     Malformed(String),
+}
+
+impl From<EntryError> for Refusal {
+    fn from(error: EntryError) -> Self {
+        Self::new(ErrorCode::BadRequest, error.to_string())
+    }
 }
 
 impl<P> Entry<P> {

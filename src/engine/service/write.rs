@@ -5,6 +5,7 @@ mod dates;
 mod remote_expiry;
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::time::Duration;
 
 use crate::replica::commit::{Commit, Fenced, Finished};
@@ -12,13 +13,13 @@ use crate::replica::fork::Gained;
 use crate::replica::log::EntryBatch;
 use crate::replica::meta::{self, StoreState, WriterMark};
 use crate::replica::rows::{Limited, Rows, RowsMut};
-use crate::replica::snapshot::Part;
+use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::trim::RetentionLimits;
 use crate::social::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
 use crate::social::auth::devices;
 use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::compaction::CompactionStep;
-use crate::social::context::{AdmissionRules, Source, bad_request};
+use crate::social::context::{AdmissionRules, Source};
 use crate::social::federation::{accounts, settle};
 use crate::social::implied::Implied;
 use crate::social::model::payload::Payload;
@@ -178,6 +179,10 @@ struct Writer<'a> {
     lookups: usize,
 }
 
+fn refused(error: impl Display) -> WriteOutcome {
+    WriteOutcome::Refused(error.to_string())
+}
+
 impl Writer<'_> {
     fn write(&mut self, write: &Write) -> WriteOutcome {
         let commit = &mut self.commit;
@@ -187,20 +192,20 @@ impl Writer<'_> {
             Write::Command(request) => return WriteOutcome::Command(self.command(request)),
             Write::Batch(batch) => {
                 return self.receive(|commit, gained| {
-                    let missing = commit.apply_batch(batch, gained)?;
-                    Ok(missing.map_or(WriteOutcome::Done, |on| WriteOutcome::Waits { on }))
+                    let missing = commit.apply_batch(batch, gained);
+                    missing.map(|missing| missing.map_or(WriteOutcome::Done, |on| WriteOutcome::Waits { on }))
                 });
             }
             Write::Snapshot(part) => {
                 return self.receive(|commit, gained| {
-                    *gained = commit.apply_part(part).map_err(|error| error.to_string())?;
-                    Ok(WriteOutcome::Done)
+                    *gained = commit.apply_part(part)?;
+                    Ok::<_, ChunkError>(WriteOutcome::Done)
                 });
             }
             Write::Repair(chunk) => {
                 return self.receive(|commit, gained| {
-                    *gained = commit.repair(chunk).map_err(|error| error.to_string())?;
-                    Ok(WriteOutcome::Repaired(gained.requests))
+                    *gained = commit.repair(chunk)?;
+                    Ok::<_, ChunkError>(WriteOutcome::Repaired(gained.requests))
                 });
             }
             Write::TruncateFork(upto) => {
@@ -233,16 +238,16 @@ impl Writer<'_> {
                 Ok(())
             }
         };
-        result.map_or_else(WriteOutcome::Refused, |()| WriteOutcome::Done)
+        result.map_or_else(refused, |()| WriteOutcome::Done)
     }
 
     /// Merges what another host has sent, and logs notices of the writes that cursors have missed without it.
-    fn receive(
+    fn receive<E: Display>(
         &mut self,
-        merge: impl FnOnce(&mut Commit<'_, Payload>, &mut Gained) -> Result<WriteOutcome, String>,
+        merge: impl FnOnce(&mut Commit<'_, Payload>, &mut Gained) -> Result<WriteOutcome, E>,
     ) -> WriteOutcome {
         let (held, mut gained) = (self.commit.meta().vector.clone(), Gained::default());
-        let outcome = merge(&mut self.commit, &mut gained).unwrap_or_else(WriteOutcome::Refused);
+        let outcome = merge(&mut self.commit, &mut gained).unwrap_or_else(refused);
         let mut revealed = revealed_posts::by_prerequisites(&self.commit.rows, &held, &gained.prerequisites);
         revealed.retain(|write| !gained.missed.contains(write));
         repair_notices::create(&mut self.commit, &[gained.missed, revealed].concat());
@@ -252,7 +257,7 @@ impl Writer<'_> {
     }
 
     fn request(&mut self, request: &OperationRequest) -> AdmissionResult {
-        self.commit.shorten_dependencies().map_err(bad_request)?;
+        self.commit.shorten_dependencies()?;
         let commit = &self.commit;
         let Some(next) = commit.next_id() else {
             let message = match commit.meta().origin {
@@ -289,11 +294,11 @@ impl Writer<'_> {
             Admitted::Known(accepted) => Ok(accepted),
             Admitted::New(mut entry, caller, implied) => {
                 for Implied { owner, request, payload } in implied {
-                    self.commit.create_own(owner, request, payload).map_err(bad_request)?;
+                    self.commit.create_own(owner, request, payload)?;
                     entry.id.seq.0 += 1;
                     entry.hlc = self.commit.meta().hlc.tick_at(self.commit.wall, entry.id.origin);
                 }
-                let entry = self.commit.create(*entry).map_err(|error| bad_request(error.to_string()))?;
+                let entry = self.commit.create(*entry)?;
                 Ok(admission::accepted(&self.commit.rows, &entry, caller))
             }
         }

@@ -34,7 +34,7 @@ pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
             (uuid::Builder::from_random_bytes(key.0).into_uuid(), Value::Typed(rows::encode(missed)));
         let notice = Record { collection: Collection::RepairNotice, key: RecordKey::Id(key), value };
         if let Err(error) = commit.create_own(operator_id(), request.into(), Payload::Record(notice)) {
-            tracing::warn!(error, "cannot log the notice of a repaired write");
+            tracing::warn!(%error, "cannot log the notice of a repaired write");
         }
     }
 }

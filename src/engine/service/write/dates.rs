@@ -1,6 +1,6 @@
 //! The writes that follow from a wrong clock (see [`dates`]).
 
-use super::{WriteOutcome, Writer};
+use super::{WriteOutcome, Writer, refused};
 use crate::replica::payload::Payload as _;
 use crate::replica::trim::RetentionLimits;
 use crate::social::dates::{self, retention};
@@ -26,7 +26,7 @@ impl Writer<'_> {
             .and_then(|(correction, lead)| Some((correction.record()?, lead)));
         let Some(((request, record), lead)) = due else { return WriteOutcome::Done };
         if let Err(error) = self.commit.create_own(operator_id(), request, Payload::Record(record)) {
-            return WriteOutcome::Refused(error.to_string());
+            return refused(error);
         }
         self.follow_calendar();
         WriteOutcome::ClockCorrected(lead)
@@ -48,6 +48,6 @@ impl Writer<'_> {
                 },
             )
         });
-        result.map_or_else(|error| WriteOutcome::Refused(error.to_string()), |()| WriteOutcome::Done)
+        result.map_or_else(refused, |()| WriteOutcome::Done)
     }
 }

@@ -3,7 +3,7 @@
 use super::Writer;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::commands::stored::Performed;
-use crate::social::context::{AdmissionRules, bad_request};
+use crate::social::context::AdmissionRules;
 use crate::social::federation::expiry::Expiry;
 use crate::social::model::activity_id;
 use crate::social::model::command::Outcome;
@@ -28,7 +28,7 @@ impl Writer<'_> {
             let (expired, next) = Expiry::new(view, before.wall(), commit.wall).step(from);
             // Registrations go first, so that no host lets a user follow an account whose lock is gone.
             let (accounts, rest) = expired.into_iter().partition(|(_, id)| *id == activity_id::registration());
-            [accounts, rest].iter().try_for_each(|requests| commit.erase(requests)).map_err(bad_request)?;
+            [accounts, rest].iter().try_for_each(|requests| commit.erase(requests))?;
             // Only what another host has erased may need to be restored.
             commit.rows.take_erased();
             match next {

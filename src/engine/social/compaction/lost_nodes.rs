@@ -34,7 +34,7 @@ pub(super) fn rebuild(commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<V
             let (request, record) = exclusion_tree::to_record(hash, &node);
             match commit.create_own(operator_id(), request, Payload::Record(record)) {
                 Ok(()) => stored.push(hash),
-                Err(error) => tracing::warn!(error, "cannot store a rebuilt node of exclusions"),
+                Err(error) => tracing::warn!(%error, "cannot store a rebuilt node of exclusions"),
             }
         }
         let revealed = revealed_posts::by_rebuilt_nodes(&commit.rows, &commit.meta().vector, post.author, &stored);

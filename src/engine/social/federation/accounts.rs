@@ -116,7 +116,7 @@ pub(crate) fn restore(commit: &mut Commit<'_, Payload>) {
             && unneeded_profile(rows, user).is_none()
             && let Err(error) = commit.create_dated(user, id, payload, Some(at.hlc))
         {
-            tracing::warn!(error, "cannot restore a remote account");
+            tracing::warn!(%error, "cannot restore a remote account");
         }
     }
 }

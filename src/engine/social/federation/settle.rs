@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use super::arrivals::{Arrivals, is_marker};
 use super::outbox;
 use crate::replica::commit::Commit;
+use crate::replica::entry::EntryError;
 use crate::replica::fork::Conflict;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
@@ -61,7 +62,7 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
     waiting.iter().for_each(|record| commit.rows.delete(Table::Meta, &key(record)));
     for (user, subject) in records.into_iter().chain(waiting) {
         if let Err(error) = correct(commit, user, &subject) {
-            tracing::warn!(error, "cannot correct a record of a remote account");
+            tracing::warn!(%error, "cannot correct a record of a remote account");
         }
     }
 }
@@ -74,7 +75,7 @@ fn settled_subject(subject: &[u8]) -> Vec<u8> {
     }
 }
 
-fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Result<(), String> {
+fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Result<(), EntryError> {
     let Some(((at, last), correction)) = correction(&commit.rows, user, subject) else { return Ok(()) };
     // Hosts that make the same correction make one request.
     let key = |value: &Value| key_of(rows::encode(&(subject, at, &last.cause.request, value)));
@@ -89,7 +90,12 @@ fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Re
 }
 
 /// Tells the follower's server that the follow with this key has ended.
-fn reject(commit: &mut Commit<'_, Payload>, follower: UserId, key: &RecordKey, follow: UserId) -> Result<(), String> {
+fn reject(
+    commit: &mut Commit<'_, Payload>,
+    follower: UserId,
+    key: &RecordKey,
+    follow: UserId,
+) -> Result<(), EntryError> {
     let (RecordKey::Account(actor), Some(next)) = (key, commit.next_id()) else { return Ok(()) };
     let mut uris = records::history(&commit.rows, follower, Collection::FollowActivity, key).into_iter();
     if let Some((_, value)) = uris.find(|(_, uri)| uri.get::<String>().is_some_and(|uri| key_of(uri) == follow)) {
