@@ -12,6 +12,10 @@ use std::path::{Path, PathBuf};
 
 /// Lines of a file: more cannot be held in mind.
 const FILE_LINES_MAX: usize = 600;
+/// Lines of a function, its signature and closing brace included: one screen.
+const FUNCTION_LINES_MAX: usize = 70;
+/// Where `unsafe` is allowed, each block with its reason.
+const UNSAFE_ALLOWED: &[&str] = &["src/node/store/lmdb/env.rs", "src/node/store/lmdb/trap.rs"];
 
 /// The modules of the engine, and those that each may import. Between crates, Cargo keeps the direction of imports.
 const LAYERS: &[(&str, &[&str])] = &[
@@ -225,12 +229,64 @@ fn check_viewer(path: &str, code: &str) -> Vec<String> {
     lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()
 }
 
+fn check_unsafe(path: &str, code: &str) -> Vec<String> {
+    if UNSAFE_ALLOWED.contains(&path) {
+        return Vec::new();
+    }
+    let lines = code.lines().enumerate().filter(|(_, line)| holds_word(line, "unsafe"));
+    lines
+        .map(|(number, _)| {
+            format!("{path}:{}: `unsafe` outside {}: use a safe wrapper", number + 1, UNSAFE_ALLOWED.join(", "))
+        })
+        .collect()
+}
+
 fn check_file_length(path: &str, text: &str) -> Vec<String> {
     let lines = text.lines().count();
     if lines <= FILE_LINES_MAX {
         return Vec::new();
     }
     vec![format!("{path}: {lines} lines, {FILE_LINES_MAX} allowed: split it by state machine, not by size")]
+}
+
+fn check_function_length(path: &str, code: &str) -> Vec<String> {
+    let mut findings = Vec::new();
+    let lines: Vec<&str> = code.lines().collect();
+    for (start, line) in lines.iter().enumerate() {
+        if !holds_word(line, "fn") || !line.contains('(') && !line.contains('<') || line.contains("fn(") {
+            continue;
+        }
+        let Some(length) = function_length(&lines[start..]) else { continue };
+        if length > FUNCTION_LINES_MAX {
+            findings.push(format!(
+                "{path}:{}: a function of {length} lines, {FUNCTION_LINES_MAX} allowed: keep the branches here and \
+                 move straight-line work into helpers",
+                start + 1
+            ));
+        }
+    }
+    findings
+}
+
+/// Lines from the signature to the closing brace; none for a declaration without a body.
+fn function_length(lines: &[&str]) -> Option<usize> {
+    let (mut depth, mut brackets, mut open) = (0_i32, 0_i32, false);
+    for (number, line) in lines.iter().enumerate() {
+        for c in line.chars() {
+            match c {
+                '(' | '[' => brackets += 1,
+                ')' | ']' => brackets -= 1,
+                ';' if !open && brackets == 0 => return None,
+                '{' => (depth, open) = (depth + 1, true),
+                '}' => depth -= 1,
+                _ => {}
+            }
+            if open && depth == 0 {
+                return Some(number + 1);
+            }
+        }
+    }
+    None
 }
 
 fn check_module_docs(path: &str, text: &str) -> Vec<String> {
@@ -319,6 +375,8 @@ fn the_source_is_tidy() {
             let text = std::fs::read_to_string(root().join(&path)).unwrap();
             let code = code_of(&text);
             findings.extend(check_file_length(&path, &text));
+            findings.extend(check_function_length(&path, &code));
+            findings.extend(check_unsafe(&path, &code));
             findings.extend(check_imports(&path, &code));
             findings.extend(check_purity(&path, &code));
             findings.extend(check_viewer(&path, &code));
@@ -386,9 +444,20 @@ fn posts_that_bypass_the_viewer_are_found() {
 }
 
 #[test]
-fn long_files_are_found() {
+fn unsafe_outside_its_list_is_found() {
+    assert_eq!(check_unsafe("src/net/mod.rs", "let x = unsafe { y };").len(), 1);
+    assert!(check_unsafe("src/node/store/lmdb/env.rs", "let x = unsafe { y };").is_empty());
+    assert!(check_unsafe("src/net/mod.rs", "#![deny(unsafe_code)]").is_empty());
+}
+
+#[test]
+fn long_files_and_functions_are_found() {
     assert!(check_file_length("a.rs", &"x\n".repeat(600)).is_empty());
     assert_eq!(check_file_length("a.rs", &"x\n".repeat(601)).len(), 1);
+    let function = |lines: usize| format!("fn f(\n) {{\n{}}}\n", "x;\n".repeat(lines - 3));
+    assert!(check_function_length("a.rs", &function(70)).is_empty());
+    assert_eq!(check_function_length("a.rs", &function(71)).len(), 1);
+    assert!(check_function_length("a.rs", &format!("fn f(x: [u8; 4]);\n{}", function(70))).is_empty());
 }
 
 #[test]
