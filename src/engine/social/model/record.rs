@@ -29,12 +29,16 @@ const CODE_POINTS_PER_CHAR: usize = 5;
 
 /// The key under which all operators act. Nobody can prove it: a process substitutes it for the proven key of a process.
 pub fn operator_key() -> PublicKey {
-    PublicKey(blake3::derive_key("gaggle operators", &[]))
+    // `derive_key("gaggle operators", &[])`. This and the id are literals, because every authentication needs them.
+    PublicKey([
+        0xc4, 0x86, 0x17, 0xd2, 0x22, 0xf7, 0x85, 0x98, 0xfd, 0x41, 0xd2, 0x5f, 0x60, 0x23, 0x6f, 0xcb, 0x74, 0x9c,
+        0x4a, 0xfe, 0x71, 0x6e, 0x17, 0x3b, 0x18, 0xce, 0x48, 0x98, 0x5f, 0xf6, 0x8a, 0x81,
+    ])
 }
 
 /// The owner of the operators' records. With one owner, the latest change by any operator wins.
 pub fn operator_id() -> UserId {
-    UserId::of(&operator_key())
+    UserId([0x3e, 0x59, 0xb1, 0xa4, 0x0b, 0x2e, 0x64, 0x15, 0xb7, 0x08, 0x99, 0x48, 0xd1, 0xf6, 0xad, 0x7c])
 }
 
 /// An [`OperatorRecord`] as it is read.
@@ -259,5 +263,16 @@ impl Record {
             (false, _) => Err("this kind of record cannot have that key"),
             (true, false) => Err("this kind of record cannot have that value"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_operators_key_and_id_are_the_derived_ones() {
+        assert_eq!(operator_key(), PublicKey(blake3::derive_key("gaggle operators", &[])));
+        assert_eq!(operator_id(), UserId::of(&operator_key()));
     }
 }
