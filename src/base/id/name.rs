@@ -2,6 +2,7 @@
 //!
 //! Decoding checks the same rules as parsing, so a peer cannot introduce a name that a user could not type.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
@@ -52,8 +53,23 @@ impl<T> de::Visitor<'_> for Parser<T> {
 macro_rules! short_name {
     ($(#[$doc:meta])* $name:ident, $what:literal) => {
         $(#[$doc])*
-        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        #[derive(Clone, Copy, PartialEq, Eq)]
         pub struct $name([u8; 16]);
+
+        impl Ord for $name {
+            // The derived comparison has the same order, but calls `memcmp` in every lookup of a version vector.
+            #[inline]
+            fn cmp(&self, other: &Self) -> Ordering {
+                u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
+            }
+        }
+
+        impl PartialOrd for $name {
+            #[inline]
+            fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+                Some(self.cmp(other))
+            }
+        }
 
         impl $name {
             fn as_str(&self) -> &str {

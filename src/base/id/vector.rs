@@ -68,8 +68,10 @@ impl VersionVector {
                 Err(_) => new.push((origin, seq)),
             }
         }
-        self.0.extend(new);
-        self.0.sort_unstable();
+        if !new.is_empty() {
+            self.0.extend(new);
+            self.0.sort_unstable();
+        }
     }
 
     /// The entries that both vectors include.

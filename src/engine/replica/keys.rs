@@ -64,7 +64,7 @@ pub fn timestamp_of(hlc: Hlc) -> [u8; 8] {
 
 /// A request of a user.
 pub(crate) fn request(user: UserId, request: &RequestId) -> Vec<u8> {
-    [&all_requests(request)[..], &user.0].concat()
+    [request.as_str().as_bytes(), &[0], &user.0].concat()
 }
 
 /// The beginning of the keys of all requests with this id, whoever asked.

@@ -1,6 +1,7 @@
 //! Rows in memory: each table a sorted map.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 use crate::replica::rows::{KEY_BYTES_MAX, Rows, RowsMut, Table, Walk, key_range};
 
@@ -67,11 +68,16 @@ impl Rows for Tables {
     }
 
     fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
-        let _ = self.range(table, from, to).find(|(key, value)| visit(key, value) == Walk::Stop);
+        // Most walks visit one row or none, so searching for their end would double their cost.
+        let rows = self.maps[table as usize].range::<[u8], _>((Bound::Included(from), Bound::Unbounded));
+        let mut rows = rows.take_while(|(key, _)| to.is_empty() || key.as_slice() < to);
+        let _ = rows.find(|(key, value)| visit(key, value) == Walk::Stop);
     }
 
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
-        let _ = self.range(table, from, to).rev().find(|(key, value)| visit(key, value) == Walk::Stop);
+        let end = if to.is_empty() { Bound::Unbounded } else { Bound::Excluded(to) };
+        let rows = self.maps[table as usize].range::<[u8], _>((Bound::Unbounded, end)).rev();
+        let _ = rows.take_while(|(key, _)| key.as_slice() >= from).find(|(key, value)| visit(key, value) == Walk::Stop);
     }
 }
 
