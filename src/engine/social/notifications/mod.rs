@@ -153,10 +153,11 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             is_addressed(viewer, post).then_some(NotificationKind::Mention)?
         }
     } else {
-        let Toggle { record, last: (last, row), .. } =
+        let Toggle { record, is_last, .. } =
             Toggle::of(view, item).filter(|toggle| toggle.notifying == item.timestamp)?;
+        let last = || view.record(item.user, record.collection, &record.key);
         // Only the last write of a toggle is rendered.
-        if last != item.timestamp {
+        if !is_last && let Some((last, row)) = last().filter(|(last, _)| *last != item.timestamp) {
             post = shown(Renderer::new(view).render(&Item {
                 timestamp: last,
                 entries: row.cause.entries,
@@ -180,24 +181,25 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
     Some(Notification { kind, by, timestamp: item.timestamp, post, warning: None, date: None })
 }
 
-/// The record that an item wrote, with its writes that matter for notifications.
+/// The record that an item wrote, with the write that matters for notifications.
 struct Toggle {
     record: Record,
-    last: (Timestamp, RecordRow),
     /// The one write that may notify: the last. Of a remote account it is the one that turned the toggle on, because servers
     /// repeat an activity under a new id.
     notifying: Timestamp,
+    /// Whether that is certainly the last write.
+    is_last: bool,
 }
 
 impl Toggle {
     fn of(view: View<'_>, item: &Item) -> Option<Self> {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-        let last = view.record(item.user, record.collection, &record.key)?;
-        let notifying = match names::is_remote(view.rows, item.user) {
-            true => view.turned_on(item.user, record.collection, &record.key)?.0,
-            false => last.0,
+        let is_last = !names::is_remote(view.rows, item.user);
+        let notifying = match is_last {
+            true => view.record(item.user, record.collection, &record.key)?.0,
+            false => view.turned_on(item.user, record.collection, &record.key)?.0,
         };
-        Some(Self { record, last, notifying })
+        Some(Self { record, notifying, is_last })
     }
 }
 
