@@ -45,12 +45,12 @@ impl World {
     }
 
     /// Notes an entry by which retention deletes a misdated post, which no trim can reach.
-    pub(super) fn note_expiry(&mut self, bytes: &[u8]) {
+    pub(super) fn note_expiry(&mut self, entry: &Entry) {
         if self.topology.posts != PostsKept::default()
-            && let Ok(Entry { request, payload: Payload::Revision(revision), .. }) = gaggle_base::convert::decode(bytes)
+            && let Entry { request, payload: Payload::Revision(revision), .. } = entry
             && request.as_str() == "expired-by-retention"
         {
-            self.history.deleted.insert(revision.post.request);
+            self.history.deleted.insert(revision.post.request.clone());
         }
     }
 
@@ -76,7 +76,6 @@ impl World {
 }
 
 /// Whether an entry corrects dates. The history's model has no such entries.
-pub(super) fn is_correction(bytes: &[u8]) -> bool {
-    let payload = gaggle_base::convert::decode::<Entry>(bytes).map(|entry| entry.payload);
-    matches!(payload, Ok(Payload::Record(record)) if record.collection == Collection::ClockCorrection)
+pub(super) fn is_correction(entry: &Entry) -> bool {
+    matches!(&entry.payload, Payload::Record(record) if record.collection == Collection::ClockCorrection)
 }

@@ -6,9 +6,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use gaggle_base::id::{Epoch, VersionVector};
+use gaggle_base::id::{EntryId, Epoch, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_engine::core::io::{CommitError, Input, Output};
+use gaggle_engine::replica::keys;
 use gaggle_engine::service::answer;
 use gaggle_engine::service::commit::{self, Committed, StoreDisk, StoreState, Write, WriteId, WriterMark};
 use gaggle_engine::service::entry::Entry;
@@ -22,6 +23,7 @@ use gaggle_engine::service::tables::{Changes, Tables, Transaction};
 
 use super::history::privacy::{AnyEntry, HostState};
 use super::history::{Guarantee, SnapshotRows, Verdict, Violation};
+use super::journal::Journal;
 use super::mutants::{Mutant, MutatedRows};
 use super::shape::{AUDIENCES_SINCE, first_version};
 use super::world::{Event, State, World};
@@ -77,6 +79,7 @@ struct Running {
 #[derive(Debug, Default)]
 pub(crate) struct Disk {
     pub(crate) tables: Tables,
+    pub(crate) journal: Journal,
     /// Every entry that was ever appended to its log.
     pub(crate) logged: Vec<Vec<u8>>,
     running: Option<Running>,
@@ -101,6 +104,16 @@ impl Disk {
     /// The newest epoch taken.
     pub(crate) fn epoch(&self) -> Epoch {
         commit::epoch(&self.tables)
+    }
+
+    /// Shows the changes of a transaction to readers.
+    fn apply(&mut self, changes: Changes) {
+        let apply = |(table, key, value): (Table, Vec<u8>, _)| {
+            self.tables.replace(table, &key, value);
+            (table, key)
+        };
+        let keys = changes.into_iter().map(apply).collect();
+        self.journal.record(keys);
     }
 
     fn room(&self) -> StoreDisk {
@@ -193,7 +206,7 @@ impl World {
         if self.is(Mutant::ServeBeforeSync) {
             let disk = &mut self.disks[host];
             running.before = Some(disk.tables.clone());
-            disk.tables.redo(running.changes.clone());
+            disk.apply(running.changes.clone());
         }
         self.disks[host].running = Some(running);
         self.after(after, Event::Synced { host, token });
@@ -370,6 +383,7 @@ impl World {
                 self.make_durable(host, running);
             } else if let Some(before) = running.before {
                 self.disks[host].tables = before;
+                self.disks[host].journal.reset();
             }
         }
         self.grant(host);
@@ -384,7 +398,7 @@ impl World {
         // Only the last change of a key counts: a rejected command withdraws its entries.
         let appended: BTreeMap<_, _> = appended.map(|(_, key, entry)| (key, entry)).collect();
         disk.logged.extend(appended.into_values().flatten().cloned());
-        disk.tables.redo(running.changes);
+        disk.apply(running.changes);
         let holding = HostState::at_commit(disk.store_state.as_ref(), &store_state);
         let (before, trim) = disk
             .store_state
@@ -399,27 +413,31 @@ impl World {
         }
         let verdict = self.history.on_durable(host, &store_state, running.snapshot, self.clock);
         self.judge(verdict);
-        self.read_entries(host, &before, &store_state.vector, &holding);
+        self.read_entries(host, &before, &store_state, &holding);
     }
 
     /// Reads what a commit brought.
-    fn read_entries(&mut self, host: usize, before: &VersionVector, after: &VersionVector, holding: &HostState) {
-        let places = after.iter().map(|(origin, seq)| (origin, before.get(origin), seq));
-        let places = places.filter(|(_, held, seq)| held < seq).map(|(origin, held, _)| (origin, held));
-        // One origin at a time: a read of several is bounded in its turns.
+    fn read_entries(&mut self, host: usize, before: &VersionVector, after: &StoreState, holding: &HostState) {
         let rows = &self.disks[host].tables;
-        let runs: Vec<_> = places.flat_map(|place| log::read_log(rows, &[place], usize::MAX).batches).collect();
+        // What a snapshot brought is not in the log.
+        let origins = after.vector.iter().filter(|(origin, _)| before.get(*origin) >= after.cut.get(*origin));
+        let logged = origins.flat_map(|(origin, last)| {
+            let ids = (before.get(origin).0 + 1..=last.0).map(move |seq| EntryId { origin, seq: Seq(seq) });
+            ids.map_while(|id| rows.get(Table::Log, &keys::log(id)))
+        });
         let (mut entries, mut all) = (Vec::new(), Vec::new());
-        for bytes in runs.iter().flat_map(|run| &run.entries) {
-            if super::clock_leaps::is_correction(bytes) || super::rollbacks::is_bookkeeping(bytes) {
-                continue;
-            }
-            self.note_expiry(bytes);
-            if let Some(Ok(entry)) = self.has_members().then(|| gaggle_base::convert::decode::<AnyEntry>(bytes)) {
-                let is_modelled = self.history.on_any_entry(&entry, self.clock);
-                all.push(entry);
-                if !is_modelled {
+        for bytes in &Vec::from_iter(logged) {
+            if let Ok(entry) = gaggle_base::convert::decode::<AnyEntry>(bytes) {
+                if super::clock_leaps::is_correction(&entry) || super::rollbacks::is_bookkeeping(&entry) {
                     continue;
+                }
+                self.note_expiry(&entry);
+                if self.has_members() {
+                    let is_modelled = self.history.on_any_entry(&entry, self.clock);
+                    all.push(entry);
+                    if !is_modelled {
+                        continue;
+                    }
                 }
             }
             match Entry::decode(bytes) {

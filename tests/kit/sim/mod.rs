@@ -23,6 +23,7 @@ mod faults;
 mod history;
 #[cfg(test)]
 mod host_loss;
+mod journal;
 mod leaks;
 mod load;
 mod losses;

@@ -82,9 +82,8 @@ pub(crate) fn draw(options: &Options, hosts: usize) -> Vec<Fault> {
 }
 
 /// Whether an entry is a repair notice or a node of exclusions. The history's model has no such entries.
-pub(super) fn is_bookkeeping(bytes: &[u8]) -> bool {
-    let payload = gaggle_base::convert::decode::<AnyEntry>(bytes).map(|entry| entry.payload);
-    matches!(payload, Ok(Payload::Record(record)) if [Collection::RepairNotice, Collection::Exclusions].contains(&record.collection))
+pub(super) fn is_bookkeeping(entry: &AnyEntry) -> bool {
+    matches!(&entry.payload, Payload::Record(record) if [Collection::RepairNotice, Collection::Exclusions].contains(&record.collection))
 }
 
 fn unhealed(what: String) -> Verdict {
@@ -139,6 +138,7 @@ impl World {
         for key in lost {
             let disk = &mut self.disks[host];
             faults::lose_request(&mut disk.tables, &key);
+            disk.journal.reset();
             disk.store_state = Some(commit::store_state(&disk.tables));
             self.falsify_vectors(Falsified::All);
         }

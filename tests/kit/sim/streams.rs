@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::journal::Journaled;
 use super::world::World;
 use gaggle_base::id::Epoch;
 use gaggle_engine::core::io::{Input, Output, ReadId};
@@ -15,7 +16,7 @@ impl World {
     pub(crate) fn read_live_streams(&mut self, (proc, life): (usize, u32), read: ReadId, step: &LiveRead) -> Input {
         let (host, key) = (self.procs[proc].host, (proc, life, step.epoch));
         let mut index = self.stream_indexes.remove(&key).unwrap_or_default();
-        let rows = self.seen_rows(host);
+        let rows = Journaled(self.seen_rows(host), &self.disks[host].journal);
         let (epoch, mut result) = (commit::epoch(&rows), index.advance(&rows, step));
         let (from, high_watermark) = (step.from.clone(), step.high_watermark.clone());
         let streams: Vec<_> = index.streams().cloned().collect();
