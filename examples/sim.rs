@@ -20,7 +20,7 @@ use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::process::ExitCode;
 use std::str::FromStr;
-use std::sync::mpsc;
+use std::sync::{Arc, Mutex, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -208,26 +208,31 @@ fn main() -> ExitCode {
     thread::scope(|scope| report(&arguments, count, run_seeds(scope, &arguments, seeds)))
 }
 
-/// Deals the seeds to threads, and yields their outcomes in order. The threads end when the iterator is dropped.
+/// Runs the seeds on threads, and yields their outcomes in order. The threads end when the iterator is dropped.
 fn run_seeds<'scope>(
     scope: &'scope thread::Scope<'scope, '_>,
     arguments: &'scope Arguments,
     seeds: Range<u64>,
 ) -> impl Iterator<Item = (u64, Outcome)> {
     let jobs = arguments.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
-    let start = |job| {
-        let ((sender, outcomes), mut own) = (mpsc::sync_channel(OUTCOMES_AHEAD), seeds.clone().skip(job).step_by(jobs));
+    let (order, pending) = mpsc::sync_channel(OUTCOMES_AHEAD * jobs);
+    // Seeds differ widely in length, so whichever thread is free takes the next.
+    let queue = Arc::new(Mutex::new((seeds, order)));
+    for queue in std::iter::repeat_n(queue, jobs) {
+        let next = move || {
+            let ((seeds, order), (sender, outcome)) = (&mut *queue.lock().unwrap(), mpsc::sync_channel(1));
+            let seed = seeds.next()?;
+            order.send((seed, outcome)).ok().map(|()| (seed, sender))
+        };
         scope.spawn(move || {
-            own.all(|seed| {
+            std::iter::from_fn(next).all(|(seed, sender)| {
                 SEED.set(seed);
                 sender.send(run(arguments.options(seed))).is_ok()
             })
         });
-        outcomes
-    };
-    let outcomes: Vec<_> = (0..jobs).map(start).collect();
+    }
     // A thread's panic ends the iterator, and the scope passes it on.
-    seeds.enumerate().map_while(move |(index, seed)| Some((seed, outcomes[index % jobs].recv().ok()?)))
+    pending.into_iter().map_while(|(seed, outcome)| Some((seed, outcome.recv().ok()?)))
 }
 
 /// Prints the failures among so many seeds, and a summary.
