@@ -4,7 +4,10 @@
 //! This crate is internal. Programs use it through `gaggle`.
 
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
+pub mod certificate;
+#[expect(missing_docs, reason = "public only for the other members of the workspace")]
 pub mod files;
 pub mod runtime;
 pub mod settings;
 pub mod store;
+pub mod veto;

@@ -8,8 +8,8 @@ use crate::topology_file::{TopologyFile, shown};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::HostSpec;
 use gaggle_client::{ClusterStatus, HostStatus};
+use gaggle_node::certificate::Certificate;
 use gaggle_node::runtime::LocalNode;
-use gaggle_web::Certificate;
 
 /// What to do about an unusable TLS certificate.
 pub(super) const RENEW: &str = "install a valid certificate and key, readable by the user that runs the processes";

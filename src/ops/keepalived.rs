@@ -22,7 +22,7 @@ use if_addrs::IfAddr;
 use crate::topology_file::{SYSTEM_TOPOLOGY, TopologyFile};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{Settings, Topology};
-use gaggle_web::veto_file;
+use gaggle_node::veto::veto_file;
 pub use guard::guard;
 
 /// Seconds between advertisements. A takeover needs three missed ones and a skew, about 0.5 s. That is before TCP's second

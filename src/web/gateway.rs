@@ -19,7 +19,7 @@ use crate::server::listener::{Port, bind, bind_problem, limited};
 use crate::server::middleware;
 use crate::server::restart::serve_until_restart;
 use crate::server::state::Gateway;
-use crate::server::tls::{Certificate, CurrentCertificate};
+use crate::server::tls::CurrentCertificate;
 use crate::{alerts, api, dns, federation, floating, jobs, media, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Settings, Topology};
@@ -27,6 +27,7 @@ use gaggle_client::v2::Client;
 use gaggle_client::{
     Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, ServerAddr, Standby,
 };
+use gaggle_node::certificate::Certificate;
 use gaggle_node::files::Files;
 use gaggle_node::runtime::cores;
 use gaggle_node::runtime::demo::DemoFolder;
@@ -161,7 +162,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
     tasks.spawn(federation::upkeep::run(Arc::clone(&gateway), options.id));
     tasks.spawn(alerts::run(Arc::clone(&gateway), options.id, certificate.clone()));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
-        tasks.spawn(files.reload_on_change(current));
+        tasks.spawn(current.reload_on_change(files));
     }
     if let Some((settings, current)) = settings.acme.as_ref().zip(certificate.clone()) {
         let service = AcmeService { settings, base: options.base(), me: options.id, ip: addr.ip(), current };

@@ -57,11 +57,9 @@ pub use acme::{AttemptError, Issuance};
 pub use dns::delegation;
 #[doc(hidden)]
 pub use entities::attachment::original_url;
+pub use gaggle_node::certificate::Certificate;
 #[doc(hidden)]
 pub use gateway::run_forever;
 pub use gateway::{DoorOptions, check, run};
 #[doc(hidden)]
-pub use reachability::{floating_holders, veto_file};
-pub use server::tls::Certificate;
-#[doc(hidden)]
-pub use server::tls::shown_time;
+pub use reachability::floating_holders;

@@ -8,8 +8,9 @@ use crate::escape::escape;
 use crate::failure::Failure;
 use crate::runner::{Verb, as_operator};
 use gaggle_base::time::Wall;
+use gaggle_node::certificate::shown_time;
 use gaggle_ops::clock::rfc3339;
-use gaggle_web::{AttemptError, Issuance, shown_time};
+use gaggle_web::{AttemptError, Issuance};
 
 const RENEW_HELP: &str = "Run it on a machine of the cluster. It skips the pause after a failed order, but counts against the CA's rate limits. Gateways present the new certificate within seconds.\n\nExample:\n  gaggle cert renew";
 

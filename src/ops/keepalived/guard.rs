@@ -12,7 +12,7 @@ use rustix::fs::{Mode, OFlags};
 use super::link::Link;
 use super::veto::{Rank, Role, TICK, Veto};
 use gaggle_base::id::HostId;
-use gaggle_web::veto_file;
+use gaggle_node::veto::veto_file;
 
 /// A veto is written again after this many ticks, so that the gateway can tell it from one that was left behind.
 const REWRITE_TICKS: u64 = 20;

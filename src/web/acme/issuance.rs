@@ -10,12 +10,13 @@ use super::challenge::THUMBPRINT_TTL;
 use super::order::{Authority, Failure, Issued};
 use super::schedule::{self, ATTEMPT_MAX, FailureKind};
 use super::{exposure, renewal_info};
-use crate::server::tls::{KeyedChain, Validity, unix_now};
+use crate::server::tls::unix_now;
 use gaggle_base::id::{ProcessId, UserId};
 use gaggle_base::topology::Acme;
 use gaggle_client::ClientError;
 use gaggle_client::v2::acme::{Attempt, Certificate, Issuer};
 use gaggle_client::v2::{Client, key_of};
+use gaggle_node::certificate::{KeyedChain, Validity};
 
 /// How often storing a new certificate is tried, and the pause in between. Another order would use up the CA's quota.
 const STORE_TRIES: u32 = 60;

@@ -11,10 +11,11 @@ use super::issuance::{AttemptError, Issuance, account_key};
 use super::order::Authority;
 use super::renewal_info::RenewalInfo;
 use super::schedule::{self, Schedule};
-use crate::server::tls::{CurrentCertificate, KeyedChain, Validity, shown_time, unix_now};
+use crate::server::tls::{CurrentCertificate, unix_now};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::acme::{Attempt, Certificate, Issuer};
 use gaggle_client::{Alarm, ClientError, LocalStatus};
+use gaggle_node::certificate::{KeyedChain, Validity, shown_time};
 
 /// The seconds between reads of the records: while a certificate is due, and at most.
 const PAUSE: u64 = 1;

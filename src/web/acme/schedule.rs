@@ -5,10 +5,10 @@
 //! holds for the whole cluster and across restarts. Turns and backoff are those of every [job](gaggle_engine::jobs), but the
 //! state is in the version 5 record, which gateways of that version read too.
 
-use crate::server::tls::Validity;
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::acme::Attempt;
 use gaggle_engine::jobs::{Backoff, Turns};
+use gaggle_node::certificate::Validity;
 
 /// How long one attempt may take.
 pub(super) const ATTEMPT_MAX: u64 = 90;

@@ -14,7 +14,6 @@ use crate::oauth::mail;
 use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
-use crate::server::tls::shown_time;
 use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
@@ -22,6 +21,7 @@ use gaggle_client::ClientError;
 use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
 use gaggle_client::v2::{Collection, RecordKey, Role, TimeRange, key_of, operator_id};
 use gaggle_engine::jobs::{Channel, Incident, Stage};
+use gaggle_node::certificate::shown_time;
 
 /// How long the webhook and the monitor may take.
 const TIMEOUT: Duration = Duration::from_secs(10);

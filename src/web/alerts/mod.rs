@@ -13,12 +13,13 @@ use tokio::time::{Instant, sleep};
 
 use crate::readiness::leader;
 use crate::server::state::Gateway;
-use crate::server::tls::{CurrentCertificate, shown_time, unix_now};
+use crate::server::tls::{CurrentCertificate, unix_now};
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::key_of;
 use gaggle_client::{ClientError, ClusterHealth, GatewayStatus, LocalStatus};
 use gaggle_engine::jobs::{ActiveAlarm, Incident, IncidentTracker, NOTICE_EVENTS_MAX, Observation};
 use gaggle_engine::wire::events::EventKind;
+use gaggle_node::certificate::shown_time;
 
 /// The bounds of the pause between two observations.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

@@ -10,18 +10,18 @@ mod ports;
 mod probe;
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::sleep;
 
-use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::id::ProcessId;
 use gaggle_base::topology::shared::Layers;
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::LocalStatus;
 use gaggle_node::runtime::effective_topology;
+use gaggle_node::veto::{is_vetoed, veto_file};
 pub(crate) use holders::HOLDER_GAUGE;
 pub use holders::floating_holders;
 pub(crate) use ports::is_unreachable;
@@ -31,19 +31,6 @@ const PAUSE: Duration = Duration::from_secs(3);
 const PAUSE_SUSPICIOUS: Duration = Duration::from_secs(1);
 /// A problem counts once it was seen in this many consecutive rounds. Reports lag behind restarts and deaths.
 const ROUNDS: u8 = 3;
-/// The guard renews its veto every second. An older one was left behind.
-const VETO_AGE_MAX: Duration = Duration::from_secs(5);
-
-/// The file that holds 1 while keepalived must not take the floating address, because VRRP does not arrive. Installed
-/// configurations of keepalived contain this path.
-pub fn veto_file(host: HostId, floating: IpAddr) -> PathBuf {
-    format!("/run/gaggle-{host}-{floating}.veto").into()
-}
-
-fn is_vetoed(file: &Path) -> bool {
-    let age = file.metadata().and_then(|found| found.modified()).map(|at| at.elapsed().unwrap_or_default());
-    age.is_ok_and(|age| age < VETO_AGE_MAX) && std::fs::read(file).is_ok_and(|text| text.starts_with(b"1"))
-}
 
 /// Runs the checks of the gateway `id` until the future is dropped. `file` is the topology's.
 pub(crate) async fn run(mut topology: Topology, settings: Settings, file: PathBuf, id: ProcessId) {

@@ -1,5 +1,7 @@
 //! The decisions of the checks, for three hosts as `a` sees them.
 
+use gaggle_base::id::HostId;
+
 use super::firewall::{Port, Service};
 use super::probe::Outcome::{self, Dropped, Open, Refused, Unknown};
 use super::*;
