@@ -2,9 +2,9 @@
 
 use std::net::Ipv4Addr;
 
-use gaggle::client::v2::{Client, Collection, Operation, Query, QueryResponse, RecordKey, Scope, Value};
-use gaggle::client::{ClientError, ErrorCode, Identity};
-use gaggle::id::UserId;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Client, Collection, Operation, Query, QueryResponse, RecordKey, Scope, Value};
+use gaggle_client::{ClientError, ErrorCode, Identity};
 
 use gaggle_testkit::processes::https::{Reply, get, get_tls};
 use gaggle_testkit::processes::pebble::Pebble;
@@ -108,7 +108,7 @@ async fn accounts_from_both_sides_of_a_partition_become_one() {
     let value = Value::Typed(vec![0xa1, 0, 0x40]);
     let write = Operation::set(Collection::AcmeIssuer, RecordKey::Id(UserId([1; 16])), value);
     eventually("version 5", async || operator.write(write.clone()).await).await;
-    let is_current = |host: &serde_json::Value| host["entries"] == 1 && host["wire"] == gaggle::wire::VERSION;
+    let is_current = |host: &serde_json::Value| host["entries"] == 1 && host["wire"] == gaggle_engine::wire::VERSION;
     site.wait("B1", "replication", |status| status["hosts"].as_array().unwrap().iter().all(is_current)).await;
     operator.close().await;
     site.running.clear();

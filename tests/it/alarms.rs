@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 
-use gaggle::client::Identity;
+use gaggle_client::Identity;
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
 

@@ -251,7 +251,7 @@ fn check_doors(ann: &App) {
         let (path, asked) = (format!("/api/v1/statuses/{id}"), Instant::now());
         let (status, answer) = elsewhere.ask("GET", &path, "");
         // A gateway waits only so long for a slow host.
-        let has_waited = status == 404 && asked.elapsed() >= gaggle::limits::TOKEN_WAIT;
+        let has_waited = status == 404 && asked.elapsed() >= gaggle_base::limits::TOKEN_WAIT;
         assert!(answer["id"] == id || has_waited, "{status}: {answer}");
         late += usize::from(has_waited);
     }

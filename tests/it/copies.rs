@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Stdio;
 
-use gaggle::client::{PostId, WriteOp};
+use gaggle_client::{PostId, WriteOp};
 use rustix::process::Signal;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -223,10 +223,9 @@ async fn an_import_at_a_host_that_is_alone_warns_of_that() {
     let export = cluster.gaggle(&["export", "--via", "lenss3"]).await.out;
     cluster.kill_host("lenss1").await;
     cluster.kill_host("lenss4").await;
-    let (ann, bob) = (&lines(&export)[0], gaggle::id::PublicKey([7; 32]));
+    let (ann, bob) = (&lines(&export)[0], gaggle_base::id::PublicKey([7; 32]));
     let mut other = ann.clone();
-    other["by"] =
-        serde_json::json!({"user": gaggle::id::UserId::of(&bob).to_string(), "name": "bob", "key": bob.to_string()});
+    other["by"] = serde_json::json!({"user": gaggle_base::id::UserId::of(&bob).to_string(), "name": "bob", "key": bob.to_string()});
     let other = other.to_string().replace("\"ann\"", "\"bob\"");
     let imported = cli::run(&mut cluster.command(&["import", "-"]), &format!("{other}\n")).await;
     assert!(imported.status == Some(0) && imported.err.contains("too few copies"), "{imported:?}");
@@ -240,7 +239,7 @@ async fn a_member_cannot_keep_an_export_from_being_imported() {
     let id = uuid::Uuid::now_v7();
     cluster.gaggle(&["post", "one", "--id", &id.to_string(), "--json"]).await.json();
     cluster.gaggle(&["post", "its twin", "--id", &id.simple().to_string(), "--json"]).await.json();
-    let third = gaggle::client::RequestId::from(id).to_string();
+    let third = gaggle_client::RequestId::from(id).to_string();
     cluster.gaggle(&["post", "a deleted twin", "--id", &third, "--json"]).await.json();
     cluster.gaggle(&["delete", &format!("mal/{third}"), "--json"]).await.json();
     cluster.gaggle(&["post", "two", "--ack", "all", "--json"]).await.json();

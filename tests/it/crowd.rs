@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gaggle::id::RequestId;
+use gaggle_base::id::RequestId;
 use tokio::task::JoinSet;
 
 use gaggle_testkit::processes::load::{check_hosts, post};

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, TcpListener};
 
-use gaggle::client::Identity;
+use gaggle_client::Identity;
 use rustix::process::Signal;
 
 use gaggle_testkit::processes::https::{get_tls, self_signed};

@@ -1,7 +1,7 @@
 //! Whole hosts that are lost, and come back, with or without their data; and everything at once.
 
-use gaggle::client::{LiveList, ShownPost};
-use gaggle::id::VersionVector;
+use gaggle_base::id::VersionVector;
+use gaggle_client::{LiveList, ShownPost};
 use rustix::process::Signal;
 use tokio::time::Instant;
 

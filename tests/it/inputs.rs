@@ -4,8 +4,8 @@ use std::ffi::OsStr;
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 
-use gaggle::client::v2::{Client, Operation};
-use gaggle::client::{ClientOptions, Identity, stretch_password};
+use gaggle_client::v2::{Client, Operation};
+use gaggle_client::{ClientOptions, Identity, stretch_password};
 use serde_json::{Value, json};
 
 use gaggle_testkit::processes::app::text;

@@ -4,9 +4,9 @@ use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use gaggle::convert;
-use gaggle::id::{Origin, Seq, VersionVector};
-use gaggle::limits::PERSON_FEEDS_MAX;
+use gaggle_base::convert;
+use gaggle_base::id::{Origin, Seq, VersionVector};
+use gaggle_base::limits::PERSON_FEEDS_MAX;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use ureq::Agent;

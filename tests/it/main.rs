@@ -1,8 +1,11 @@
 //! Real processes on this machine: the real binary, real QUIC, real LMDB, real signals.
 //!
 //! Each test has a cluster of its own, on free ports and in a temporary folder, and leaves no process behind, even if it
-//! is killed (`harness/keeper.rs`). Nothing is timed: every condition is waited for, and pauses are printed, not judged.
+//! is killed (`tests/kit/processes/keeper.rs`). Nothing is timed: every condition is waited for, and pauses are printed, not judged.
 //! Set `GAGGLE_IT_KEEP` to keep the folder of a test that fails, and `GAGGLE_LOG` to choose what the processes log.
+//!
+//! These tests import the members, not the `gaggle` facade: through that, they would link the gateway and the command line
+//! again after every edit of either.
 
 #![expect(clippy::unwrap_used, reason = "test code: the harness makes these values itself")]
 #![expect(clippy::expect_used, reason = "test code: what fails here fails the test")]
@@ -30,7 +33,6 @@ mod drill;
 mod federation;
 mod first_requests;
 mod gateway_status;
-mod greeter;
 mod hosts;
 mod import_times;
 mod inputs;

@@ -1,9 +1,9 @@
 //! A cluster works with nearly as many origins as it can have.
 
-use gaggle::client::Identity;
-use gaggle::client::v2::Client;
-use gaggle::id::VersionVector;
+use gaggle_base::id::VersionVector;
 use gaggle_base::limits::{ENROLMENT_ORIGINS_MAX, POST_CHARS_MAX};
+use gaggle_client::Identity;
+use gaggle_client::v2::Client;
 use serde_json::json;
 use tokio::task::block_in_place;
 

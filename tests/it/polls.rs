@@ -3,8 +3,8 @@
 use std::net::TcpListener;
 use std::thread;
 
-use gaggle::client::Identity;
-use gaggle::client::v2::{Client, PageOf, PostView, Timeline};
+use gaggle_client::Identity;
+use gaggle_client::v2::{Client, PageOf, PostView, Timeline};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 use tokio::time::Instant;

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use gaggle::client::v2::{Client, Collection, FollowState, NewPost, Operation, PostId, Timeline, Value, Visibility};
-use gaggle::client::{ClientError, ExportCursor, Identity};
-use gaggle::error::ErrorCode;
-use gaggle::id::UserId;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Client, Collection, FollowState, NewPost, Operation, PostId, Timeline, Value, Visibility};
+use gaggle_client::{ClientError, ExportCursor, Identity};
 use serde_json::Value as Json;
 use tokio::time::{Instant, sleep};
 
@@ -193,7 +193,8 @@ async fn audiences_survive_an_export_after_the_log_was_truncated() {
         let filled = cli::run(&mut cluster.command(&["post", "-", "--via", "lenss3"]), &"filler\n".repeat(300)).await;
         assert_eq!(filled.status, Some(0), "{filled:?}");
         let export = cluster.gaggle(&["export"]).await.out;
-        let cursor: ExportCursor = gaggle::convert::from_text(lines(&export)[0]["cursor"].as_str().unwrap()).unwrap();
+        let cursor: ExportCursor =
+            gaggle_base::convert::from_text(lines(&export)[0]["cursor"].as_str().unwrap()).unwrap();
         if cursor.tables.is_some() {
             break export;
         }

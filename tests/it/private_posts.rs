@@ -4,7 +4,7 @@
 
 use std::process::Stdio;
 
-use gaggle::id::VersionVector;
+use gaggle_base::id::VersionVector;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout};

@@ -3,10 +3,10 @@
 use std::os::unix::fs::PermissionsExt;
 use std::process::Stdio;
 
-use gaggle::client::v2::{self, Action};
-use gaggle::client::{ClientError, Identity};
-use gaggle::error::ErrorCode;
-use gaggle::time::Hlc;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{self, Action};
+use gaggle_client::{ClientError, Identity};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::io::AsyncReadExt;

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use gaggle::id::{Origin, Seq, VersionVector};
-use gaggle::limits;
-use gaggle::service::admission::WriteOp;
-use gaggle::service::revision::Revision;
+use gaggle_base::id::{Origin, Seq, VersionVector};
+use gaggle_base::limits;
+use gaggle_engine::service::admission::WriteOp;
+use gaggle_engine::service::revision::Revision;
 use tokio::time::{Instant, sleep};
 
 use gaggle_testkit::processes::keeper::Up;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gaggle::id::RequestId;
+use gaggle_base::id::RequestId;
 use tokio::time::{Instant, sleep};
 
 use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, User, Watcher, new_request_id};
@@ -66,7 +66,7 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
     }
     post(&ann, &mut ids, 25).await;
     // Long enough for several looks: while a host is away, the others remove nothing.
-    sleep(3 * gaggle::limits::TRIM_INTERVAL_COUNT).await;
+    sleep(3 * gaggle_base::limits::TRIM_INTERVAL_COUNT).await;
     wait_shown(&ann, &ids[ids.len() - KEPT - 25..]).await;
     cluster.start_host("lenss4");
     cluster.wait("the same state everywhere", |status: &Status| status.is_healthy() && status.is_converged()).await;

@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use gaggle::client::v2::{Client, Operation};
-use gaggle::client::{ClientOptions, Identity};
+use gaggle_client::v2::{Client, Operation};
+use gaggle_client::{ClientOptions, Identity};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Command;

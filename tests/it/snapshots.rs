@@ -1,9 +1,9 @@
 //! Snapshots between real processes: taken up where they broke, whoever was killed meanwhile.
 
-use gaggle::id::Seq;
-use gaggle::service::commit::{self, Write, WriterMark};
-use gaggle::service::snapshot::Cursor;
-use gaggle::store::{LmdbStore, Store};
+use gaggle_base::id::Seq;
+use gaggle_engine::service::commit::{self, Write, WriterMark};
+use gaggle_engine::service::snapshot::Cursor;
+use gaggle_node::store::{LmdbStore, Store};
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
 

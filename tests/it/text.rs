@@ -1,6 +1,6 @@
 //! Text as people write it, through the API and the CLI. The parser's own samples are in `src/engine/social/model/text`.
 
-use gaggle::client::text::length;
+use gaggle_client::text::length;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 use serde_json::{Value, json};

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use gaggle::client::{ClientError, ErrorCode};
+use gaggle_client::{ClientError, ErrorCode};
 use rustix::process::Signal;
 use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 use tokio::time::{Instant, sleep};
@@ -26,12 +26,12 @@ use gaggle_testkit::processes::{App, Cluster, HOSTS, History, LOOK, PATIENCE, St
 const PEOPLE: usize = 8;
 
 /// What a host says of its processes' versions spreads within some seconds.
-const NEWEST: u16 = gaggle::wire::VERSION;
+const NEWEST: u16 = gaggle_engine::wire::VERSION;
 const PROCESSES: [&str; 10] = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"];
 
 /// The program as an older version, or that version itself.
 fn old_program() -> Vec<String> {
-    let told = ["env".into(), format!("GAGGLE_WIRE={}", gaggle::wire::VERSION_OLDEST), binary().into()];
+    let told = ["env".into(), format!("GAGGLE_WIRE={}", gaggle_engine::wire::VERSION_OLDEST), binary().into()];
     std::env::var("GAGGLE_IT_OLD").map_or_else(|_| told.to_vec(), |old| vec![old])
 }
 

@@ -3,9 +3,9 @@
 use serde_json::json;
 
 use super::{Browser, PASSWORD, admin, parameter, start};
-use gaggle::client::v2::Collection;
-use gaggle::service::rows::{Table, Walk};
-use gaggle::store::{LmdbStore, Store, StoreIdentity};
+use gaggle_client::v2::Collection;
+use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_node::store::{LmdbStore, Store, StoreIdentity};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 

@@ -2,8 +2,8 @@
 
 use std::process::Stdio;
 
-use gaggle::client::v2::{Client, Collection, Operation, Query, RecordKey, Value as Stored};
-use gaggle::client::{ClientOptions, Identity};
+use gaggle_client::v2::{Client, Collection, Operation, Query, RecordKey, Value as Stored};
+use gaggle_client::{ClientOptions, Identity};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};

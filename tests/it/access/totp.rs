@@ -1,7 +1,7 @@
 //! Two-factor authentication on every way of logging in by password.
 
 use data_encoding::BASE32_NOPAD;
-use gaggle::client::{Client, ClientOptions, Identity, WriteOp, stretch_password};
+use gaggle_client::{Client, ClientOptions, Identity, WriteOp, stretch_password};
 use ring::hmac;
 use serde_json::json;
 

@@ -2,10 +2,10 @@
 
 use std::net::Ipv4Addr;
 
-use gaggle::client::token_key;
-use gaggle::client::v2::access::AppSlot;
-use gaggle::client::v2::{Client, Collection, Operation, Value};
-use gaggle::id::{PublicKey, UserId};
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_client::token_key;
+use gaggle_client::v2::access::AppSlot;
+use gaggle_client::v2::{Client, Collection, Operation, Value};
 
 use super::{act, authorize, cookie_of, log_in, register_app, send, start, with_token};
 use gaggle_testkit::processes::App;

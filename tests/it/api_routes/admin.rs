@@ -1,7 +1,7 @@
 //! Roles, reports, moderation, the site's settings and announcements.
 
-use gaggle::client::Identity;
-use gaggle::client::v2::{Collection, Operation, RecordKey, Value as Stored};
+use gaggle_client::Identity;
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value as Stored};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 

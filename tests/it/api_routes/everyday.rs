@@ -1,7 +1,7 @@
 //! Conversations' histories, the inviter, and the CLI's quotes, reports and searches as apps see them.
 
-use gaggle::client::Identity;
-use gaggle::client::v2::Operation;
+use gaggle_client::Identity;
+use gaggle_client::v2::Operation;
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 

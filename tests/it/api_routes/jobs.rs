@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use axum::http::{HeaderMap, StatusCode, Uri};
 use data_encoding::BASE64URL_NOPAD;
-use gaggle::client::v2::{Collection, Query, QueryResponse, Value as Stored};
+use gaggle_client::v2::{Collection, Query, QueryResponse, Value as Stored};
 use ring::agreement::{ECDH_P256, EphemeralPrivateKey};
 use serde_json::Value;
 use tokio::task::{JoinSet, block_in_place};
@@ -234,7 +234,7 @@ async fn pushes_share_a_token_never_collapse_and_pause_when_asked() {
 fn due_time(job: &Stored) -> u64 {
     #[derive(minicbor::Decode)]
     #[cbor(map)]
-    struct Job(#[n(1)] gaggle::time::Wall);
+    struct Job(#[n(1)] gaggle_base::time::Wall);
     let Stored::Typed(bytes) = job else { return 0 };
     minicbor::decode::<Job>(bytes).unwrap().0.0
 }

@@ -1,6 +1,6 @@
 //! The composer counts as the server does, and a reply starts with the participants.
 
-use gaggle::client::text::length;
+use gaggle_client::text::length;
 use serde_json::json;
 
 use super::{PASSWORD, Page, in_browser};

@@ -70,7 +70,7 @@ async fn exercise(site: &mut Single, wire: u16) -> (App, Vec<usize>) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_takes_one_call_and_a_rejected_one_changes_nothing() {
     let mut site = Single::prepare();
-    let (ann, counts) = exercise(&mut site, gaggle::wire::VERSION).await;
+    let (ann, counts) = exercise(&mut site, gaggle_engine::wire::VERSION).await;
     assert_eq!(counts, [1; 5]);
 
     let media = upload(&ann, &samples::photo())["id"].clone();

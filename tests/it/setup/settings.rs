@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use gaggle::client::v2::{Client, Operation};
-use gaggle::client::{ClientOptions, Identity};
+use gaggle_client::v2::{Client, Operation};
+use gaggle_client::{ClientOptions, Identity};
 use serde_json::{Value, json};
 
 use super::{Machine, Stop, assert_fails, keep_posting, keep_requesting};
