@@ -28,17 +28,45 @@
 //!
 //! A program written against a release keeps compiling and working with every later release.
 //!
-//! This crate only re-exports the workspace's members. A bot builds faster if it depends on `gaggle-client` alone, which
-//! is [`client`]. Items that the documentation hides are shared between the members, and may change in any release.
+//! This crate re-exports the workspace's members, and gives the gateway its API. A bot builds faster if it depends on
+//! `gaggle-client` alone, which is [`client`]. Items that the documentation hides are shared between the members, and may
+//! change in any release.
 
 pub mod limits;
 
 #[doc(inline)]
 pub use {
     gaggle_base::{budget, convert, error, id, time, topology},
-    gaggle_cli as cli, gaggle_client as client,
+    gaggle_client as client,
     gaggle_engine::{core, service, wire},
     gaggle_net as net,
     gaggle_node::{runtime, store},
-    gaggle_web as web,
 };
+
+/// The command line.
+pub mod cli {
+    use std::ffi::OsString;
+    use std::process::ExitCode;
+
+    /// Runs the command line, and returns its exit status. The first argument is the program's name.
+    pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+        gaggle_cli::run(arguments.into_iter().collect(), gaggle_web_api::routes)
+    }
+}
+
+/// The gateway: serves the web UI and the Mastodon client API over HTTP, as a client of the cluster.
+pub mod web {
+    use std::net::SocketAddr;
+
+    #[doc(inline)]
+    pub use {
+        gaggle_node::certificate::Certificate,
+        gaggle_web::{DoorOptions, check},
+    };
+
+    /// Serves the web UI and the API at `addr`, and blocks until the process exits. Returns an error if the address or the
+    /// certificate cannot be used.
+    pub fn run(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
+        gaggle_web::run(options, addr, gaggle_web_api::routes)
+    }
+}

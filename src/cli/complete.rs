@@ -145,5 +145,11 @@ fn context() -> Result<Context, Failure> {
         json: true,
     };
     options.fill_in(|name| std::env::var_os(name))?;
-    Ok(Context { output: options.output(), options, profiles: Profiles::open()?, command_line: Command::default })
+    Ok(Context {
+        output: options.output(),
+        options,
+        profiles: Profiles::open()?,
+        command_line: Command::default,
+        api: Default::default,
+    })
 }

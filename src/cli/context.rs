@@ -35,6 +35,8 @@ pub(crate) struct Context {
     pub(crate) profiles: Profiles,
     /// The whole command line, for `completion` and `man`.
     pub(crate) command_line: fn() -> clap::Command,
+    /// The client API that gateways serve.
+    pub(crate) api: gaggle_web::Api,
 }
 
 /// What commands check in a topology file, and say about it.

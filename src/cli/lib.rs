@@ -77,9 +77,8 @@ fn help_template() -> String {
     )
 }
 
-/// Runs the command line; the exit status is the contract's.
-pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let arguments: Vec<OsString> = arguments.into_iter().collect();
+/// Runs the command line, and returns its exit status. The gateways that it starts serve `api`.
+pub fn run(arguments: Vec<OsString>, api: gaggle_web::Api) -> ExitCode {
     if let Some(status) = gaggle_media::run_if_child(&arguments) {
         return status;
     }
@@ -90,7 +89,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let parsed = parsed.and_then(|matches| Ok((GlobalOptions::from_arg_matches(&matches)?, matches)));
     let (output, result) = match parsed {
         Ok((options, matches)) => {
-            (options.output(), check_text(&matches, &arguments).and_then(|()| execute(options, &matches)))
+            (options.output(), check_text(&matches, &arguments).and_then(|()| execute(options, &matches, api)))
         }
         Err(error) if !error.use_stderr() => {
             // Help and version are answers. A reader that has closed standard output has what it wanted.
@@ -133,9 +132,9 @@ fn check_text(matches: &ArgMatches, arguments: &[OsString]) -> Result<(), Failur
     }
 }
 
-fn execute(mut options: GlobalOptions, matches: &ArgMatches) -> Result<(), Failure> {
+fn execute(mut options: GlobalOptions, matches: &ArgMatches, api: gaggle_web::Api) -> Result<(), Failure> {
     options.fill_in(|name| std::env::var_os(name))?;
-    let context = Context { output: options.output(), options, profiles: Profiles::open()?, command_line };
+    let context = Context { output: options.output(), options, profiles: Profiles::open()?, command_line, api };
     match matches.subcommand() {
         Some((name, matches)) => verbs::run(name, matches, &context),
         None => verbs::prompt::run_without_verb(&context),

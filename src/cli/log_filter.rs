@@ -9,6 +9,8 @@ const CRATES: [(&str, &[&str]); 3] = [
 
 /// Rewrites the released paths in a filter to the targets that events have.
 pub(crate) fn with_crate_names(filter: &str) -> String {
+    // A filter for `gaggle_web` covers this crate too, because targets match by prefix.
+    let filter = filter.replace("gaggle::web::api", "gaggle_web_api").replace("gaggle_web::api", "gaggle_web_api");
     let mut parts = filter.split("gaggle::");
     let first = parts.next().unwrap_or_default().to_owned();
     parts.fold(first, |done, path| {
@@ -30,5 +32,6 @@ mod tests {
             with_crate_names("gaggle::core::election=debug,gaggle::web::jobs=off"),
             "gaggle_engine::core::election=debug,gaggle_web::jobs=off"
         );
+        assert_eq!(with_crate_names("gaggle::web::api::media,gaggle_web::api"), "gaggle_web_api::media,gaggle_web_api");
     }
 }

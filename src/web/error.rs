@@ -10,7 +10,7 @@ use gaggle_client::{ClientError, ErrorCode};
 
 /// An error response.
 #[derive(Debug, Clone)]
-pub(crate) struct ApiError {
+pub struct ApiError {
     status: StatusCode,
     /// The OAuth error code, where the standard defines one.
     code: Option<&'static str>,
@@ -27,66 +27,66 @@ pub(crate) struct ApiError {
 const BEARER: &str = "Bearer realm=\"Gaggle\"";
 
 /// The result of a handler.
-pub(crate) type ApiResult<T = Response> = Result<T, ApiError>;
+pub type ApiResult<T = Response> = Result<T, ApiError>;
 
 impl ApiError {
-    pub(crate) fn new(status: StatusCode, message: impl Into<String>) -> Self {
+    pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self { status, code: None, message: message.into(), reason: None, retry_after: None, challenge: None }
     }
 
     /// A parameter is missing or invalid.
-    pub(crate) fn unprocessable(message: impl Into<String>) -> Self {
+    pub fn unprocessable(message: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
 
     /// A value failed validation. The prefix is the one that Mastodon uses.
-    pub(crate) fn invalid(reason: impl Display) -> Self {
+    pub fn invalid(reason: impl Display) -> Self {
         Self::unprocessable(format!("Validation failed: {reason}"))
     }
 
     /// The request needs a feature that Gaggle does not have. Such requests are rejected, never ignored, so that an app
     /// does not report success for something that did not happen.
-    pub(crate) fn unsupported(feature: &str) -> Self {
+    pub fn unsupported(feature: &str) -> Self {
         Self::unprocessable(format!("This server does not support {feature}"))
     }
 
-    pub(crate) fn not_found() -> Self {
+    pub fn not_found() -> Self {
         Self::new(StatusCode::NOT_FOUND, "Record not found")
     }
 
     /// A browser sent the request from a page of another site.
-    pub(crate) fn cross_origin(base: &str) -> Self {
+    pub fn cross_origin(base: &str) -> Self {
         Self::new(StatusCode::FORBIDDEN, format!("This request is only accepted from the web UI at {base}"))
     }
 
     /// The request has a token that is not valid.
-    pub(crate) fn unauthorized() -> Self {
+    pub fn unauthorized() -> Self {
         Self { challenge: Some(format!("{BEARER}, error=\"invalid_token\"")), ..Self::unauthenticated() }
     }
 
     /// The request needs a token and has none. The message is the one that Mastodon uses.
-    pub(crate) fn unauthenticated() -> Self {
+    pub fn unauthenticated() -> Self {
         Self::new(StatusCode::UNAUTHORIZED, "The access token is invalid")
     }
 
     /// The token lacks this scope.
-    pub(crate) fn outside_scopes(scope: &str) -> Self {
+    pub fn outside_scopes(scope: &str) -> Self {
         let challenge = Some(format!("{BEARER}, error=\"insufficient_scope\", scope=\"{scope}\""));
         Self { challenge, ..Self::new(StatusCode::FORBIDDEN, "This action is outside the authorized scopes") }
     }
 
     /// The request cannot be parsed.
-    pub(crate) fn bad_request(error: impl Display) -> Self {
+    pub fn bad_request(error: impl Display) -> Self {
         Self::new(StatusCode::BAD_REQUEST, error.to_string())
     }
 
     /// An operation that should never fail has failed.
-    pub(crate) fn internal(error: impl Display) -> Self {
+    pub fn internal(error: impl Display) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
     }
 
     /// An error with an OAuth error code.
-    pub(crate) fn oauth(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
+    pub fn oauth(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
         Self { code: Some(code), ..Self::new(status, message) }
     }
 
@@ -104,12 +104,12 @@ impl ApiError {
     }
 
     /// The same error with the field `reason`, so that no client has to match its message.
-    pub(crate) fn with_reason(self, reason: &'static str) -> Self {
+    pub fn with_reason(self, reason: &'static str) -> Self {
         Self { reason: Some(reason), ..self }
     }
 
     /// The OAuth error code, if there is one.
-    pub(crate) fn code(&self) -> Option<&'static str> {
+    pub fn code(&self) -> Option<&'static str> {
         self.code
     }
 
@@ -120,12 +120,12 @@ impl ApiError {
     }
 
     /// Whether the request was rejected (4xx), as opposed to failed.
-    pub(crate) fn is_client_error(&self) -> bool {
+    pub fn is_client_error(&self) -> bool {
         self.status.is_client_error()
     }
 
     /// Whether the thing that was asked for does not exist.
-    pub(crate) fn is_not_found(&self) -> bool {
+    pub fn is_not_found(&self) -> bool {
         self.status == StatusCode::NOT_FOUND
     }
 
@@ -135,17 +135,17 @@ impl ApiError {
     }
 
     /// Whether a write was rejected for a used-up quota or a full disk.
-    pub(crate) fn is_out_of_space(&self) -> bool {
+    pub fn is_out_of_space(&self) -> bool {
         matches!(self.status, StatusCode::TOO_MANY_REQUESTS | StatusCode::INSUFFICIENT_STORAGE)
     }
 
     /// Whether the same request may succeed later.
-    pub(crate) fn is_rate_limited(&self) -> bool {
+    pub fn is_rate_limited(&self) -> bool {
         self.status == StatusCode::TOO_MANY_REQUESTS
     }
 
     /// Whether a write failed because the disk is full.
-    pub(crate) fn is_disk_full(&self) -> bool {
+    pub fn is_disk_full(&self) -> bool {
         self.status == StatusCode::INSUFFICIENT_STORAGE
     }
 
@@ -155,12 +155,12 @@ impl ApiError {
     }
 
     /// Whether the token is invalid or its account suspended, so that a retry will fail too.
-    pub(crate) fn rejects_token(&self) -> bool {
+    pub fn rejects_token(&self) -> bool {
         self.is_unauthorized() || self.status == StatusCode::FORBIDDEN
     }
 
     /// The message for the user.
-    pub(crate) fn message(&self) -> &str {
+    pub fn message(&self) -> &str {
         &self.message
     }
 }

@@ -18,9 +18,9 @@ use crate::readiness::{Readiness, no_primary};
 use crate::server::listener::{Port, bind, bind_problem, limited};
 use crate::server::middleware;
 use crate::server::restart::serve_until_restart;
-use crate::server::state::Gateway;
+use crate::server::state::{Gateway, Routes};
 use crate::server::tls::CurrentCertificate;
-use crate::{alerts, api, dns, federation, floating, jobs, media, oauth, reachability, ui};
+use crate::{alerts, dns, federation, floating, jobs, media, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::Client;
@@ -40,6 +40,9 @@ const CONNECT_PAUSE: Duration = Duration::from_millis(100);
 const KEYS_PAUSE: Duration = Duration::from_millis(500);
 const KEYS_PAUSE_LATER: Duration = Duration::from_secs(5);
 
+/// Builds the routes of the client API.
+pub type Api = fn() -> Routes;
+
 /// Selects the process whose gateway to run.
 #[derive(Debug, Clone)]
 pub struct DoorOptions {
@@ -53,16 +56,16 @@ pub struct DoorOptions {
 
 /// Serves the web UI and the API at `addr`, and blocks until the process exits. Returns an error if the address or the
 /// certificate cannot be used.
-pub fn run(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
+pub fn run(options: &DoorOptions, addr: SocketAddr, api: Api) -> std::io::Result<()> {
     // The caller may have built the topology without this file.
     let settings = gaggle_base::topology::load(&options.file).map(|(_, settings)| settings).unwrap_or_default();
     let opened = open(options, &settings, addr).map_err(|(error, _)| error)?;
-    runtime()?.block_on(serve(options, &settings, opened))
+    runtime()?.block_on(serve(options, &settings, opened, api))
 }
 
 /// Like [`run`], but reports why the gateway cannot start and retries: another program may have the address, and the
 /// certificate may be still to come.
-pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> std::io::Result<()> {
+pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr, api: Api) -> std::io::Result<()> {
     runtime()?.block_on(async {
         // Services that run in the gateway even while it cannot serve HTTP start here.
         let mut services = JoinSet::new();
@@ -74,7 +77,7 @@ pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr)
         let mut logged = None;
         loop {
             let problem = match open(options, settings, addr) {
-                Ok(opened) => return serve(options, settings, opened).await,
+                Ok(opened) => return serve(options, settings, opened, api).await,
                 Err((_, problem)) => problem,
             };
             if logged.replace(problem.clone()).as_ref() != Some(&problem) {
@@ -140,7 +143,7 @@ fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<
     Ok(Opened { listener, certificate })
 }
 
-async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> std::io::Result<()> {
+async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: Api) -> std::io::Result<()> {
     let Opened { listener, certificate } = opened;
     // `floating` sends from this port. Allowing that only after the bind keeps a second gateway from sharing it.
     SockRef::from(&listener).set_reuse_port(settings.floating_address.is_some())?;
@@ -172,7 +175,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened) -> st
         ui::routes(&gateway.topology.web).layer(from_fn_with_state(Arc::clone(&gateway), federation::serve::negotiate));
     let host_folder = host.map(|host| options.base().join(&options.topology.data).join(host.to_string()));
     let remote_media = host_folder.as_deref().map(media::remote::routes).unwrap_or_default();
-    let routes = api::routes().merge(oauth::routes()).merge(federation::routes()).merge(remote_media).merge(pages);
+    let routes = api().merge(oauth::routes()).merge(federation::routes()).merge(remote_media).merge(pages);
     let routes = middleware::wrap(routes, Arc::clone(&gateway)).merge(readiness.routes());
     let service = routes.into_make_service_with_connect_info::<SocketAddr>();
     let connections = || handle.connection_count() + gateway.rate_limits.open_sockets();

@@ -17,14 +17,14 @@ const TIMESTAMP_DIGITS: usize = 19;
 const ACCOUNT_DIGITS: usize = 17;
 
 /// The account id of a user.
-pub(crate) fn of_user(user: UserId) -> String {
+pub fn of_user(user: UserId) -> String {
     let mut bytes = [0; 8];
     bytes[8 - USER_BYTES..].copy_from_slice(&user.0[..USER_BYTES]);
     u64::from_be_bytes(bytes).to_string()
 }
 
 /// Converts an account id to a reference that the cluster accepts in place of a name.
-pub(crate) fn user_ref(id: &str) -> Option<String> {
+pub fn user_ref(id: &str) -> Option<String> {
     Some(format!("~{}", HEXLOWER.encode(&user_bytes(id)?)))
 }
 
@@ -34,52 +34,52 @@ fn user_bytes(id: &str) -> Option<[u8; USER_BYTES]> {
 }
 
 /// The lowest user id that starts with this account id.
-pub(crate) fn first_user(id: &str) -> Option<UserId> {
+pub fn first_user(id: &str) -> Option<UserId> {
     let mut user = UserId::default();
     user.0[..USER_BYTES].copy_from_slice(&user_bytes(id)?);
     Some(user)
 }
 
 /// The highest user id that starts with the same account id.
-pub(crate) fn last_user(mut user: UserId) -> UserId {
+pub fn last_user(mut user: UserId) -> UserId {
     user.0[USER_BYTES..].fill(u8::MAX);
     user
 }
 
 /// The place of an account in a list where several have one timestamp. It stays valid if the account leaves the list.
-pub(crate) fn of_position(at: Hlc, user: UserId) -> String {
+pub fn of_position(at: Hlc, user: UserId) -> String {
     format!("{:0TIMESTAMP_DIGITS$}{:0>ACCOUNT_DIGITS$}", at.0, of_user(user))
 }
 
 /// The timestamp and the [`first_user`] in an id from [`of_position`].
-pub(crate) fn position(id: &str) -> Option<(Hlc, UserId)> {
+pub fn position(id: &str) -> Option<(Hlc, UserId)> {
     let (at, account) = id.split_at_checked(TIMESTAMP_DIGITS).filter(|(_, rest)| rest.len() == ACCOUNT_DIGITS)?;
     Some((Hlc(at.parse().ok()?), first_user(account)?))
 }
 
 /// The id of the entry with this timestamp.
-pub(crate) fn of_timestamp(hlc: Hlc) -> String {
+pub fn of_timestamp(hlc: Hlc) -> String {
     hlc.0.to_string()
 }
 
 /// The timestamp in an id. Client libraries also build ids from dates, in Mastodon's millisecond format. Those are
 /// recognised by their size: as Gaggle ids they would date from 1970.
-pub(crate) fn timestamp(id: &str) -> Option<Hlc> {
+pub fn timestamp(id: &str) -> Option<Hlc> {
     id.parse().ok().map(timestamp_of)
 }
 
 /// [`timestamp`] for an id that is already a number.
-pub(crate) fn timestamp_of(id: u64) -> Hlc {
+pub fn timestamp_of(id: u64) -> Hlc {
     date_in(id).map_or(Hlc(id), Hlc::at)
 }
 
 /// The date from which a client has built an id, if it has.
-pub(crate) fn date_in(id: u64) -> Option<Wall> {
+pub fn date_in(id: u64) -> Option<Wall> {
     (0x0100_0000_0000_0000..0x1000_0000_0000_0000).contains(&id).then(|| Wall((id >> 16) * 1_000))
 }
 
 /// The post or boost that a status id names.
-pub(crate) fn post(id: &str) -> Option<PostRef> {
+pub fn post(id: &str) -> Option<PostRef> {
     timestamp(id).map(PostRef::Timestamp).or_else(|| PostId::from_slug(id).map(PostRef::Permanent))
 }
 

@@ -7,6 +7,8 @@
 //! The gateway does not decide who may read a post. It sends every read to the cluster as the calling user, or as an
 //! unregistered key for an anonymous client; it caches no posts, and shares no stream between callers.
 //!
+//! This crate is internal. Programs use it through `gaggle`. The handlers of the client API are in `gaggle-web-api`.
+//!
 //! Each module imports only from those below it:
 //!
 //! | module | job |
@@ -17,7 +19,6 @@
 //! | `alerts` | turns lasting alarms into messages for admins |
 //! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
 //! | `reachability` | checks other hosts' ports, and who holds the floating address |
-//! | `api` | the client API: one module per resource, each with its own routes |
 //! | `media` | uploads, and the cache of other servers' files |
 //! | `federation` | ActivityPub: inbox, delivery, and the documents of local accounts and posts |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
@@ -26,40 +27,34 @@
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
+#![expect(missing_docs, reason = "public only for the other members of the workspace")]
+
 mod acme;
 mod alerts;
-mod api;
 mod dns;
-mod entities;
-mod error;
-mod federation;
+pub mod entities;
+pub mod error;
+pub mod federation;
 mod floating;
 mod gateway;
-mod ids;
+pub mod ids;
 mod jobs;
-mod media;
-mod oauth;
+pub mod media;
+pub mod oauth;
 mod outbound;
-mod params;
-mod push;
+pub mod params;
+pub mod push;
 mod reachability;
 mod readiness;
-mod response;
+pub mod response;
 mod retry;
-mod scopes;
-mod server;
-mod token;
-mod ui;
+pub mod scopes;
+pub mod server;
+pub mod token;
+pub mod ui;
 
-#[doc(hidden)]
 pub use acme::{AttemptError, Issuance};
-#[doc(hidden)]
 pub use dns::delegation;
-#[doc(hidden)]
 pub use entities::attachment::original_url;
-pub use gaggle_node::certificate::Certificate;
-#[doc(hidden)]
-pub use gateway::run_forever;
-pub use gateway::{DoorOptions, check, run};
-#[doc(hidden)]
+pub use gateway::{Api, DoorOptions, check, run, run_forever};
 pub use reachability::floating_holders;

@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 /// Why an attempt failed that is worth repeating.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Retry {
+pub struct Retry {
     pub(crate) error: String,
     /// The next attempt is not before this time, whatever the backoff.
     pub(crate) not_before: Wall,

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// Every scope that can be granted. Tokens store positions in this list, so new names go to its end.
-pub(crate) const NAMES: [&str; 41] = [
+pub const NAMES: [&str; 41] = [
     "read",
     "write",
     "follow",
@@ -52,11 +52,11 @@ const RELATIONSHIPS: [&str; 3] = ["blocks", "follows", "mutes"];
 
 /// A set of scopes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Scopes(u64);
+pub struct Scopes(u64);
 
 impl Scopes {
     /// The known scopes in a list that is separated by spaces.
-    pub(crate) fn of(names: &str) -> Self {
+    pub fn of(names: &str) -> Self {
         let places = names.split_whitespace().filter_map(|word| NAMES.iter().position(|name| *name == word));
         Self(places.fold(0, |set, at| set | 1 << at))
     }
@@ -66,13 +66,13 @@ impl Scopes {
     }
 
     /// The first word of a list that belongs to no top-level scope. Others, such as `read:media`, grant nothing.
-    pub(crate) fn first_unknown(names: &str) -> Option<&str> {
+    pub fn first_unknown(names: &str) -> Option<&str> {
         let is_top_level = |name: &str| NAMES.contains(&name) || matches!(name, "admin" | "crypto");
         names.split_whitespace().find(|word| !word.split(':').next().is_some_and(is_top_level))
     }
 
     /// The compact form in tokens and authorization codes.
-    pub(crate) fn to_hex(self) -> String {
+    pub fn to_hex(self) -> String {
         format!("{:x}", self.0)
     }
 
@@ -80,7 +80,7 @@ impl Scopes {
         u64::from_str_radix(text, 16).ok().map(Self)
     }
 
-    pub(crate) fn is_empty(self) -> bool {
+    pub fn is_empty(self) -> bool {
         self.0 == 0
     }
 
@@ -103,7 +103,7 @@ impl Scopes {
     }
 
     /// What both sets allow.
-    pub(crate) fn common(self, other: Self) -> Self {
+    pub fn common(self, other: Self) -> Self {
         Self((self.0 | other.0) & Self::matching(|name| self.allows(name) && other.allows(name)).0)
     }
 
@@ -113,7 +113,7 @@ impl Scopes {
     }
 
     /// The scopes of the set that `read` includes.
-    pub(crate) fn reading(self) -> Self {
+    pub fn reading(self) -> Self {
         Self(self.0 & Self::matching(|name| parent(name) == "read").0)
     }
 
@@ -123,7 +123,7 @@ impl Scopes {
     }
 
     /// Describes the scopes on the authorization page.
-    pub(crate) fn description(self) -> String {
+    pub fn description(self) -> String {
         let describe = |access: &str, all: &str, verb: &str| {
             let allowed = NAMES.into_iter().filter(|name| parent(name) == access && self.allows(name));
             let things: Vec<&str> = allowed.filter_map(|name| name.split(':').nth(1)).collect();

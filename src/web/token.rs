@@ -27,15 +27,15 @@ fn scopes_of_kind(kind: &str) -> Option<Scopes> {
 
 /// A user's access token.
 #[derive(Clone)]
-pub(crate) struct Token {
+pub struct Token {
     text: String,
     key: PublicKey,
-    pub(crate) scopes: Scopes,
+    pub scopes: Scopes,
 }
 
 impl Token {
     /// Creates a random token for an app. `app` is empty for a sign-up that names no app.
-    pub(crate) fn new(scopes: Scopes, app: &str) -> ApiResult<Self> {
+    pub fn new(scopes: Scopes, app: &str) -> ApiResult<Self> {
         let kind = match ["read", "write"].map(|scope| scopes.widened().allows(scope)) {
             [true, true] => "a",
             [false, true] => "w",
@@ -65,7 +65,7 @@ impl Token {
     }
 
     /// Whether it is the token of a browser session. Only those may manage the password and the devices.
-    pub(crate) fn is_session(&self) -> bool {
+    pub fn is_session(&self) -> bool {
         self.text.starts_with("p.")
     }
 
@@ -76,7 +76,7 @@ impl Token {
     }
 
     /// Parses a token. Returns `None` if no gateway could have issued it.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let (kind, rest) = text.split_once('.')?;
         if kind == "p" {
             return Some(Self::of_session(text.to_owned()));
@@ -85,33 +85,33 @@ impl Token {
         Some(Self::of(text.to_owned(), rest.split('.').nth(2).map_or(Some(coarse), Scopes::from_hex)?))
     }
 
-    pub(crate) fn text(&self) -> &str {
+    pub fn text(&self) -> &str {
         &self.text
     }
 
     /// The id of the app that holds the token.
-    pub(crate) fn app(&self) -> Option<&str> {
+    pub fn app(&self) -> Option<&str> {
         self.text.split('.').nth(2).filter(|app| !app.is_empty())
     }
 
     /// The device key that acts for the user.
-    pub(crate) fn key(&self) -> PublicKey {
+    pub fn key(&self) -> PublicKey {
         self.key
     }
 }
 
 /// The id of the app with this client secret.
-pub(crate) fn app_of_secret(secret: &str) -> UserId {
+pub fn app_of_secret(secret: &str) -> UserId {
     UserId::of(&token_key(secret))
 }
 
 /// 32 random bytes as text.
-pub(crate) fn secret() -> ApiResult<String> {
+pub fn secret() -> ApiResult<String> {
     Ok(BASE64URL_NOPAD.encode(&random_bytes::<32>().map_err(ApiError::internal)?))
 }
 
 /// 80 random bits in the form of an invite or a login code.
-pub(crate) fn typed_code() -> ApiResult<String> {
+pub fn typed_code() -> ApiResult<String> {
     Ok(read_code(&BASE32_NOPAD.encode(&random_bytes::<10>().map_err(ApiError::internal)?))?.into())
 }
 

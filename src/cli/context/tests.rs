@@ -44,7 +44,13 @@ fn context_of(home: &Path, cluster: &str, of_profile: &str) -> Context {
         timeout: std::time::Duration::from_secs(1),
         json: false,
     };
-    Context { options, output: Output::for_people(), profiles, command_line: clap::Command::default }
+    Context {
+        api: Default::default,
+        options,
+        output: Output::for_people(),
+        profiles,
+        command_line: clap::Command::default,
+    }
 }
 
 fn ways(target: &Target) -> Vec<String> {

@@ -77,7 +77,7 @@ impl Verb for Node {
         Handover::get()
             .receive(gateway)
             .map_err(|error| Failure::failed(format!("cannot keep the restart lock: {error}")))?;
-        start_gateway(&file, self.id)?;
+        start_gateway(&file, self.id, context.api)?;
         agent::start(&file, self.id)?;
         gaggle_ops::backups::scheduler::start(&file, self.id)?;
         run_node_with(options, file.settings, file.path).map_err(failure)
@@ -146,12 +146,12 @@ fn gateway_of(file: &TopologyFile, id: ProcessId) -> Option<(DoorOptions, Socket
 }
 
 /// Runs the gateway in its own thread, so that it never delays the process's.
-fn start_gateway(file: &TopologyFile, id: ProcessId) -> Result<(), Failure> {
+fn start_gateway(file: &TopologyFile, id: ProcessId, api: web::Api) -> Result<(), Failure> {
     let Some((options, addr)) = gateway_of(file, id) else { return Ok(()) };
     let builder = thread::Builder::new().name("web".to_owned());
     let settings = file.settings.clone();
     let started = builder.spawn(move || {
-        if let Err(error) = web::run_forever(&options, &settings, addr) {
+        if let Err(error) = web::run_forever(&options, &settings, addr, api) {
             tracing::error!(%addr, %error, "the gateway has stopped");
         }
     });
@@ -191,9 +191,9 @@ mod tests {
         fs::write(&path, text).unwrap();
         let file = TopologyFile::read(&path).unwrap();
         let options = DoorOptions { topology: file.topology.clone(), file: path, id: "A1".parse().unwrap() };
-        let refused = web::run(&options, addr).unwrap_err().to_string();
+        let refused = web::run(&options, addr, Default::default).unwrap_err().to_string();
         assert!(refused.contains("c.pem") && refused.contains("c.key"), "{refused}");
-        start_gateway(&file, options.id).unwrap();
+        start_gateway(&file, options.id, Default::default).unwrap();
 
         let key = rcgen::KeyPair::generate().unwrap();
         let cert = rcgen::CertificateParams::new(vec!["c.example".to_owned()]).unwrap().self_signed(&key).unwrap();

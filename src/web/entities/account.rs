@@ -15,45 +15,45 @@ use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::convert;
 use gaggle_base::id::UserId;
-pub(crate) use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
+pub use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
 use gaggle_client::text::Syntax;
-pub(crate) use gaggle_client::v2::Preferences;
+pub use gaggle_client::v2::Preferences;
 use gaggle_client::v2::remote::RemoteProfile;
 use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 
 /// How many of them are stored in the preferences, where older gateways read them.
-pub(crate) const PREFERENCE_FIELDS_MAX: usize = 4;
+pub const PREFERENCE_FIELDS_MAX: usize = 4;
 
 /// A profile with its entity serialized once, because every status of the user embeds it.
 #[derive(Debug)]
-pub(crate) struct Account {
-    pub(crate) profile: Profile,
-    pub(crate) json: Box<RawValue>,
+pub struct Account {
+    pub profile: Profile,
+    pub json: Box<RawValue>,
     /// The emoji that the entity was made with. The user's statuses take theirs from here too.
-    pub(crate) site: Arc<SitePictures>,
+    pub site: Arc<SitePictures>,
 }
 
 impl Account {
-    pub(crate) fn new(profile: Profile, base: &str, site: Arc<SitePictures>) -> ApiResult<Self> {
+    pub fn new(profile: Profile, base: &str, site: Arc<SitePictures>) -> ApiResult<Self> {
         let json = serde_json::value::to_raw_value(&account(&profile, base, &site)).map_err(ApiError::internal)?;
         Ok(Self { profile, json, site })
     }
 
-    pub(crate) fn id(&self) -> String {
+    pub fn id(&self) -> String {
         ids::of_user(self.profile.user)
     }
 }
 
 /// Accounts by lowercase name. `None` marks a name that does not exist.
-pub(crate) type Accounts = BTreeMap<String, Option<Arc<Account>>>;
+pub type Accounts = BTreeMap<String, Option<Arc<Account>>>;
 
 /// The account with this name, in any case.
-pub(crate) fn named<'a>(accounts: &'a Accounts, name: &str) -> Option<&'a Account> {
+pub fn named<'a>(accounts: &'a Accounts, name: &str) -> Option<&'a Account> {
     accounts.get(name).or_else(|| accounts.get(&name.to_lowercase()))?.as_deref()
 }
 
 /// A name as apps show it. It is lowercase, so that `Iena` with a capital i cannot pass for `lena`.
-pub(crate) fn handle(name: &str) -> String {
+pub fn handle(name: &str) -> String {
     name.to_ascii_lowercase()
 }
 
@@ -64,7 +64,7 @@ pub(super) fn permanent_url(user: UserId, base: &str) -> String {
 
 /// The visibility of the user's posts if an app names none. Until the user sets it in the cluster, the older value in
 /// the preferences applies.
-pub(crate) fn default_visibility(profile: &Profile) -> Visibility {
+pub fn default_visibility(profile: &Profile) -> Visibility {
     profile.default_visibility.unwrap_or_else(|| Preferences::of(profile).visibility())
 }
 
@@ -82,7 +82,7 @@ pub(super) fn page_url(profile: &Profile, base: &str) -> String {
 }
 
 /// The `Account` entity.
-pub(crate) fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
+pub fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
     let mut account = as_local(profile, base, site);
     if let (Value::Object(account), Some(remote)) = (&mut account, &profile.remote) {
         account.extend(remote_fields(profile, remote, base).into_iter().map(|(name, value)| (name.to_owned(), value)));
@@ -183,7 +183,7 @@ fn fields(profile: &Profile, preferences: &Preferences, base: &str) -> Vec<Value
 }
 
 /// The `CredentialAccount` entity: an account with the settings that only its owner sees.
-pub(crate) fn own_account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
+pub fn own_account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
     let preferences = Preferences::of(profile);
     let fields =
         preferences.fields.iter().map(|(name, value)| json!({"name": name, "value": value, "verified_at": null}));

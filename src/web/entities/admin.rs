@@ -13,7 +13,7 @@ use gaggle_client::v2::{Calendar, Profile, SitePictures, operator_id};
 
 /// The `Admin::Account` entity. Gaggle stores no IP addresses, and has no disabled accounts.
 #[expect(clippy::fn_params_excessive_bools, reason = "it is the value of one key")]
-pub(crate) fn account(profile: &Profile, is_suspended: bool, base: &str, site: &SitePictures) -> Value {
+pub fn account(profile: &Profile, is_suspended: bool, base: &str, site: &SitePictures) -> Value {
     let mut public = account::account(profile, base, site);
     public["suspended"] = is_suspended.into();
     json!({
@@ -38,7 +38,7 @@ pub(crate) fn account(profile: &Profile, is_suspended: bool, base: &str, site: &
 }
 
 /// The `Report` entity, which the reporter gets.
-pub(crate) fn own_report(id: Hlc, date: Wall, report: &Report, posts: &[Hlc], target: &Value) -> Value {
+pub fn own_report(id: Hlc, date: Wall, report: &Report, posts: &[Hlc], target: &Value) -> Value {
     let rules: Vec<String> = report.classification.rules.iter().map(u32::to_string).collect();
     json!({
         "id": ids::of_timestamp(id),
@@ -56,17 +56,17 @@ pub(crate) fn own_report(id: Hlc, date: Wall, report: &Report, posts: &[Hlc], ta
 }
 
 /// What reports are rendered with.
-pub(crate) struct Lookups<'a> {
-    pub(crate) base: &'a str,
-    pub(crate) pictures: &'a SitePictures,
-    pub(crate) calendar: &'a Calendar,
-    pub(crate) info: &'a SiteInfo,
+pub struct Lookups<'a> {
+    pub base: &'a str,
+    pub pictures: &'a SitePictures,
+    pub calendar: &'a Calendar,
+    pub info: &'a SiteInfo,
     /// The accounts that the reported posts refer to.
-    pub(crate) accounts: &'a Accounts,
+    pub accounts: &'a Accounts,
 }
 
 /// The `Admin::Report` entity. It has the further key `evidence_expires_at`, and each status `removed` and `since_report`.
-pub(crate) fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
+pub fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
     let entity = |view: &AccountView| account(&view.profile, view.is_suspended, with.base, with.pictures);
     let status = |found: &ModeratedPost| {
         let mut status = serde_json::to_value(status::status(&found.post, with.accounts, with.base)?).ok()?;
@@ -100,7 +100,7 @@ pub(crate) fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
 }
 
 /// An entry of the audit log.
-pub(crate) fn event(at: Hlc, date: Wall, view: &EventView) -> Value {
+pub fn event(at: Hlc, date: Wall, view: &EventView) -> Value {
     json!({
         "id": ids::of_timestamp(at),
         "created_at": wall_time(date),

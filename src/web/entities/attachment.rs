@@ -7,11 +7,11 @@ use gaggle_client::v2::{Attachment, FileRef, MediaFiles, PostView};
 use gaggle_media::Format;
 
 /// The file names in URLs, without their extensions.
-pub(crate) const ORIGINAL: &str = "original";
+pub const ORIGINAL: &str = "original";
 pub(crate) const PREVIEW: &str = "preview";
 
 /// The last part of a file's URL. Some players choose their decoder by the extension.
-pub(crate) fn file_name(stem: &str, file: &FileRef) -> String {
+pub fn file_name(stem: &str, file: &FileRef) -> String {
     format!("{stem}.{}", Format::of(&file.content_type).map_or("bin", Format::extension))
 }
 
@@ -30,12 +30,12 @@ pub(super) fn preview_url(files: &MediaFiles, owner: UserId, base: &str) -> Opti
 }
 
 /// The attachments of a post.
-pub(crate) fn of_post(post: &PostView, base: &str) -> Vec<Value> {
+pub fn of_post(post: &PostView, base: &str) -> Vec<Value> {
     post.attachments().iter().map(|one| attachment(one, post.details.user, base)).collect()
 }
 
 /// The `MediaAttachment` entity.
-pub(crate) fn attachment(attachment: &Attachment, owner: UserId, base: &str) -> Value {
+pub fn attachment(attachment: &Attachment, owner: UserId, base: &str) -> Value {
     let Attachment { files, size, preview_size, duration_ms, blurhash, description, focus, .. } = attachment;
     let original = original_url(files, owner, base);
     let preview = preview_url(files, owner, base).or_else(|| match attachment.kind() {

@@ -10,7 +10,7 @@ use gaggle_client::v2::Conversation;
 
 /// A conversation, as one of its participants sees it.
 #[derive(Serialize)]
-pub(crate) struct Entity<'a> {
+pub struct Entity<'a> {
     id: String,
     unread: bool,
     /// The other participants. In a conversation with oneself it holds the viewer, because apps expect an account.
@@ -19,12 +19,7 @@ pub(crate) struct Entity<'a> {
 }
 
 /// The entity of a conversation of the user `me`. `accounts` must hold those that its last message refers to.
-pub(crate) fn conversation<'a>(
-    one: &'a Conversation,
-    me: UserId,
-    accounts: &'a Accounts,
-    base: &str,
-) -> Option<Entity<'a>> {
+pub fn conversation<'a>(one: &'a Conversation, me: UserId, accounts: &'a Accounts, base: &str) -> Option<Entity<'a>> {
     let names = std::iter::once(&one.last.author).chain(&one.last.details.recipient_names);
     let mut participants: Vec<_> = names.filter_map(|name| named(accounts, name)).collect();
     if participants.len() > 1 {

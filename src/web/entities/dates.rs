@@ -9,12 +9,12 @@ use gaggle_base::time::{Hlc, Wall};
 const PRINTER: DateTimePrinter = DateTimePrinter::new().precision(Some(3));
 
 /// An RFC 3339 time with milliseconds, for a date in the form of a timestamp. An entry's own timestamp may be ahead of its date.
-pub(crate) fn time(hlc: Hlc) -> String {
+pub fn time(hlc: Hlc) -> String {
     wall_time(hlc.wall())
 }
 
 /// [`time`] for a date that may lie beyond the range of timestamps.
-pub(crate) fn wall_time(wall: Wall) -> String {
+pub fn wall_time(wall: Wall) -> String {
     let micros = i64::try_from(wall.0).unwrap_or_default();
     PRINTER.timestamp_to_string(&jiff::Timestamp::from_microsecond(micros).unwrap_or_default())
 }
@@ -31,13 +31,13 @@ pub(crate) fn set_clock(clock: Clock) {
 }
 
 /// The cluster's time, which is right even if this machine's is wrong.
-pub(crate) fn now() -> Wall {
+pub fn now() -> Wall {
     let agreed = CLOCK.read().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(|clock| clock());
     agreed.unwrap_or_else(|| Wall(u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default()))
 }
 
 /// The time at which something expires, if it does.
-pub(crate) fn expiry(end: Option<Wall>) -> Option<String> {
+pub fn expiry(end: Option<Wall>) -> Option<String> {
     end.map(wall_time)
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn has_passed(end: Option<Wall>) -> bool {
 }
 
 /// The day of a time, in UTC.
-pub(crate) fn day(wall: Wall) -> String {
+pub fn day(wall: Wall) -> String {
     wall_time(wall)[..10].to_owned()
 }
 

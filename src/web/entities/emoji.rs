@@ -8,7 +8,7 @@ use crate::entities::attachment::{original_url, preview_url};
 use gaggle_client::v2::{MediaFiles, SitePictures, operator_id};
 
 /// All emoji of the site.
-pub(crate) fn all(site: &SitePictures, base: &str) -> Vec<Value> {
+pub fn all(site: &SitePictures, base: &str) -> Vec<Value> {
     site.emoji.iter().map(|(name, files)| emoji(name, files, base)).collect()
 }
 

@@ -8,7 +8,7 @@ use gaggle_client::v2::PostView;
 use gaggle_client::v2::personal::{FilterMatch, FilterSettings};
 
 /// A filter without its keywords and statuses.
-pub(crate) fn filter(id: u64, filter: &FilterSettings) -> Value {
+pub fn filter(id: u64, filter: &FilterSettings) -> Value {
     json!({
         "id": id.to_string(),
         "title": filter.title,

@@ -3,22 +3,22 @@
 //!
 //! These functions only format what the cluster has returned. They do no I/O.
 
-pub(crate) mod account;
-pub(crate) mod admin;
+pub mod account;
+pub mod admin;
 mod approval;
-pub(crate) mod attachment;
+pub mod attachment;
 mod content;
-pub(crate) mod conversation;
-pub(crate) mod dates;
-pub(crate) mod emoji;
-pub(crate) mod filter;
+pub mod conversation;
+pub mod dates;
+pub mod emoji;
+pub mod filter;
 mod markdown;
-pub(crate) mod notification;
-pub(crate) mod poll;
-pub(crate) mod preview;
-pub(crate) mod relationship;
+pub mod notification;
+pub mod poll;
+pub mod preview;
+pub mod relationship;
 mod remote;
-pub(crate) mod role;
-pub(crate) mod site;
-pub(crate) mod status;
-pub(crate) mod tag;
+pub mod role;
+pub mod site;
+pub mod status;
+pub mod tag;

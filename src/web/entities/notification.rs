@@ -16,7 +16,7 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::{Notification, NotificationKind};
 
 /// The API's names for the kinds of notification that Gaggle has.
-pub(crate) const KINDS: [&str; 9] =
+pub const KINDS: [&str; 9] =
     ["status", "mention", "follow", "follow_request", "favourite", "reblog", "poll", "quote", "moderation_warning"];
 /// The time that one group spans, in microseconds.
 const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
@@ -24,7 +24,7 @@ const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
 const NUMBER_STEP: u64 = 1_024;
 
 /// The API's name for a kind of notification.
-pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
+pub fn type_name(kind: NotificationKind) -> &'static str {
     match kind {
         NotificationKind::Mention | NotificationKind::Reply => "mention",
         NotificationKind::Follow => "follow",
@@ -40,12 +40,12 @@ pub(crate) fn type_name(kind: NotificationKind) -> &'static str {
 }
 
 /// The names of all accounts that these notifications refer to.
-pub(crate) fn names<'a>(found: impl IntoIterator<Item = &'a Notification>) -> BTreeSet<String> {
+pub fn names<'a>(found: impl IntoIterator<Item = &'a Notification>) -> BTreeSet<String> {
     found.into_iter().flat_map(|one| status::names(&one.post).into_iter().chain([one.by.clone()])).collect()
 }
 
 /// A notification. Its id is its timestamp.
-pub(crate) fn notification(one: &Notification, accounts: &Accounts, base: &str) -> Option<Value> {
+pub fn notification(one: &Notification, accounts: &Accounts, base: &str) -> Option<Value> {
     let mut notification = json!({
         "group_key": group_key(one),
         "id": ids::of_timestamp(one.timestamp.hlc),
@@ -63,7 +63,7 @@ pub(crate) fn notification(one: &Notification, accounts: &Accounts, base: &str) 
 }
 
 /// The `AccountWarning` entity of a notification from the moderators.
-pub(crate) fn warning(one: &Notification, accounts: &Accounts) -> Option<Value> {
+pub fn warning(one: &Notification, accounts: &Accounts) -> Option<Value> {
     let warning = one.warning.as_deref()?;
     Some(json!({
         "id": ids::of_timestamp(one.timestamp.hlc),
@@ -77,7 +77,7 @@ pub(crate) fn warning(one: &Notification, accounts: &Accounts) -> Option<Value> 
 }
 
 /// The key of a notification's group.
-pub(crate) fn group_key(one: &Notification) -> String {
+pub fn group_key(one: &Notification) -> String {
     let (kind, span) = (type_name(one.kind), one.timestamp.hlc.wall().0 / SPAN_US);
     match (one.kind, &one.post) {
         (NotificationKind::Follow, _) => format!("{kind}-{span}"),
@@ -89,12 +89,12 @@ pub(crate) fn group_key(one: &Notification) -> String {
 }
 
 /// The key of a group that holds only this notification.
-pub(crate) fn ungrouped_key(one: &Notification) -> String {
+pub fn ungrouped_key(one: &Notification) -> String {
     format!("ungrouped-{}", ids::of_timestamp(one.timestamp.hlc))
 }
 
 /// The timestamps that bound a group, both exclusive.
-pub(crate) fn group_bounds(key: &str) -> Option<(Hlc, Hlc)> {
+pub fn group_bounds(key: &str) -> Option<(Hlc, Hlc)> {
     let (kind, number) = key.rsplit_once('-')?;
     let number: u64 = number.parse().ok()?;
     let (from, to) = match kind {
@@ -106,18 +106,18 @@ pub(crate) fn group_bounds(key: &str) -> Option<(Hlc, Hlc)> {
 
 /// The id as a JSON number, which one field of the API requires. It is rounded up, because it must not precede the
 /// notification even when JavaScript prints it up to half a step lower.
-pub(crate) fn numeric_id(one: &Notification) -> u64 {
+pub fn numeric_id(one: &Notification) -> u64 {
     (one.timestamp.hlc.0 + NUMBER_STEP / 2).next_multiple_of(NUMBER_STEP)
 }
 
 /// The timestamp after which earlier notifications have the same [`numeric_id`]; `None` for the first entry of a commit.
-pub(crate) fn shares_numeric_id_after(one: &Notification) -> Option<Hlc> {
+pub fn shares_numeric_id_after(one: &Notification) -> Option<Hlc> {
     let at = one.timestamp.hlc;
     let is_first = at.0 - Hlc::at(at.wall()).0 < u64::from(Origin::LANES);
     (!is_first).then(|| Hlc(numeric_id(one).saturating_sub(NUMBER_STEP + NUMBER_STEP / 2)))
 }
 
 /// Whether a number from an app is this notification's [`numeric_id`]. JavaScript replaces its last digits with zeros.
-pub(crate) fn has_numeric_id(one: &Notification, number: u64) -> bool {
+pub fn has_numeric_id(one: &Notification, number: u64) -> bool {
     numeric_id(one) == number || (number.is_multiple_of(100) && numeric_id(one).abs_diff(number) <= NUMBER_STEP / 2)
 }

@@ -8,7 +8,7 @@ use gaggle_base::time::Hlc;
 use gaggle_client::v2::{PostView, SitePictures};
 
 /// The poll of a post. As in Mastodon, its author counts as having voted, so that apps show the results.
-pub(crate) fn of_post(post: &PostView, site: &SitePictures, base: &str) -> Option<Value> {
+pub fn of_post(post: &PostView, site: &SitePictures, base: &str) -> Option<Value> {
     let view = post.details.poll.as_deref()?;
     let option = |(index, title): (usize, &String)| json!({"title": title, "votes_count": view.counts.as_ref().and_then(|counts| counts.get(index))});
     Some(json!({

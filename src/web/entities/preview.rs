@@ -6,7 +6,7 @@ use crate::entities::attachment::original_url;
 use gaggle_client::v2::{LinkPreview, operator_id};
 
 /// The card of a link.
-pub(crate) fn card(preview: &LinkPreview, base: &str) -> Value {
+pub fn card(preview: &LinkPreview, base: &str) -> Value {
     let image = preview.image.as_ref();
     let (width, height) = image.and_then(|image| image.size).unwrap_or_default();
     json!({

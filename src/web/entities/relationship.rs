@@ -8,7 +8,7 @@ use gaggle_client::v2::personal::AccountOptions;
 use gaggle_client::v2::{FollowState, Relationship};
 
 /// The relationship between the caller and another user.
-pub(crate) fn relationship(relation: &Relationship, options: &AccountOptions) -> Value {
+pub fn relationship(relation: &Relationship, options: &AccountOptions) -> Value {
     let follows = relation.outgoing != FollowState::None;
     let muted = relation.muted && !has_passed(options.mute.expires);
     let languages = Some(&options.follow.languages).filter(|languages| follows && !languages.is_empty());

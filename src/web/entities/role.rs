@@ -19,7 +19,7 @@ fn describe(role: Option<Role>) -> (&'static str, &'static str, u32) {
 }
 
 /// The role with this id.
-pub(crate) fn with_id(id: &str) -> Option<Role> {
+pub fn with_id(id: &str) -> Option<Role> {
     [Role::Moderator, Role::Admin].into_iter().find(|role| describe(Some(*role)).0 == id)
 }
 

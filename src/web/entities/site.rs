@@ -17,7 +17,7 @@ pub(super) fn rule(rule: Rule<'_>) -> Value {
 }
 
 /// All rules of the site.
-pub(crate) fn rules(info: &SiteInfo) -> Vec<Value> {
+pub fn rules(info: &SiteInfo) -> Vec<Value> {
     info.rules().map(rule).collect()
 }
 
@@ -26,13 +26,13 @@ fn html(text: &str, base: &str) -> String {
 }
 
 /// The `ExtendedDescription` or `PrivacyPolicy` entity of a setting, or of `default` if that is not set.
-pub(crate) fn document(info: &SiteInfo, setting: &str, default: &str, base: &str) -> Value {
+pub fn document(info: &SiteInfo, setting: &str, default: &str, base: &str) -> Value {
     let (at, text) = info.settings.get(setting).map_or((Hlc::ZERO, default), |(at, text)| (*at, text.as_str()));
     json!({"updated_at": time(at), "content": markdown::render(text, base)})
 }
 
 /// The `TermsOfService` entity, if the site has terms. They take effect when they are saved.
-pub(crate) fn terms(info: &SiteInfo, base: &str) -> Option<Value> {
+pub fn terms(info: &SiteInfo, base: &str) -> Option<Value> {
     let (at, text) = info.settings.get("terms_of_service")?;
     Some(
         json!({"effective_date": day(at.wall()), "effective": true, "content": markdown::render(text, base), "succeeded_by": null}),
@@ -40,7 +40,7 @@ pub(crate) fn terms(info: &SiteInfo, base: &str) -> Option<Value> {
 }
 
 /// The `Reaction` entity.
-pub(crate) fn reaction(name: &str, count: u32, site: &SitePictures, base: &str) -> Value {
+pub fn reaction(name: &str, count: u32, site: &SitePictures, base: &str) -> Value {
     let mut reaction = json!({"name": name, "count": count, "me": false});
     if let Some(custom) = emoji::used_in([format!(":{name}:").as_str()], site, base).pop() {
         reaction["url"] = custom["url"].clone();
@@ -50,7 +50,7 @@ pub(crate) fn reaction(name: &str, count: u32, site: &SitePictures, base: &str) 
 }
 
 /// The `Announcement` entity. `has_reacted` says whether the user has reacted with an emoji.
-pub(crate) fn announcement(
+pub fn announcement(
     announcement: &Announcement,
     has_reacted: impl Fn(&str) -> bool,
     site: &SitePictures,

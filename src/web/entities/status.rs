@@ -22,7 +22,7 @@ use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
 /// A post, or a boost of one.
 #[derive(Clone, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
-pub(crate) struct Status<'a> {
+pub struct Status<'a> {
     id: String,
     created_at: String,
     in_reply_to_id: Option<String>,
@@ -77,7 +77,7 @@ struct Tag {
 }
 
 /// The names of all accounts that the statuses of these posts refer to.
-pub(crate) fn names<'a>(posts: impl IntoIterator<Item = &'a PostView>) -> BTreeSet<String> {
+pub fn names<'a>(posts: impl IntoIterator<Item = &'a PostView>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for post in posts.into_iter().flat_map(|post| post.quoted().into_iter().chain([post])) {
         names.insert(post.author.clone());
@@ -89,7 +89,7 @@ pub(crate) fn names<'a>(posts: impl IntoIterator<Item = &'a PostView>) -> BTreeS
 
 /// The lowercase names in a status's `mentions`: the recipients of a restricted post, or else the names in the text, up to
 /// the number that are notified.
-pub(crate) fn mentioned(post: &PostView) -> BTreeSet<String> {
+pub fn mentioned(post: &PostView) -> BTreeSet<String> {
     if post.visibility().is_restricted() {
         return post.details.recipient_names.iter().map(|name| name.to_lowercase()).collect();
     }
@@ -105,14 +105,14 @@ fn addressee<'a>(post: &'a PostView, mention: &'a str) -> &'a str {
 }
 
 /// The statuses of these posts, in order.
-pub(crate) fn statuses<'a>(posts: &'a [PostView], accounts: &'a Accounts, base: &str) -> Vec<Status<'a>> {
+pub fn statuses<'a>(posts: &'a [PostView], accounts: &'a Accounts, base: &str) -> Vec<Status<'a>> {
     posts.iter().filter_map(|post| status(post, accounts, base)).collect()
 }
 
 /// The status of a post or boost. `None` if its author is not in `accounts`.
 ///
 /// Gateways cache the result. Only a poll and the viewer's filters may depend on anything but the arguments, such as the time.
-pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
+pub fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let original = original(post, accounts, base)?;
     let Some(booster) = &post.details.boosted_by else { return Some(original) };
     let id = ids::of_timestamp(post.timestamp.hlc);
@@ -143,7 +143,7 @@ pub(crate) fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str)
 }
 
 /// The status of the post itself, even if it was delivered as a boost.
-pub(crate) fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
+pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
     let (details, how) = (&post.details, post.details.presentation.as_deref());
     let id = ids::of_timestamp(details.created);
     let tags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
@@ -224,7 +224,7 @@ fn attachments(post: &PostView, base: &str) -> Vec<Value> {
 }
 
 /// The URL of a post's page. Clients such as toot take the id from its end, so that stays numeric.
-pub(crate) fn url(post: &PostView, base: &str) -> String {
+pub fn url(post: &PostView, base: &str) -> String {
     if let Some(remote) = post.details.remote() {
         return remote.url.as_ref().unwrap_or(&remote.uri).clone();
     }
@@ -241,7 +241,7 @@ fn quote(Quote { state, created, post, .. }: &Quote, accounts: &Accounts, base: 
 }
 
 /// The `StatusEdit` entity: one version in a post's edit history.
-pub(crate) fn version(post: &PostView, accounts: &Accounts, base: &str) -> Option<Value> {
+pub fn version(post: &PostView, accounts: &Accounts, base: &str) -> Option<Value> {
     let Status { content, spoiler_text, sensitive, account, emojis, quote, .. } = original(post, accounts, base)?;
     let created_at = wall_time(post.edited_at().unwrap_or(post.created_at()));
     let titles = |options: &[String]| options.iter().map(|title| json!({"title": title})).collect::<Vec<_>>();

@@ -22,7 +22,7 @@ const POSTS_MAX: usize = 20;
 const PAGES_MAX: usize = 4;
 
 /// Refreshes a remote account, its pinned posts and its newest posts.
-pub(crate) async fn profile(site: Site, profile: &Profile) {
+pub async fn profile(site: Site, profile: &Profile) {
     let Some(uri) = profile.remote.as_ref().and_then(|remote| remote.uri.parse::<Url>().ok()) else { return };
     run(site, uri, async |site, uri| {
         let account = accounts::refresh(&mut Fetcher::new(&site), &uri).await?;
@@ -37,7 +37,7 @@ pub(crate) async fn profile(site: Site, profile: &Profile) {
 }
 
 /// Refreshes a remote post and its direct replies.
-pub(crate) async fn thread(site: Site, post: &PostView) {
+pub async fn thread(site: Site, post: &PostView) {
     let remote = post.details.remote().filter(|_| !post.visibility().is_restricted());
     let Some(uri) = remote.and_then(|remote| remote.uri.parse::<Url>().ok()) else { return };
     run(site, uri, async |site, uri| {

@@ -17,19 +17,19 @@
 
 mod accounts;
 mod activities;
-pub(crate) mod backfill;
+pub mod backfill;
 mod delivery;
 mod documents;
 mod envelopes;
 mod fetch;
 mod inbox;
-pub(crate) mod moves;
+pub mod moves;
 mod posts;
-pub(crate) mod resolve;
+pub mod resolve;
 mod sanctions;
-pub(crate) mod serve;
+pub mod serve;
 mod signer;
-pub(crate) mod site;
+pub mod site;
 pub(crate) mod upkeep;
 
 use crate::server::state::Routes;

@@ -12,14 +12,14 @@ use gaggle_client::v2::{Client, Collection, Operation, Query, Related};
 const PAGE: u32 = 100;
 
 /// An account with its current aliases. A remote one is fetched again, because its user may have just added one.
-pub(crate) async fn current_state(site: &Site, user: UserId) -> ApiResult<AccountState> {
+pub async fn current_state(site: &Site, user: UserId) -> ApiResult<AccountState> {
     let state = site.client.account_state(user).await?.ok_or_else(ApiError::not_found)?;
     let Some(actor) = &state.actor else { return Ok(state) };
     Ok(accounts::refresh(&mut Fetcher::new(site), &actor.uri.parse().map_err(ApiError::internal)?).await?.state)
 }
 
 /// `reader` acts as the old account, which sees all its followers. A follower whom the new account blocks stays.
-pub(crate) async fn local_followers(site: &Site, reader: &Client, old: UserId, new: UserId) -> ApiResult<()> {
+pub async fn local_followers(site: &Site, reader: &Client, old: UserId, new: UserId) -> ApiResult<()> {
     let (followers, mut before) = (Related::To(format!("~{old}"), Collection::Follow), None);
     loop {
         let page = reader.profiles(Query::new_related(followers.clone(), before, PAGE)).await?;

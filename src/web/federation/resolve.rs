@@ -23,7 +23,7 @@ const MENTIONS_WAIT: Duration = Duration::from_secs(8);
 
 /// The account with a handle, or the account or post at a URL. Fails with 404 if the text is neither.
 #[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
-pub(crate) async fn any(site: &Site, text: &str) -> ApiResult<Object> {
+pub async fn any(site: &Site, text: &str) -> ApiResult<Object> {
     let Some(url) = http_url(text) else {
         return account(site, &Handle::parse(text).ok_or_else(ApiError::not_found)?).await.map(Object::Account);
     };
@@ -39,7 +39,7 @@ pub(crate) async fn any(site: &Site, text: &str) -> ApiResult<Object> {
 }
 
 /// The account with a handle.
-pub(crate) async fn account(site: &Site, handle: &Handle) -> ApiResult<UserId> {
+pub async fn account(site: &Site, handle: &Handle) -> ApiResult<UserId> {
     if let Some(profile) = site.client.profiles(Query::Profiles(vec![handle.to_string()])).await?.pop() {
         return Ok(profile.user);
     }
@@ -49,7 +49,7 @@ pub(crate) async fn account(site: &Site, handle: &Handle) -> ApiResult<UserId> {
 }
 
 /// Stores the remote accounts that a text mentions, so that admission finds them. Returns the handles that failed.
-pub(crate) async fn mentions(gateway: &Arc<Gateway>, text: &str) -> Vec<String> {
+pub async fn mentions(gateway: &Arc<Gateway>, text: &str) -> Vec<String> {
     let Some(site) = Site::when_ready(gateway).await else { return Vec::new() };
     let handles = remote_mentions(text).into_iter().take(limits::POST_TOPICS_MAX);
     let failed = handles.filter_map(|range| Handle::parse(&text[range])).map(async |handle| {

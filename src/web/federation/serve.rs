@@ -201,7 +201,7 @@ async fn replies(
 }
 
 /// The WebFinger response for a handle or an actor's URI. It needs no signature on any site.
-pub(crate) async fn webfinger(site: &Site, resource: &str) -> ApiResult<Json> {
+pub async fn webfinger(site: &Site, resource: &str) -> ApiResult<Json> {
     let domain = authority(&site.identity.url);
     let is_ours = |handle: &Handle| handle.domain == domain || site.gateway.base_of_host(&handle.domain).is_some();
     let name = match Object::of_local_uri(site.base(), resource).and_then(Object::into_account) {

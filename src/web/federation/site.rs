@@ -22,13 +22,13 @@ const NAME_SETTLES: Duration = Duration::from_secs(3_600);
 
 /// The state that one request or one round of a background task uses.
 #[derive(Clone)]
-pub(crate) struct Site {
-    pub(crate) gateway: Arc<Gateway>,
-    pub(crate) federation: Arc<Federation>,
-    pub(crate) identity: Arc<Identity>,
-    pub(crate) rules: Arc<Rules>,
+pub struct Site {
+    pub gateway: Arc<Gateway>,
+    pub federation: Arc<Federation>,
+    pub identity: Arc<Identity>,
+    pub rules: Arc<Rules>,
     /// Acts as the operators.
-    pub(crate) client: Client,
+    pub client: Client,
 }
 
 /// The error after which other servers try again. They take most others as final.
@@ -42,7 +42,7 @@ pub(crate) fn is_transient(error: &ApiError) -> bool {
 }
 
 /// Turns an error that a retry would get too into `None`.
-pub(crate) fn unless_permanent<T>(result: ApiResult<T>) -> ApiResult<Option<T>> {
+pub fn unless_permanent<T>(result: ApiResult<T>) -> ApiResult<Option<T>> {
     match result {
         Err(error) if !is_transient(&error) => {
             tracing::debug!(error = error.message(), "something of another server is ignored");
@@ -54,37 +54,37 @@ pub(crate) fn unless_permanent<T>(result: ApiResult<T>) -> ApiResult<Option<T>> 
 
 impl Site {
     /// `None` if federation is off or not ready yet.
-    pub(crate) fn of(gateway: &Arc<Gateway>) -> Option<Self> {
+    pub fn of(gateway: &Arc<Gateway>) -> Option<Self> {
         let federation = Arc::clone(gateway.federation.as_ref()?);
         let Loaded { identity, rules } = federation.loaded()?;
         Some(Self { gateway: Arc::clone(gateway), federation, identity, rules, client: gateway.client() })
     }
 
     /// [`Self::of`], after a short wait if federation has only just been turned on.
-    pub(crate) async fn when_ready(gateway: &Arc<Gateway>) -> Option<Self> {
+    pub async fn when_ready(gateway: &Arc<Gateway>) -> Option<Self> {
         let _ = tokio::time::timeout(READY_WAIT, gateway.federation.as_ref()?.wait_until_loaded()).await;
         Self::of(gateway)
     }
 
     /// For requests of other servers. A gateway without the setting may only have missed it so far.
-    pub(crate) async fn required(gateway: &Arc<Gateway>) -> ApiResult<Self> {
+    pub async fn required(gateway: &Arc<Gateway>) -> ApiResult<Self> {
         Self::when_ready(gateway).await.ok_or_else(|| unavailable("This site does not federate at the moment"))
     }
 
-    pub(crate) fn base(&self) -> &str {
+    pub fn base(&self) -> &str {
         &self.identity.base
     }
 
-    pub(crate) fn now(&self) -> Wall {
+    pub fn now(&self) -> Wall {
         self.client.cluster_time()
     }
 
-    pub(crate) fn is_local(&self, url: &Url) -> bool {
+    pub fn is_local(&self, url: &Url) -> bool {
         gaggle_federation::same_origin(url, &self.identity.url)
     }
 
     /// Rejects a URL of a server that the site does not talk to.
-    pub(crate) fn check(&self, url: &Url) -> ApiResult<()> {
+    pub fn check(&self, url: &Url) -> ApiResult<()> {
         let message = || format!("This site does not federate with {}", url.origin().ascii_serialization());
         let is_allowed = !self.is_local(url) && self.federation.allows(&self.rules, url);
         if is_allowed { Ok(()) } else { Err(ApiError::new(StatusCode::FORBIDDEN, message())) }

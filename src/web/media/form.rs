@@ -23,13 +23,13 @@ use gaggle_media::{Job, Limits, Purpose};
 const UNPARSED_BYTES_MAX: usize = 4 << 20;
 
 /// A file that has arrived and is not processed yet.
-pub(crate) struct Received {
+pub struct Received {
     pub(super) job: Job,
     pub(super) permit: UploadPermit,
 }
 
 /// Reads the parameters of a request, and the files with these names.
-pub(crate) async fn read<T: DeserializeOwned, const N: usize>(
+pub async fn read<T: DeserializeOwned, const N: usize>(
     caller: &Caller,
     request: Request,
     names: [(&str, Purpose); N],
@@ -120,7 +120,7 @@ async fn begin(caller: &Caller, purpose: Purpose, declared: Option<u64>) -> ApiR
 }
 
 /// Receives an upload from a file of this machine.
-pub(crate) async fn from_file(caller: &Caller, path: &Path, purpose: Purpose) -> ApiResult<Received> {
+pub async fn from_file(caller: &Caller, path: &Path, purpose: Purpose) -> ApiResult<Received> {
     let file = tokio::fs::File::open(path).await.map_err(ApiError::internal)?;
     let bytes = file.metadata().await.map_err(ApiError::internal)?.len();
     let mut received = begin(caller, purpose, Some(bytes)).await?;

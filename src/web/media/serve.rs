@@ -16,7 +16,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_client::v2::{FileRef, MediaId};
 use gaggle_media::Format;
 
-pub(crate) fn routes() -> Routes {
+pub fn routes() -> Routes {
     Routes::new().route("/media/{owner}/{id}/{name}", get(serve))
 }
 

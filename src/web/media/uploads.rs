@@ -46,32 +46,32 @@ impl From<FileError> for ApiError {
 }
 
 /// A new, unguessable id.
-pub(crate) fn new_id() -> ApiResult<MediaId> {
+pub fn new_id() -> ApiResult<MediaId> {
     Ok(MediaId::new(random_bytes().map_err(ApiError::internal)?))
 }
 
 impl Received {
     /// Whether the file is a picture, which is processed quickly.
-    pub(crate) fn is_picture(&self) -> bool {
+    pub fn is_picture(&self) -> bool {
         self.job.is_picture()
     }
 
     /// Decodes the file.
-    pub(crate) async fn process(self, caller: &Caller) -> ApiResult<Clean> {
+    pub async fn process(self, caller: &Caller) -> ApiResult<Clean> {
         let _decoder = caller.gateway.upload_slots.decoder(&self.job).await?;
         Ok(Clean { finished: self.job.run().await?, _permit: self.permit })
     }
 }
 
 /// A processed file that is not stored yet.
-pub(crate) struct Clean {
+pub struct Clean {
     finished: Finished,
     _permit: UploadPermit,
 }
 
 impl Clean {
     /// Stores the file and its preview durably. Nothing refers to them yet.
-    pub(crate) async fn store(self, caller: &Caller, id: MediaId) -> ApiResult<Attachment> {
+    pub async fn store(self, caller: &Caller, id: MediaId) -> ApiResult<Attachment> {
         let finished = &self.finished;
         let (processed, output, preview) = (&finished.processed, finished.output(), finished.preview());
         let bytes = |path: &Path| path.metadata().map_or(0, |file| file.len());
@@ -110,13 +110,13 @@ async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
 }
 
 /// Writes the record of an upload.
-pub(crate) async fn save(caller: &Caller, upload: &Attachment) -> ApiResult<()> {
+pub async fn save(caller: &Caller, upload: &Attachment) -> ApiResult<()> {
     let op = Operation::set(Collection::Upload, upload.files.id.key(), Value::of(upload));
     caller.client.write_unless(ErrorCode::AlreadyJoined, op).await.map_err(ApiError::from)
 }
 
 /// The caller's upload with this id. Waits briefly for an unknown one, which another host may have accepted just now.
-pub(crate) async fn find(caller: &Caller, id: MediaId) -> ApiResult<Option<Attachment>> {
+pub async fn find(caller: &Caller, id: MediaId) -> ApiResult<Option<Attachment>> {
     let mut pause = RETRY_PAUSE;
     loop {
         match caller.client.upload(id).await? {

@@ -17,19 +17,19 @@ const JSON_CHARS_MAX: usize = 1_000;
 
 /// An app's registration. The cluster stores it as JSON.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct App {
-    pub(crate) name: String,
-    pub(crate) website: Option<String>,
-    pub(crate) redirect_uris: Vec<String>,
-    pub(crate) scopes: String,
+pub struct App {
+    pub name: String,
+    pub website: Option<String>,
+    pub redirect_uris: Vec<String>,
+    pub scopes: String,
     /// The hash of its secret, while the registration is provisional.
     #[serde(skip)]
-    pub(crate) provisional: Option<PublicKey>,
+    pub provisional: Option<PublicKey>,
 }
 
 impl App {
     /// The stored form.
-    pub(crate) fn to_text(&self) -> ApiResult<PostText> {
+    pub fn to_text(&self) -> ApiResult<PostText> {
         let json = serde_json::to_string(self).map_err(ApiError::internal)?;
         let text = json.parse().ok().filter(|_| json.chars().count() <= JSON_CHARS_MAX);
         text.ok_or_else(|| ApiError::invalid("Name, website and redirect URIs are too long"))
@@ -40,7 +40,7 @@ impl App {
     }
 
     /// Makes the registration permanent, because a user has authorized the app.
-    pub(crate) async fn keep(&self, gateway: &Gateway) -> ApiResult<()> {
+    pub async fn keep(&self, gateway: &Gateway) -> ApiResult<()> {
         let Some(key) = self.provisional else { return Ok(()) };
         store_permanently(gateway, key, self.to_text()?).await
     }
@@ -65,7 +65,7 @@ impl App {
 }
 
 /// Stores a new registration, and returns its client secret.
-pub(crate) async fn add_app(gateway: &Gateway, text: PostText) -> ApiResult<String> {
+pub async fn add_app(gateway: &Gateway, text: PostText) -> ApiResult<String> {
     let secret = Slots::APPS.draw(gateway, "").await?;
     let key = token_key(&secret);
     if !Slots::APPS.put(gateway, key, text.as_str()).await? {
@@ -80,7 +80,7 @@ async fn store_permanently(gateway: &Gateway, key: PublicKey, text: PostText) ->
 }
 
 /// Looks up an app by its client id.
-pub(crate) async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
+pub async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
     let unknown = || oauth_error("invalid_client", "No app is registered with this client_id");
     let app: UserId = id.parse().map_err(|_| unknown())?;
     let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };

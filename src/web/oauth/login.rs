@@ -30,9 +30,9 @@ pub(super) const MFA_REQUIRED: &str = "mfa_required";
 
 /// The parameters of a login or a sign-up.
 #[derive(Deserialize)]
-pub(crate) struct Credentials {
+pub struct Credentials {
     pub(super) username: Option<String>,
-    pub(crate) password: Option<String>,
+    pub password: Option<String>,
     /// A code from `gaggle device add`, in place of the password.
     pub(super) code: Option<String>,
     /// A code from the authenticator app, or a recovery code.
@@ -99,7 +99,7 @@ fn device_name(name: &str) -> String {
 }
 
 /// Names a token in the user's list of devices.
-pub(crate) async fn name_device(gateway: &Gateway, token: &Token, name: &str) -> ApiResult<()> {
+pub async fn name_device(gateway: &Gateway, token: &Token, name: &str) -> ApiResult<()> {
     if let Ok(name) = device_name(name).parse() {
         let key = token.key();
         gateway.client().on_behalf_of(key).write(Operation::name_device(UserId::of(&key), name)).await?;
@@ -117,7 +117,7 @@ pub(super) async fn log_out(caller: &Caller) -> ApiResult<()> {
 }
 
 /// The reason why sign-ups are not open to everyone, if they are not.
-pub(crate) fn registration_notice(registration: Registration) -> Option<&'static str> {
+pub fn registration_notice(registration: Registration) -> Option<&'static str> {
     match registration {
         Registration::Open => None,
         Registration::Invite => Some("You need an invite to sign up. Ask an administrator of this server for one."),
@@ -127,18 +127,13 @@ pub(crate) fn registration_notice(registration: Registration) -> Option<&'static
 
 /// What became of a sign-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SignedUp {
+pub enum SignedUp {
     Registered,
     AwaitsApproval,
 }
 
 /// Creates an account with `token` as its first device, or asks for one. The caller names the device of a new account.
-pub(crate) async fn sign_up(
-    visitor: &Visitor,
-    credentials: &Credentials,
-    token: &Token,
-    device: &str,
-) -> ApiResult<SignedUp> {
+pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token, device: &str) -> ApiResult<SignedUp> {
     let Visitor { gateway, addr, .. } = visitor;
     let name = required(credentials.username.as_ref(), "username")?;
     let name: UserName = name.trim().parse().map_err(ApiError::invalid)?;

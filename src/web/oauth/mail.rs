@@ -30,7 +30,7 @@ const SMTP_TIMEOUT: Duration = Duration::from_secs(15);
 const PASSWORD_FILE_BYTES_MAX: usize = 4_096;
 
 /// Validates an address that a user has typed.
-pub(crate) fn read_address(typed: &str) -> ApiResult<String> {
+pub fn read_address(typed: &str) -> ApiResult<String> {
     let address = Some(typed.trim()).filter(|text| text.len() <= 254 && text.parse::<lettre::Address>().is_ok());
     address.map(str::to_owned).ok_or_else(|| ApiError::invalid("E-mail address is invalid"))
 }
@@ -53,7 +53,7 @@ pub(crate) async fn enqueue(gateway: &Gateway, base: &str, mail: Mail) -> ApiRes
 }
 
 /// Queues an invite. Its entry in the audit log has the job's request id, so the job can find out who sent it.
-pub(crate) async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiResult<()> {
+pub async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiResult<()> {
     let (caller, operator) = (&staff.caller, staff.operator());
     let task = task(&caller.gateway, &caller.base, Mail::Invite(address, days, operator.time()))?;
     let event = Event { by: Some(staff.user), ..Event::new("create_invite").detail("by e-mail") };
@@ -77,7 +77,7 @@ async fn store_invite(operator: &Client, task: &Task, ops: Vec<Operation>) -> Re
 }
 
 /// Stores the address of the account that `client` acts for, in one transaction with `ops`, and asks its owner to confirm it.
-pub(crate) async fn set_address(
+pub async fn set_address(
     gateway: &Gateway,
     base: &str,
     client: &Client,
@@ -96,7 +96,7 @@ fn new_code() -> Result<String, Retry> {
 }
 
 /// Runs the job of an e-mail.
-pub(crate) async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Result<(), Retry> {
+pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Result<(), Retry> {
     let config = gateway.settings.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
     let (client, info) = (gateway.client(), gateway.info().await);
     let site = info.name().unwrap_or(&gateway.topology.cluster);
@@ -246,7 +246,7 @@ impl Sender<'_> {
 }
 
 /// Sends a test message at once, without a job, so that the admin sees why it fails.
-pub(crate) async fn send_test(config: &Email, outbound: &Outbound, base: &str, to: &str) -> ApiResult<()> {
+pub async fn send_test(config: &Email, outbound: &Outbound, base: &str, to: &str) -> ApiResult<()> {
     let sender = Sender { config, outbound, id: key_of(typed_code()?), base };
     let sent = sender.send(to, "Test e-mail", format!("This is a test: {base} can send e-mail.\n"));
     let reason = match tokio::time::timeout(SMTP_TIMEOUT, sent).await {

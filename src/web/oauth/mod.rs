@@ -4,18 +4,18 @@
 //! a nameless user whose id is derived from its secret. An authorization code is a device code (see `gaggle device add`)
 //! derived from the whole authorization request, so it can only be exchanged together with that request.
 
-pub(crate) mod apps;
+pub mod apps;
 mod authorize;
 mod codes;
 mod error;
-pub(crate) mod login;
-pub(crate) mod mail;
+pub mod login;
+pub mod mail;
 mod pages;
-pub(crate) mod redirects;
+pub mod redirects;
 mod reset;
 mod session;
-pub(crate) mod sign_ups;
-pub(crate) mod tokens;
+pub mod sign_ups;
+pub mod tokens;
 
 use crate::server::state::Routes;
 

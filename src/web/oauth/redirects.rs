@@ -10,13 +10,13 @@ const FORBIDDEN_SCHEMES: [&str; 6] = ["about", "blob", "data", "file", "javascri
 const LOOPBACK_ORIGINS: [&str; 3] = ["http://127.0.0.1", "http://[::1]", "http://localhost"];
 
 /// Whether a URI has a scheme that no link to an app may have.
-pub(crate) fn has_forbidden_scheme(uri: &str) -> bool {
+pub fn has_forbidden_scheme(uri: &str) -> bool {
     let scheme = uri.trim_start().split(':').next().unwrap_or_default();
     FORBIDDEN_SCHEMES.iter().any(|forbidden| scheme.eq_ignore_ascii_case(forbidden))
 }
 
 /// Why a URI cannot be registered (RFC 6749, section 3.1.2), if it cannot.
-pub(crate) fn problem(uri: &str) -> Option<&'static str> {
+pub fn problem(uri: &str) -> Option<&'static str> {
     // Without the slashes, a browser resolves a web URL against ours.
     let is_absolute =
         |url: Url| !url.is_special() || uri.split_once(':').is_some_and(|(_, rest)| rest.starts_with("//"));

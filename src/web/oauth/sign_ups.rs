@@ -20,12 +20,12 @@ use gaggle_client::{AckLevel, ClientError, ErrorCode};
 const INVITE_LIFETIME: Duration = Duration::from_secs(600);
 
 /// Whether a sign-up without an invite awaits approval.
-pub(crate) async fn is_approval_required(gateway: &Gateway) -> ApiResult<bool> {
+pub async fn is_approval_required(gateway: &Gateway) -> ApiResult<bool> {
     Ok(gateway.topology.registration != Registration::Closed && gateway.client().is_approval_required().await?)
 }
 
 /// All sign-ups that await approval, the oldest first.
-pub(crate) async fn list(gateway: &Gateway) -> ApiResult<Vec<Stored<SignUp>>> {
+pub async fn list(gateway: &Gateway) -> ApiResult<Vec<Stored<SignUp>>> {
     let mut all = match gateway.client().records::<SignUp>().await {
         Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => Vec::new(),
         all => all?,
@@ -52,12 +52,12 @@ pub(super) async fn check(gateway: &Gateway, sign_up: &SignUp) -> ApiResult<()> 
 }
 
 /// A sign-up that awaits approval, by its id in the API.
-pub(crate) async fn find(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp>> {
+pub async fn find(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp>> {
     list(gateway).await?.into_iter().find(|sign_up| ids::of_user(sign_up.key) == id).ok_or_else(ApiError::not_found)
 }
 
 /// Creates the account of a sign-up. After a failure it can be repeated.
-pub(crate) async fn approve(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
+pub async fn approve(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
     let (SignUp { key, name, email, device, .. }, operator) = (sign_up.value.clone(), staff.operator());
     let (Caller { gateway, base, .. }, code) = (&staff.caller, typed_code()?);
     let invite = Operation::invite(&code, operator.time_in(INVITE_LIFETIME)).map_err(ApiError::internal)?;
@@ -75,7 +75,7 @@ pub(crate) async fn approve(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResul
 }
 
 /// Discards a sign-up and its password. Its name is free again.
-pub(crate) async fn reject(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
+pub async fn reject(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
     let operator = staff.operator();
     // An interrupted approval may have created the account.
     if operator.relationships(vec![format!("~{}", sign_up.key)]).await?.is_empty() {

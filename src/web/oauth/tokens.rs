@@ -163,7 +163,7 @@ async fn revoke_earlier_token(gateway: &Gateway, user: String, device_code: &str
 }
 
 /// The `Token` entity.
-pub(crate) fn token_response(token: &str, scopes: Scopes) -> ApiResult {
+pub fn token_response(token: &str, scopes: Scopes) -> ApiResult {
     let (now, scope) = (dates::now().0 / 1_000_000, scopes.to_string());
     let mut response =
         json(&json!({"access_token": token, "token_type": "Bearer", "scope": scope, "created_at": now}))?;

@@ -37,7 +37,7 @@ const USER_AGENT: &str = concat!("Gaggle/", env!("CARGO_PKG_VERSION"));
 
 /// Why a request has no response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum OutboundError {
+pub enum OutboundError {
     /// The URL, or one that it redirects to, is not allowed. A retry would fail too.
     #[error("{0}")]
     Forbidden(String),
@@ -93,7 +93,7 @@ pub(crate) fn redirect(url: &Url, status: StatusCode, headers: &HeaderMap) -> Op
 
 /// The client.
 #[derive(Debug)]
-pub(crate) struct Outbound {
+pub struct Outbound {
     is_allowed: fn(IpAddr) -> bool,
     time_max: Duration,
     /// The root certificates. Unless they are given, the machine's are loaded for the first request.
@@ -117,7 +117,7 @@ impl Outbound {
     }
 
     /// Rejects a URL that is forbidden whatever its name resolves to.
-    pub(crate) fn check(&self, url: &Url) -> Result<(), OutboundError> {
+    pub fn check(&self, url: &Url) -> Result<(), OutboundError> {
         if !matches!(url.scheme(), "http" | "https") || !url.username().is_empty() || url.password().is_some() {
             return Err(OutboundError::Forbidden(
                 "only HTTP and HTTPS URLs without credentials are allowed".to_owned(),
@@ -127,12 +127,12 @@ impl Outbound {
     }
 
     /// Whether it may reach private addresses.
-    pub(crate) fn allows_private(&self) -> bool {
+    pub fn allows_private(&self) -> bool {
         (self.is_allowed)(std::net::Ipv4Addr::LOCALHOST.into())
     }
 
     /// Rejects a forbidden address.
-    pub(crate) fn check_address(&self, ip: IpAddr) -> Result<(), OutboundError> {
+    pub fn check_address(&self, ip: IpAddr) -> Result<(), OutboundError> {
         if (self.is_allowed)(ip) {
             Ok(())
         } else {

@@ -29,7 +29,7 @@ pub(super) fn from_input<T: DeserializeOwned>(input: &Input) -> Result<T, Error>
 }
 
 /// The meaning of a boolean parameter.
-pub(crate) fn is_true(text: &str) -> bool {
+pub fn is_true(text: &str) -> bool {
     !matches!(text.to_ascii_lowercase().as_str(), "false" | "0" | "f" | "off" | "no")
 }
 

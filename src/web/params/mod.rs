@@ -19,7 +19,7 @@
 
 mod de;
 mod input;
-pub(crate) mod rules;
+pub mod rules;
 
 use std::collections::BTreeMap;
 
@@ -28,13 +28,13 @@ use futures_util::future::BoxFuture;
 use serde::de::{DeserializeOwned, value};
 use serde::{Deserialize, Deserializer};
 
-pub(crate) use self::de::is_true;
+pub use self::de::is_true;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::id::UserId;
 
 /// Extracts `T` from the query string and the body.
-pub(crate) struct Params<T>(pub(crate) T);
+pub struct Params<T>(pub T);
 
 impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Params<T> {
     type Rejection = ApiError;
@@ -56,23 +56,23 @@ fn checked_input(request: Request) -> BoxFuture<'static, ApiResult<input::Input>
 }
 
 /// Unwraps a parameter that is required only in some cases.
-pub(crate) fn required<'a>(value: Option<&'a String>, name: &str) -> ApiResult<&'a str> {
+pub fn required<'a>(value: Option<&'a String>, name: &str) -> ApiResult<&'a str> {
     value.map(String::as_str).ok_or_else(|| ApiError::unprocessable(format!("{name} is missing")))
 }
 
 /// The variant of an enum that has this name.
-pub(crate) fn variant<T: DeserializeOwned>(name: &str) -> Option<T> {
+pub fn variant<T: DeserializeOwned>(name: &str) -> Option<T> {
     T::deserialize(value::StrDeserializer::<value::Error>::new(name)).ok()
 }
 
 /// Reads an optional enum for which an unknown value counts as missing.
-pub(crate) fn if_known<'de, D: Deserializer<'de>, T: DeserializeOwned>(input: D) -> Result<Option<T>, D::Error> {
+pub fn if_known<'de, D: Deserializer<'de>, T: DeserializeOwned>(input: D) -> Result<Option<T>, D::Error> {
     Ok(Verbatim::deserialize(input)?.0.as_deref().and_then(variant))
 }
 
 /// An optional number. A value that is not a number counts as missing.
 #[derive(Debug, Default, Clone, Copy)]
-pub(crate) struct Number(pub(crate) Option<u64>);
+pub struct Number(pub Option<u64>);
 
 impl<'de> Deserialize<'de> for Number {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -82,7 +82,7 @@ impl<'de> Deserialize<'de> for Number {
 
 /// An optional text for which empty differs from missing, such as a profile field that an app clears.
 #[derive(Debug, Default, PartialEq)]
-pub(crate) struct Verbatim(pub(crate) Option<String>);
+pub struct Verbatim(pub Option<String>);
 
 impl<'de> Deserialize<'de> for Verbatim {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -94,7 +94,7 @@ impl<'de> Deserialize<'de> for Verbatim {
 ///
 /// The second field is the account in an id from [`ids::of_position`].
 #[derive(Debug, Default, Clone, Copy)]
-pub(crate) struct Cursor(pub(crate) Option<u64>, pub(crate) Option<UserId>);
+pub struct Cursor(pub Option<u64>, pub Option<UserId>);
 
 impl<'de> Deserialize<'de> for Cursor {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -110,7 +110,7 @@ impl<'de> Deserialize<'de> for Cursor {
 
 /// The structs in `name[7][field]`, in the order of their indexes. An empty list differs from a missing one (`None`).
 #[derive(Debug)]
-pub(crate) struct Records<T>(pub(crate) Option<Vec<T>>);
+pub struct Records<T>(pub Option<Vec<T>>);
 
 impl<T> Default for Records<T> {
     fn default() -> Self {

@@ -6,7 +6,7 @@ use crate::params::input::Input;
 
 /// The values of a parameter that match what Gaggle does. An empty value always does.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Only {
+pub enum Only {
     Empty,
     True,
     False,
@@ -14,11 +14,11 @@ pub(crate) enum Only {
 
 /// A parameter, its supported values, and the feature that any other value asks for.
 #[derive(Debug)]
-pub(crate) struct Rule(pub(crate) &'static str, pub(crate) Only, pub(crate) &'static str);
+pub struct Rule(pub &'static str, pub Only, pub &'static str);
 
 /// The rules of a route, as an extension of the request.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Rules(pub(crate) &'static [Rule]);
+pub struct Rules(pub &'static [Rule]);
 
 impl Rules {
     /// Rejects the first parameter that has an unsupported value.

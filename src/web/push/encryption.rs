@@ -44,7 +44,7 @@ fn agree(subscriber: &[u8]) -> Result<(Vec<u8>, Vec<u8>), Unspecified> {
 }
 
 /// Whether messages can be encrypted for this key and authentication secret.
-pub(crate) fn is_valid_subscriber(public_key: &[u8], auth: &[u8]) -> bool {
+pub fn is_valid_subscriber(public_key: &[u8], auth: &[u8]) -> bool {
     auth.len() == AUTH_BYTES && agree(public_key).is_ok()
 }
 
@@ -74,7 +74,7 @@ fn encrypt(to: &PushSubscription, salt: &[u8], payload: &[u8]) -> Result<(Vec<u8
 /// The headers and the body of a message.
 ///
 /// It has no `Topic`. FCM takes one as a collapse key, and keeps only four of those for a phone that is offline.
-pub(crate) fn message(
+pub fn message(
     keys: &Keys,
     jwt: &str,
     to: &PushSubscription,

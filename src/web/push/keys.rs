@@ -27,7 +27,7 @@ const TTL: Duration = Duration::from_secs(10);
 const WAIT: Duration = Duration::from_secs(2);
 
 /// The keys that derive from the stored one.
-pub(crate) struct Keys {
+pub struct Keys {
     signing: EcdsaKeyPair,
     sealing: LessSafeKey,
 }
@@ -48,7 +48,7 @@ impl Keys {
     }
 
     /// Reads the cluster's key, and creates it if there is none. `client` acts as the operators.
-    pub(crate) async fn load(client: &Client) -> Result<Self, ClientError> {
+    pub async fn load(client: &Client) -> Result<Self, ClientError> {
         let key = key_of("vapid");
         let mut stored = client.record::<PushKey>(key).await?;
         if stored.is_none() {
@@ -65,7 +65,7 @@ impl Keys {
     }
 
     /// The public key, as Mastodon's API shows it: in URL-safe Base64, with padding.
-    pub(crate) fn public(&self) -> String {
+    pub fn public(&self) -> String {
         BASE64URL.encode(self.signing.public_key().as_ref())
     }
 
@@ -79,7 +79,7 @@ impl Keys {
     }
 
     /// Encrypts an access token.
-    pub(crate) fn seal(&self, token: &str) -> Result<Vec<u8>, Unspecified> {
+    pub fn seal(&self, token: &str) -> Result<Vec<u8>, Unspecified> {
         let nonce: [u8; NONCE_LEN] = generate(&SystemRandom::new())?.expose();
         let mut sealed = token.as_bytes().to_vec();
         self.sealing.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut sealed)?;
@@ -87,7 +87,7 @@ impl Keys {
     }
 
     /// The inverse of [`Self::seal`]; `None` if another key sealed it.
-    pub(crate) fn unseal(&self, sealed: &[u8]) -> Option<String> {
+    pub fn unseal(&self, sealed: &[u8]) -> Option<String> {
         let (nonce, rest) = sealed.split_first_chunk::<NONCE_LEN>()?;
         let mut rest = rest.to_vec();
         let token = self.sealing.open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::empty(), &mut rest).ok()?;
@@ -97,7 +97,7 @@ impl Keys {
 
 /// Signed tokens with their times, by key, service and site. Apple asks senders to sign at most one an hour.
 #[derive(Default)]
-pub(crate) struct VapidTokens(std::sync::Mutex<BTreeMap<[String; 3], (u64, String)>>);
+pub struct VapidTokens(std::sync::Mutex<BTreeMap<[String; 3], (u64, String)>>);
 
 impl VapidTokens {
     /// The token for a push service. It is reused for half its lifetime. `now` is in seconds since 1970.
@@ -118,7 +118,7 @@ impl VapidTokens {
 
 /// The public key, and when it was last asked for.
 #[derive(Debug, Default)]
-pub(crate) struct KeyCache(Mutex<(Option<Instant>, String)>);
+pub struct KeyCache(Mutex<(Option<Instant>, String)>);
 
 impl KeyCache {
     /// The public key. It is empty until the cluster could store one: no request should fail over it.

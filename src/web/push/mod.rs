@@ -3,5 +3,5 @@
 mod encryption;
 mod keys;
 
-pub(crate) use encryption::{is_valid_subscriber, message};
-pub(crate) use keys::{KeyCache, Keys, VapidTokens};
+pub use encryption::{is_valid_subscriber, message};
+pub use keys::{KeyCache, Keys, VapidTokens};

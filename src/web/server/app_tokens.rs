@@ -21,22 +21,22 @@ const REVOKED: &str = "revoked";
 
 /// How the tokens of an app are stored: like its registration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Storage {
+pub enum Storage {
     /// In [`Slots`], because no user has authorized the app.
     Provisional,
     Permanent,
 }
 
 /// A text that has the form of an app's own token.
-pub(crate) struct AppToken<'a> {
+pub struct AppToken<'a> {
     text: &'a str,
     /// The app's client id.
-    pub(crate) app: &'a str,
+    pub app: &'a str,
     secret: &'a str,
 }
 
 impl<'a> AppToken<'a> {
-    pub(crate) fn parse(text: &'a str) -> Option<Self> {
+    pub fn parse(text: &'a str) -> Option<Self> {
         let (app, secret) = text.strip_prefix("app.")?.split_once('.')?;
         Some(Self { text, app, secret })
     }
@@ -53,12 +53,12 @@ impl<'a> AppToken<'a> {
     }
 
     /// Fails unless the token is valid. The lookup counts against the address.
-    pub(crate) async fn authenticate(&self, gateway: &Gateway, addr: IpAddr) -> ApiResult<()> {
+    pub async fn authenticate(&self, gateway: &Gateway, addr: IpAddr) -> ApiResult<()> {
         let _lookup = gateway.rate_limits.in_flight(Principal::Address(addr))?;
         if self.is_valid(gateway).await? { Ok(()) } else { Err(gateway.reject_unknown_token(None, addr).await) }
     }
 
-    pub(crate) async fn revoke(&self, gateway: &Gateway, storage: Storage) -> ApiResult<()> {
+    pub async fn revoke(&self, gateway: &Gateway, storage: Storage) -> ApiResult<()> {
         let message = "This token cannot be revoked until every process of the cluster is upgraded. Try again later";
         let is_stored = store(gateway, storage, self.text, REVOKED).await?;
         is_stored.then_some(()).ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message))

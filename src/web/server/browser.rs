@@ -28,7 +28,7 @@ pub(crate) fn has_cookie(headers: &HeaderMap) -> bool {
 }
 
 /// The token in the session cookie.
-pub(crate) fn cookie(headers: &HeaderMap, base: &str) -> Option<String> {
+pub fn cookie(headers: &HeaderMap, base: &str) -> Option<String> {
     named_cookie(headers, if is_https(base) { HOST_COOKIE } else { COOKIE }).map(str::to_owned)
 }
 
@@ -39,7 +39,7 @@ pub(crate) fn older_cookie(headers: &HeaderMap) -> Option<&str> {
 
 /// Sets the session cookie, or clears it. A cookie with the older name is cleared unless it holds the same token: gateways
 /// that are not upgraded yet still need it then.
-pub(crate) fn set_cookie(response: &mut Response, request: &HeaderMap, base: &str, token: Option<&Token>) {
+pub fn set_cookie(response: &mut Response, request: &HeaderMap, base: &str, token: Option<&Token>) {
     let secure = if is_https(base) { "; Secure" } else { "" };
     let mut set = |name: &str, token: Option<&Token>| {
         let (text, age) = token.map_or(("", 0), |token| (token.text(), 365 * 24 * 3_600));
@@ -67,7 +67,7 @@ fn is_own_page(headers: &HeaderMap, base: &str) -> Option<bool> {
 }
 
 /// Whether a browser sent the request from a page of another site.
-pub(crate) fn is_cross_origin(headers: &HeaderMap, base: &str) -> bool {
+pub fn is_cross_origin(headers: &HeaderMap, base: &str) -> bool {
     is_own_page(headers, base) == Some(false)
 }
 
@@ -77,7 +77,7 @@ pub(crate) fn is_same_origin(method: &Method, headers: &HeaderMap, base: &str) -
 }
 
 /// Whether this base URL is reachable only from the same machine.
-pub(crate) fn is_loopback(base: &str) -> bool {
+pub fn is_loopback(base: &str) -> bool {
     let host = base.split_once("://").map_or(base, |(_, host)| host);
     let addr = host.parse::<SocketAddr>().or_else(|_| format!("{host}:0").parse());
     addr.map_or(host == "localhost" || host.starts_with("localhost:"), |addr| addr.ip().is_loopback())

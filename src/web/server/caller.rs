@@ -31,7 +31,7 @@ const NOBODY: &str = "nobody";
 
 /// What a route requires of a user's token. A route without this extension needs `read`, or `write` for an unsafe method.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Access {
+pub enum Access {
     /// One of these scopes, which are separated by spaces.
     Scope(&'static str),
     /// Nothing, but a token without this scope reads as an anonymous client.
@@ -40,21 +40,21 @@ pub(crate) enum Access {
 
 /// The sender of a request: a user if it has an access token, otherwise an anonymous client.
 #[derive(Clone)]
-pub(crate) struct Caller {
-    pub(crate) gateway: Arc<Gateway>,
+pub struct Caller {
+    pub gateway: Arc<Gateway>,
     /// The base URL of the request, such as `https://social.example`.
-    pub(crate) base: Arc<str>,
+    pub base: Arc<str>,
     /// Acts as the sender, so the cluster decides what the sender may see and do.
-    pub(crate) client: Client,
-    pub(crate) token: Option<Token>,
+    pub client: Client,
+    pub token: Option<Token>,
     /// Whose rate limits the request counts against.
-    pub(crate) principal: Principal,
+    pub principal: Principal,
     me: Option<Arc<Profile>>,
     _permits: Option<Arc<Permits>>,
 }
 
 /// A [`Caller`] who is logged in. Anonymous clients get 401.
-pub(crate) struct User(pub(crate) Caller);
+pub struct User(pub Caller);
 
 /// What a request holds until its response is ready.
 struct Permits {
@@ -63,14 +63,14 @@ struct Permits {
 }
 
 /// The sender of a request that needs no authentication, such as a login. It is rate limited by address.
-pub(crate) struct Visitor {
-    pub(crate) gateway: Arc<Gateway>,
-    pub(crate) base: Arc<str>,
-    pub(crate) addr: IpAddr,
-    pub(crate) method: Method,
-    pub(crate) headers: HeaderMap,
+pub struct Visitor {
+    pub gateway: Arc<Gateway>,
+    pub base: Arc<str>,
+    pub addr: IpAddr,
+    pub method: Method,
+    pub headers: HeaderMap,
     /// The access token that the client sent, which has not been checked. A cookie does not count.
-    pub(crate) bearer: Option<String>,
+    pub bearer: Option<String>,
     _in_flight: Place<Principal>,
 }
 
@@ -172,17 +172,12 @@ impl Caller {
     }
 
     /// Releases the request's permits, for work that outlives the request and has its own limits, such as a stream.
-    pub(crate) fn detached(self) -> Self {
+    pub fn detached(self) -> Self {
         Self { _permits: None, ..self }
     }
 
     /// Authenticates a token that a client has sent. An unknown token counts against the address.
-    pub(crate) async fn authenticate(
-        gateway: Arc<Gateway>,
-        base: Arc<str>,
-        token: Token,
-        addr: IpAddr,
-    ) -> ApiResult<Self> {
+    pub async fn authenticate(gateway: Arc<Gateway>, base: Arc<str>, token: Token, addr: IpAddr) -> ApiResult<Self> {
         let key = token.key();
         match Self::of_token(Arc::clone(&gateway), base, token).await {
             Err(error) if error.is_unauthorized() => Err(Box::pin(gateway.reject_unknown_token(Some(key), addr)).await),
@@ -199,28 +194,28 @@ impl Caller {
     }
 
     /// The user's profile, up to a second old. Fails with 401 for an anonymous client.
-    pub(crate) fn me(&self) -> ApiResult<&Profile> {
+    pub fn me(&self) -> ApiResult<&Profile> {
         self.me.as_deref().ok_or_else(ApiError::unauthenticated)
     }
 
     /// Fails if the caller has a token without this scope.
-    pub(crate) fn check_scope(&self, scope: &str) -> ApiResult<()> {
+    pub fn check_scope(&self, scope: &str) -> ApiResult<()> {
         self.token.as_ref().map_or(Ok(()), |token| check_scope(token, scope))
     }
 
     /// Requires `read:statuses` for a restricted post. A write whose response contains the post calls this first, because
     /// otherwise a token that may only write could read direct messages.
-    pub(crate) fn check_read_scope(&self, post: &PostView) -> ApiResult<()> {
+    pub fn check_read_scope(&self, post: &PostView) -> ApiResult<()> {
         if post.visibility().is_restricted() { self.check_scope("read:statuses") } else { Ok(()) }
     }
 
     /// Looks up accounts by name.
-    pub(crate) async fn accounts(&self, names: BTreeSet<String>) -> ApiResult<Accounts> {
+    pub async fn accounts(&self, names: BTreeSet<String>) -> ApiResult<Accounts> {
         self.gateway.accounts.find(&self.client, &self.base, &self.gateway.site().await, names).await
     }
 
     /// The serialized statuses of posts that the cluster has returned to this caller, in order.
-    pub(crate) async fn statuses(&self, posts: &[PostView]) -> ApiResult<Vec<StatusJson>> {
+    pub async fn statuses(&self, posts: &[PostView]) -> ApiResult<Vec<StatusJson>> {
         let (gateway, site, now) = (&self.gateway, self.gateway.site().await, Instant::now());
         let lookup =
             || gateway.statuses.get(posts, |account| gateway.accounts.is_current(account, &self.base, &site, now));

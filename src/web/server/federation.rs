@@ -21,17 +21,17 @@ use gaggle_federation::signature::SigningKey;
 const FETCHES_MAX: usize = 128;
 
 /// The site as other servers know it.
-pub(crate) struct Identity {
+pub struct Identity {
     /// The base of its URIs, without a slash at the end.
     pub(crate) base: Arc<str>,
-    pub(crate) url: Url,
+    pub url: Url,
     pub(crate) key: SigningKey,
     pub(crate) public_pem: String,
 }
 
 /// The rules by domain.
 #[derive(Default, PartialEq, Eq)]
-pub(crate) struct Rules(BTreeMap<String, DomainRule>);
+pub struct Rules(BTreeMap<String, DomainRule>);
 
 impl Rules {
     /// The rule for `host` or `host:port`: its own, or that of its nearest parent domain.
@@ -48,8 +48,8 @@ impl Rules {
 
 /// What a gateway has last read from the cluster.
 #[derive(Clone)]
-pub(crate) struct Loaded {
-    pub(crate) identity: Arc<Identity>,
+pub struct Loaded {
+    pub identity: Arc<Identity>,
     pub(crate) rules: Arc<Rules>,
 }
 
@@ -65,8 +65,8 @@ pub(crate) enum Work {
 }
 
 /// The state of a gateway on a site that federates.
-pub(crate) struct Federation {
-    pub(crate) config: FederationConfig,
+pub struct Federation {
+    pub config: FederationConfig,
     pub(crate) fetches: Semaphore,
     loaded: watch::Sender<Option<Loaded>>,
     started: Instant,
@@ -87,7 +87,7 @@ impl Federation {
     }
 
     /// `None` until the cluster has an identity, and marks new posts as federated.
-    pub(crate) fn loaded(&self) -> Option<Loaded> {
+    pub fn loaded(&self) -> Option<Loaded> {
         self.loaded.borrow().clone()
     }
 
@@ -97,7 +97,7 @@ impl Federation {
     }
 
     /// Reads the identity and the rules again. Returns whether the cluster is ready to federate.
-    pub(crate) async fn reload(&self, client: &Client) -> Result<bool, ClientError> {
+    pub async fn reload(&self, client: &Client) -> Result<bool, ClientError> {
         let is_on = client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? == Value::On;
         let Some(site) = client.record::<FederationSite>(SITE_KEY).await?.filter(|_| is_on) else { return Ok(false) };
         let invalid = || ClientError::Protocol("the site's identity for federation is invalid".into());

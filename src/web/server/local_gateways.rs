@@ -8,7 +8,7 @@ use gaggle_base::topology::Topology;
 
 /// The ports of the gateways on 127.0.0.1; none if the site has a URL or TLS.
 #[derive(Debug)]
-pub(crate) struct LocalGateways(Vec<u16>);
+pub struct LocalGateways(Vec<u16>);
 
 impl LocalGateways {
     pub(crate) fn of(topology: &Topology) -> Self {
@@ -22,7 +22,7 @@ impl LocalGateways {
     }
 
     /// Their origins under the host name of a request, if there are several and it was sent to one of them.
-    pub(crate) fn origins(&self, request: &HeaderMap) -> Vec<String> {
+    pub fn origins(&self, request: &HeaderMap) -> Vec<String> {
         let host = request.get(header::HOST).and_then(|host| host.to_str().ok()?.split_once(':'));
         match host.filter(|(_, port)| self.0.len() > 1 && port.parse().is_ok_and(|port| self.0.contains(&port))) {
             Some((name @ ("127.0.0.1" | "localhost"), _)) => {

@@ -14,7 +14,7 @@ use gaggle_client::{PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, Places, stretch_pass
 const WAITING_MAX: usize = 50;
 
 /// A bounded queue of passwords to hash.
-pub(crate) struct PasswordHasher {
+pub struct PasswordHasher {
     /// The cluster's name, which is part of the salt.
     cluster: String,
     running: Arc<Semaphore>,
@@ -31,7 +31,7 @@ impl PasswordHasher {
     }
 
     /// Derives the proof that the cluster accepts for this user's password.
-    pub(crate) async fn proof(&self, principal: Principal, name: &str, password: &str) -> ApiResult<PostText> {
+    pub async fn proof(&self, principal: Principal, name: &str, password: &str) -> ApiResult<PostText> {
         let name = UserName::of_shown(name).map_err(ApiError::bad_request)?;
         let (cluster, password) = (self.cluster.clone(), password.to_owned());
         let _waiting = self.waiting.take(principal).ok_or_else(|| ApiError::rate_limited(5))?;
@@ -46,7 +46,7 @@ impl PasswordHasher {
 }
 
 /// Rejects a new password that is too short or too long.
-pub(crate) fn check_length(password: &str) -> ApiResult<()> {
+pub fn check_length(password: &str) -> ApiResult<()> {
     if password.chars().count() < PASSWORD_CHARS_MIN {
         return Err(ApiError::invalid(format!("Password is too short (minimum is {PASSWORD_CHARS_MIN} characters)")));
     }

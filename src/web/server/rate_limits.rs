@@ -35,7 +35,7 @@ const ALL_RESPONSE_PARTS_MAX: usize = 8 * RESPONSE_PARTS_MAX;
 
 /// Whom a request is counted against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Principal {
+pub enum Principal {
     Address(IpAddr),
     /// All apps of a user.
     Apps(UserId),
@@ -54,7 +54,7 @@ impl LoginMark {
 }
 
 /// The remaining allowance of every user and address.
-pub(crate) struct RateLimits {
+pub struct RateLimits {
     start: Instant,
     /// Requests per address without a valid token: a burst of 1,000, then 100 a second.
     anonymous: Mutex<Budget<IpAddr>>,
@@ -134,7 +134,7 @@ impl RateLimits {
     }
 
     /// Counts a request.
-    pub(crate) fn request(&self, principal: Principal) -> ApiResult<()> {
+    pub fn request(&self, principal: Principal) -> ApiResult<()> {
         match principal {
             Principal::Address(addr) => self.take(&self.anonymous, addr),
             Principal::Apps(_) | Principal::Browsers(_) => self.take(&self.users, principal),
@@ -148,12 +148,12 @@ impl RateLimits {
     }
 
     /// Marks work as in flight without counting it as a request.
-    pub(crate) fn in_flight(&self, principal: Principal) -> ApiResult<Place<Principal>> {
+    pub fn in_flight(&self, principal: Principal) -> ApiResult<Place<Principal>> {
         self.in_flight.take(principal).ok_or_else(|| ApiError::rate_limited(1))
     }
 
     /// Waits until a read may run. It counts as running until the permit is dropped.
-    pub(crate) async fn read_permit(&self, principal: Principal) -> Option<OwnedSemaphorePermit> {
+    pub async fn read_permit(&self, principal: Principal) -> Option<OwnedSemaphorePermit> {
         let permits = {
             let mut all = self.read_permits.lock().unwrap_or_else(PoisonError::into_inner);
             all.get(&principal).and_then(Weak::upgrade).unwrap_or_else(|| {
@@ -167,12 +167,12 @@ impl RateLimits {
     }
 
     /// Waits until a stream may deliver another item. Streams share the connection that carries all responses.
-    pub(crate) async fn item(&self, principal: Principal) {
+    pub async fn item(&self, principal: Principal) {
         self.wait_for(&self.items, principal).await;
     }
 
     /// Waits until a stream may start at a cursor.
-    pub(crate) async fn catch_up(&self, principal: Principal) {
+    pub async fn catch_up(&self, principal: Principal) {
         self.wait_for(&self.catch_ups, principal).await;
     }
 
@@ -196,7 +196,7 @@ impl RateLimits {
     }
 
     /// Counts an app registration.
-    pub(crate) fn app(&self, addr: IpAddr) -> ApiResult<()> {
+    pub fn app(&self, addr: IpAddr) -> ApiResult<()> {
         self.take(&self.apps, addr)?;
         self.take(&self.all_new, ())
     }
@@ -212,7 +212,7 @@ impl RateLimits {
     }
 
     /// Counts a check of the current password, made with the token that has this key.
-    pub(crate) fn new_password(&self, token: PublicKey) -> ApiResult<()> {
+    pub fn new_password(&self, token: PublicKey) -> ApiResult<()> {
         self.take(&self.new_passwords, token)
     }
 
@@ -227,12 +227,12 @@ impl RateLimits {
     }
 
     /// Admits a stream, which counts until the permit is dropped.
-    pub(crate) fn stream(&self, principal: Principal) -> ApiResult<Place<Principal>> {
+    pub fn stream(&self, principal: Principal) -> ApiResult<Place<Principal>> {
         take_live(&self.streams, principal)
     }
 
     /// Admits a WebSocket. After the upgrade it no longer counts as an HTTP connection.
-    pub(crate) fn socket(&self, principal: Principal) -> ApiResult<Place<Principal>> {
+    pub fn socket(&self, principal: Principal) -> ApiResult<Place<Principal>> {
         take_live(&self.sockets, principal)
     }
 }

@@ -23,10 +23,10 @@ static ENDLESS: AtomicUsize = AtomicUsize::new(0);
 
 /// Marks a response that never ends. A restart cuts it instead of waiting, and its client resumes it.
 #[derive(Debug)]
-pub(crate) struct EndlessResponse(());
+pub struct EndlessResponse(());
 
 impl EndlessResponse {
-    pub(crate) fn begin() -> Self {
+    pub fn begin() -> Self {
         ENDLESS.fetch_add(1, Ordering::Relaxed);
         Self(())
     }

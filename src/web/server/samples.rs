@@ -20,7 +20,7 @@ const PERIOD: u64 = 300;
 
 /// One measurement, or the worst values of several.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Sample {
+pub struct Sample {
     /// In seconds since 1970.
     time: u64,
     hosts_up: usize,
@@ -61,21 +61,21 @@ impl Sample {
 }
 
 /// A host's free bytes, if it has measured them.
-pub(crate) fn disk_free(health: &HostHealth) -> Option<u64> {
+pub fn disk_free(health: &HostHealth) -> Option<u64> {
     (health.disk_free > 0 || health.disk == DiskSpace::Full).then_some(health.disk_free)
 }
 
 /// The samples, the oldest first. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Samples(watch::Sender<Vec<Sample>>);
+pub struct Samples(watch::Sender<Vec<Sample>>);
 
 impl Samples {
-    pub(crate) fn get(&self) -> Vec<Sample> {
+    pub fn get(&self) -> Vec<Sample> {
         self.0.borrow().clone()
     }
 
     /// Measures until the process ends, and saves the samples once in each period.
-    pub(crate) async fn collect(self, client: Client, file: PathBuf) {
+    pub async fn collect(self, client: Client, file: PathBuf) {
         self.0.send_replace(
             serde_json::from_slice(&tokio::fs::read(&file).await.unwrap_or_default()).unwrap_or_default(),
         );

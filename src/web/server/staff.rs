@@ -11,21 +11,21 @@ use crate::error::{ApiError, ApiResult};
 use crate::server::caller::{Caller, User};
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
-pub(crate) use gaggle_client::v2::admin_model::Event;
+pub use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::{Client, Collection, Operation, Profile, Query, QueryResponse, Role, Value};
 
 /// A user with a role.
-pub(crate) struct Staff {
-    pub(crate) caller: Caller,
-    pub(crate) user: UserId,
-    pub(crate) role: Role,
+pub struct Staff {
+    pub caller: Caller,
+    pub user: UserId,
+    pub role: Role,
 }
 
 /// A moderator or an admin. Other users get 403.
-pub(crate) struct Moderator(pub(crate) Staff);
+pub struct Moderator(pub Staff);
 
 /// An admin. Other users get 403.
-pub(crate) struct Admin(pub(crate) Staff);
+pub struct Admin(pub Staff);
 
 impl FromRequestParts<Arc<Gateway>> for Moderator {
     type Rejection = ApiError;
@@ -55,28 +55,28 @@ impl Staff {
     }
 
     /// A client that acts as an operator.
-    pub(crate) fn operator(&self) -> Client {
+    pub fn operator(&self) -> Client {
         self.caller.gateway.client()
     }
 
     /// Performs a write as an operator, with an entry in the audit log. Returns whether it changed anything.
-    pub(crate) async fn act(&self, event: Event, op: Operation) -> ApiResult<bool> {
+    pub async fn act(&self, event: Event, op: Operation) -> ApiResult<bool> {
         self.act_all(vec![event], vec![op]).await
     }
 
     /// [`Self::act`] for several writes in one transaction.
-    pub(crate) async fn act_all(&self, mut events: Vec<Event>, ops: Vec<Operation>) -> ApiResult<bool> {
+    pub async fn act_all(&self, mut events: Vec<Event>, ops: Vec<Operation>) -> ApiResult<bool> {
         events.iter_mut().for_each(|event| event.by = Some(self.user));
         Ok(self.caller.client.moderate(events, ops).await?)
     }
 
     /// Whether the user may decide a case about an account. Only an admin may decide their own: a site may have no other staff.
-    pub(crate) fn may_decide_about(&self, account: UserId) -> bool {
+    pub fn may_decide_about(&self, account: UserId) -> bool {
         account != self.user || self.role == Role::Admin
     }
 
     /// Rejects an action against an account whose role is not lower, which includes the user's own.
-    pub(crate) fn check_outranks(&self, other: &Profile) -> ApiResult<()> {
+    pub fn check_outranks(&self, other: &Profile) -> ApiResult<()> {
         if other.role < Some(self.role) {
             return Ok(());
         }

@@ -45,38 +45,38 @@ const TOKENS_MAX: usize = 10_000;
 const UNHEARD_MAX: Duration = Duration::from_secs(3_600);
 
 /// Routes whose handlers can use the gateway's state.
-pub(crate) type Routes = Router<Arc<Gateway>>;
+pub type Routes = Router<Arc<Gateway>>;
 
 /// The shared state of one gateway.
-pub(crate) struct Gateway {
+pub struct Gateway {
     client: Client,
-    pub(crate) topology: Topology,
+    pub topology: Topology,
     /// The settings in effect. The process restarts in place when they change.
-    pub(crate) settings: Settings,
+    pub settings: Settings,
     /// The path of the topology file.
-    pub(crate) topology_file: PathBuf,
-    pub(crate) files: Files,
-    pub(crate) outbound: Outbound,
+    pub topology_file: PathBuf,
+    pub files: Files,
+    pub outbound: Outbound,
     /// Set if the site federates. A drill does not, because it would act in the name of the original.
-    pub(crate) federation: Option<Arc<Federation>>,
+    pub federation: Option<Arc<Federation>>,
     /// Whether it fetches the previews of links.
     pub(crate) has_link_previews: bool,
     push_key: KeyCache,
     started: Instant,
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
-    pub(crate) local_gateways: LocalGateways,
-    pub(crate) samples: Samples,
+    pub local_gateways: LocalGateways,
+    pub samples: Samples,
     /// Set only in the cluster of `gaggle up --demo`.
-    pub(crate) demo: Option<DemoFolder>,
+    pub demo: Option<DemoFolder>,
     pub(super) accounts: AccountCache,
     pub(super) statuses: StatusCache,
-    pub(crate) rate_limits: RateLimits,
+    pub rate_limits: RateLimits,
     /// Background tasks. They end with the process.
-    pub(crate) tasks: TaskTracker,
+    pub tasks: TaskTracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
-    pub(crate) passwords: PasswordHasher,
-    pub(crate) upload_slots: UploadSlots,
+    pub passwords: PasswordHasher,
+    pub upload_slots: UploadSlots,
     pub(crate) file_cache: FileCache,
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
     site: SiteCache<SitePictures>,
@@ -84,7 +84,7 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    pub(crate) fn new(
+    pub fn new(
         client: Client,
         topology: Topology,
         settings: &Settings,
@@ -130,18 +130,18 @@ impl Gateway {
     }
 
     /// The site's icon and custom emoji, up to a few seconds old.
-    pub(crate) async fn site(&self) -> Arc<SitePictures> {
+    pub async fn site(&self) -> Arc<SitePictures> {
         // Most callers never start their lookup, so it must not make their future large.
         self.site.get(async { Box::pin(self.client.site_pictures()).await }).await
     }
 
     /// The site's settings and announcements, up to a few seconds old.
-    pub(crate) async fn info(&self) -> Arc<SiteInfo> {
+    pub async fn info(&self) -> Arc<SiteInfo> {
         self.info.get(async { Box::pin(self.client.admin_query::<SiteInfo>(AdminQuery::Site)).await }).await
     }
 
     /// Drops the site's pictures and settings from the caches, after a change.
-    pub(crate) async fn forget_site(&self) {
+    pub async fn forget_site(&self) {
         self.site.expire().await;
         self.info.expire().await;
     }
@@ -152,7 +152,7 @@ impl Gateway {
     }
 
     /// The cluster's public VAPID key; empty before cluster version 7.
-    pub(crate) async fn push_key(&self) -> String {
+    pub async fn push_key(&self) -> String {
         self.push_key.public(&self.client).await
     }
 
@@ -164,18 +164,18 @@ impl Gateway {
     }
 
     /// The base URL with this host name, if it is one of ours. Some apps omit the port.
-    pub(crate) fn base_of_host(&self, host: &str) -> Option<&Arc<str>> {
+    pub fn base_of_host(&self, host: &str) -> Option<&Arc<str>> {
         let is_host = |name: &str| name.eq_ignore_ascii_case(host) || without_port(name).eq_ignore_ascii_case(host);
         self.names.iter().find(|name| name.split_once("://").is_some_and(|(_, name)| is_host(name)))
     }
 
     /// A client that acts as the gateway's process, which is an operator. Never use it to read posts.
-    pub(crate) fn client(&self) -> Client {
+    pub fn client(&self) -> Client {
         self.client.clone()
     }
 
     /// The base URL that a request was sent to. Unknown host names are rejected, to prevent DNS rebinding.
-    pub(crate) fn base(&self, headers: &HeaderMap) -> ApiResult<Arc<str>> {
+    pub fn base(&self, headers: &HeaderMap) -> ApiResult<Arc<str>> {
         // Many proxies rewrite the `Host` header.
         if self.topology.web.behind_proxy
             && let Some(url) = &self.topology.web.url
@@ -221,7 +221,7 @@ impl Gateway {
     }
 
     /// The profile of the user who owns a token.
-    pub(crate) async fn token_owner(&self, client: &Client, token: &Token) -> ApiResult<Arc<Profile>> {
+    pub async fn token_owner(&self, client: &Client, token: &Token) -> ApiResult<Arc<Profile>> {
         let key = token.key();
         let known = |tokens: &BTreeMap<PublicKey, (Instant, Arc<Profile>)>| {
             tokens.get(&key).filter(|(at, _)| at.elapsed() < TOKEN_TTL).map(|(_, user)| Arc::clone(user))
@@ -262,7 +262,7 @@ impl Gateway {
     }
 
     /// Drops a user from the caches, after a profile change or a revoked token.
-    pub(crate) fn forget(&self, name: &str) {
+    pub fn forget(&self, name: &str) {
         self.accounts.forget(name);
         self.forget_tokens(|owner| owner.name == name);
     }

@@ -34,7 +34,7 @@ const LINK_IMAGES_MAX: usize = 4;
 const LINK_IMAGE_DAILY_BYTES_MAX: u64 = 10_000_000;
 
 /// The free capacity for uploads and downloads.
-pub(crate) struct UploadSlots {
+pub struct UploadSlots {
     uploads: Arc<Places<UserId>>,
     /// The disk space that the uploads in progress may need.
     reserved: Arc<AtomicU64>,
@@ -49,7 +49,7 @@ pub(crate) struct UploadSlots {
 }
 
 /// An upload in progress. It counts until it is dropped.
-pub(crate) struct UploadPermit {
+pub struct UploadPermit {
     _place: Place<UserId>,
     reserved: Arc<AtomicU64>,
     bytes: u64,
@@ -57,7 +57,7 @@ pub(crate) struct UploadPermit {
 
 impl UploadPermit {
     /// The disk space that all uploads in progress may need, this one included.
-    pub(crate) fn all_reserved(&self) -> u64 {
+    pub fn all_reserved(&self) -> u64 {
         self.reserved.load(Ordering::Relaxed)
     }
 }
@@ -86,7 +86,7 @@ impl UploadSlots {
     }
 
     /// Admits an upload that may need so many bytes of temporary space.
-    pub(crate) fn upload(&self, user: UserId, bytes: u64) -> ApiResult<UploadPermit> {
+    pub fn upload(&self, user: UserId, bytes: u64) -> ApiResult<UploadPermit> {
         let _place = self.uploads.take(user).ok_or_else(|| ApiError::rate_limited(2))?;
         self.reserved.fetch_add(bytes, Ordering::Relaxed);
         Ok(UploadPermit { _place, reserved: Arc::clone(&self.reserved), bytes })
@@ -117,7 +117,7 @@ impl UploadSlots {
     }
 
     /// Admits the import or download of an archive, which counts until the permit is dropped.
-    pub(crate) fn archive(&self, user: UserId) -> ApiResult<Place<UserId>> {
+    pub fn archive(&self, user: UserId) -> ApiResult<Place<UserId>> {
         self.archives.take(user).ok_or_else(|| ApiError::rate_limited(60))
     }
 

@@ -4,7 +4,7 @@ mod assets;
 mod avatars;
 mod icon;
 mod manifest;
-pub(crate) mod previews;
+pub mod previews;
 mod rate_limit;
 
 use crate::server::state::Routes;

@@ -40,7 +40,7 @@ pub(super) fn routes() -> Routes {
 }
 
 /// The route that belongs to the API.
-pub(crate) fn api_routes() -> Routes {
+pub fn api_routes() -> Routes {
     Routes::new().route("/api/oembed", get(oembed))
 }
 

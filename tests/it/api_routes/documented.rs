@@ -40,7 +40,7 @@ pub(super) fn rows() -> Vec<Row> {
 #[test]
 fn every_served_route_is_listed() {
     let mut served = BTreeSet::new();
-    for row in include_str!("../../../src/web/api/table.rs").split("    Route(").skip(1) {
+    for row in include_str!("../../../src/web-api/table.rs").split("    Route(").skip(1) {
         let quoted: Vec<&str> = row.split('"').collect();
         served.extend(quoted[1].split(' ').map(|method| format!("{method} {}", quoted[3])));
     }

@@ -1,0 +1,120 @@
+//! Accounts: their profiles, posts and followers.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::get;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::common::paging::{PageParams, PageSize};
+use crate::common::posts::{is_reply, passes_media_filter, timeline_response};
+use crate::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
+use crate::migration::account_with_successor;
+use gaggle_base::id::Hashtag;
+use gaggle_client::v2::{Collection, Query, Related, Timeline};
+use gaggle_web::entities::account::account;
+use gaggle_web::entities::tag;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::federation::backfill;
+use gaggle_web::federation::site::Site;
+use gaggle_web::ids;
+use gaggle_web::params::Params;
+use gaggle_web::response::json;
+use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/accounts", get(read_several))
+        .route("/api/v1/accounts/familiar_followers", get(familiar_followers))
+        .route("/api/v1/accounts/lookup", get(lookup))
+        .route("/api/v1/accounts/{id}", get(read))
+        .route("/api/v1/accounts/{id}/statuses", get(statuses))
+        .route("/api/v1/accounts/{id}/followers", get(followers))
+        .route("/api/v1/accounts/{id}/following", get(following))
+}
+
+async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    json(&account_with_successor(&caller, &users::find(&caller, &id).await?).await?)
+}
+
+#[derive(Deserialize)]
+struct Ids {
+    #[serde(default)]
+    id: Vec<String>,
+}
+
+async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    let mut profiles = Vec::new();
+    for names in user_refs(&caller, &id)? {
+        profiles.extend(caller.client.profiles(Query::Profiles(names)).await?);
+    }
+    accounts_response(&caller, &profiles).await
+}
+
+/// For each of these accounts, its newest followers among the accounts that the user follows.
+async fn familiar_followers(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    let (page, mut found) = (PageParams::default().page(PageSize::ACCOUNTS), Vec::new());
+    let site = caller.gateway.site().await;
+    for names in user_refs(&caller, &id)? {
+        for profile in caller.client.profiles(Query::Profiles(names)).await? {
+            caller.gateway.rate_limits.request(caller.principal)?;
+            let list = Related::FamiliarFollowers(profile.name);
+            let followers = users::related(&caller, &list, &page, None).await?.unwrap_or_default();
+            let accounts: Vec<_> =
+                followers.iter().map(|(_, follower)| account(follower, &caller.base, &site)).collect();
+            found.push(json!({"id": ids::of_user(profile.user), "accounts": accounts}));
+        }
+    }
+    json(&found)
+}
+
+#[derive(Deserialize)]
+struct Lookup {
+    acct: String,
+}
+
+async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiResult {
+    let name = account_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
+    json(&account_with_successor(&caller, &caller.client.profile(Some(name)).await?).await?)
+}
+
+async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::To(user_ref(&id)?, Collection::Follow)).await
+}
+
+async fn following(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::Of(Some(user_ref(&id)?), Collection::Follow)).await
+}
+
+#[derive(Deserialize)]
+struct StatusFilter {
+    pinned: Option<bool>,
+    only_media: Option<bool>,
+    exclude_replies: Option<bool>,
+    exclude_reblogs: Option<bool>,
+    tagged: Option<String>,
+}
+
+async fn statuses(
+    caller: Caller,
+    Path(id): Path<String>,
+    uri: Uri,
+    Params((page, filter)): Params<(PageParams, StatusFilter)>,
+) -> ApiResult {
+    let name = user_ref(&id)?;
+    if let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok() && page.max_id.0.is_none()) {
+        Box::pin(backfill::profile(site, &users::find(&caller, &id).await?)).await;
+    }
+    let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
+    let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));
+    let tag = filter.tagged.as_deref().map(Hashtag::fold);
+    timeline_response(&caller, &uri, &page, &[list], |post| {
+        let is_boost = post.details.boosted_by.is_some();
+        let is_tagged = tag.as_ref().is_none_or(|tag| tag::has(post, tag));
+        is_tagged
+            && passes_media_filter(filter.only_media, post)
+            && if is_boost { !no_boosts } else { !(no_replies && is_reply(post)) }
+    })
+    .await
+}

@@ -1,0 +1,315 @@
+//! The rules for other servers: Mastodon's domain blocks and allows, and block lists in CSV.
+//!
+//! A domain has at most one rule, so it cannot be both blocked and allowed.
+
+use std::collections::BTreeMap;
+
+use axum::extract::Path;
+use axum::http::{Uri, header};
+use axum::response::IntoResponse;
+use axum::routing::{get, post};
+use data_encoding::HEXLOWER;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::common::domain;
+use crate::common::paging::{PageParams, PageSize, with_links};
+use gaggle_base::id::UserId;
+use gaggle_base::{convert, limits};
+use gaggle_client::v2::federation_model::{DomainRule, Severity};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Stored, Value, key_of, tagged};
+use gaggle_federation::discovery::parse_domain;
+use gaggle_federation::domain_list::{self, DomainBlock};
+use gaggle_web::entities::dates::time;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::ids;
+use gaggle_web::params::{Params, Verbatim};
+use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::staff::{Admin, Event, Staff};
+use gaggle_web::server::state::Routes;
+
+const PAGE: PageSize = PageSize { default: 100, max: 200 };
+/// The most rules. Every gateway holds them all in memory.
+const RULES_MAX: usize = 20_000;
+/// The most bytes of a comment. A rule with two of them fits into a record.
+const COMMENT_BYTES_MAX: usize = 1_800;
+/// The most bytes of the rules in one request to the cluster.
+const BATCH_BYTES_MAX: usize = limits::CLIENT_BODY_BYTES_MAX * 2 / 3;
+
+/// The two lists that the API makes of the rules.
+#[derive(Clone, Copy, PartialEq)]
+enum Kind {
+    Block,
+    Allow,
+}
+
+impl Kind {
+    fn of(rule: &DomainRule) -> Self {
+        if rule.severity == Severity::Allow { Self::Allow } else { Self::Block }
+    }
+
+    fn name(self) -> &'static str {
+        if self == Self::Allow { "allow" } else { "block" }
+    }
+}
+
+pub(super) fn routes() -> Routes {
+    let mut routes = Routes::new().route("/api/gaggle/admin/domain_blocks.csv", get(export).post(import));
+    for kind in [Kind::Block, Kind::Allow] {
+        let path = format!("/api/v1/admin/domain_{}s", kind.name());
+        let all = if kind == Kind::Block { post(block) } else { post(allow) };
+        let one = get(move |admin, id| show(admin, id, kind)).delete(move |admin, id| delete(admin, id, kind));
+        routes = routes
+            .route(&path, all.get(move |admin, uri, page| list(admin, uri, page, kind)))
+            .route(&format!("{path}/{{id}}"), if kind == Kind::Block { one.put(update) } else { one });
+    }
+    routes
+}
+
+/// The severities of a block in the API and in CSV.
+const SEVERITIES: [(Severity, domain_list::Severity); 3] = [
+    (Severity::Noop, domain_list::Severity::Noop),
+    (Severity::Silence, domain_list::Severity::Silence),
+    (Severity::Suspend, domain_list::Severity::Suspend),
+];
+
+fn listed_severity(rule: &DomainRule) -> Option<domain_list::Severity> {
+    SEVERITIES.into_iter().find(|(stored, _)| *stored == rule.severity).map(|(_, listed)| listed)
+}
+
+fn severity_named(name: &str) -> ApiResult<Severity> {
+    let found = SEVERITIES.into_iter().find(|(_, listed)| listed.as_str() == name);
+    found.map(|(stored, _)| stored).ok_or_else(|| ApiError::invalid("The severity must be silence, suspend or noop"))
+}
+
+/// The `Admin::DomainBlock` or `Admin::DomainAllow` entity. Blocks are not published, so none is obfuscated.
+fn entity(Stored { key, written, value: rule }: &Stored<DomainRule>) -> Json {
+    let (id, created_at) = (ids::of_user(*key), time(*written));
+    let Some(severity) = listed_severity(rule) else {
+        return json!({"id": id, "domain": rule.domain, "created_at": created_at});
+    };
+    let comment = |text: &String| (!text.is_empty()).then(|| text.clone());
+    json!({
+        "id": id,
+        "domain": rule.domain,
+        "digest": HEXLOWER.encode(ring::digest::digest(&ring::digest::SHA256, rule.domain.as_bytes()).as_ref()),
+        "created_at": created_at,
+        "severity": severity.as_str(),
+        "reject_media": rule.rejects_media,
+        "reject_reports": rule.rejects_reports,
+        "private_comment": comment(&rule.private_comment),
+        "public_comment": comment(&rule.public_comment),
+        "obfuscate": false,
+    })
+}
+
+/// All rules by their keys.
+async fn rules(staff: &Staff) -> ApiResult<BTreeMap<UserId, Stored<DomainRule>>> {
+    Ok(staff.operator().records().await?.into_iter().map(|rule| (rule.key, rule)).collect())
+}
+
+async fn find(staff: &Staff, id: &str, kind: Kind) -> ApiResult<Stored<DomainRule>> {
+    let is_wanted = |rule: &Stored<DomainRule>| ids::of_user(rule.key) == id && Kind::of(&rule.value) == kind;
+    rules(staff).await?.into_values().find(is_wanted).ok_or_else(ApiError::not_found)
+}
+
+async fn list(Admin(staff): Admin, uri: Uri, Params(params): Params<PageParams>, kind: Kind) -> ApiResult {
+    let (page, all) = (params.page(PAGE), rules(&staff).await?);
+    let dated = all.values().filter(|rule| Kind::of(&rule.value) == kind).map(|rule| (rule.written, rule));
+    let found = page.range().select(dated.collect(), |rule| Some(entity(rule)));
+    let entities: Vec<&Json> = found.iter().map(|(_, entity)| entity).collect();
+    Ok(with_links(json(&entities)?, &staff.caller, &uri, page.links(&found)))
+}
+
+async fn show(Admin(staff): Admin, Path(id): Path<String>, kind: Kind) -> ApiResult {
+    json(&entity(&find(&staff, &id, kind).await?))
+}
+
+fn new_rule(domain: String, severity: Severity) -> DomainRule {
+    let (public_comment, private_comment) = Default::default();
+    DomainRule { domain, severity, rejects_media: false, rejects_reports: false, public_comment, private_comment }
+}
+
+fn set(domain: &str, value: Value) -> Operation {
+    Operation::set(Collection::DomainRule, RecordKey::Id(key_of(domain)), value)
+}
+
+/// Makes this gateway apply a change at once. The others read it within seconds.
+async fn reload(staff: &Staff) -> ApiResult<()> {
+    if let Some(federation) = &staff.caller.gateway.federation {
+        federation.reload(&staff.operator()).await?;
+    }
+    Ok(())
+}
+
+/// Writes or deletes a rule, with an entry such as `create_domain_block` in the audit log.
+async fn write(staff: &Staff, verb: &str, rule: &DomainRule, value: Value) -> ApiResult<()> {
+    let severity = listed_severity(rule).map(|severity| format!(" ({})", severity.as_str())).unwrap_or_default();
+    let event = Event::new(&format!("{verb}_domain_{}", Kind::of(rule).name()));
+    staff.act(event.detail(format!("{}{severity}", rule.domain)), set(&rule.domain, value)).await?;
+    reload(staff).await
+}
+
+/// Stores a rule, and responds with it.
+async fn save(staff: &Staff, verb: &str, rule: &DomainRule) -> ApiResult {
+    write(staff, verb, rule, Value::of(rule)).await?;
+    json(&entity(&find(staff, &ids::of_user(key_of(&rule.domain)), Kind::of(rule)).await?))
+}
+
+fn check_count(count: usize) -> ApiResult<()> {
+    let error = || ApiError::invalid(format!("A site can have at most {RULES_MAX} rules for domains"));
+    (count <= RULES_MAX).then_some(()).ok_or_else(error)
+}
+
+#[derive(Deserialize)]
+struct DomainParams {
+    domain: String,
+}
+
+impl DomainParams {
+    fn domain(&self, staff: &Staff) -> ApiResult<String> {
+        let invalid = || ApiError::invalid("The domain must be a name such as example.org, without https:// or a path");
+        let domain = parse_domain(self.domain.trim()).ok_or_else(invalid)?;
+        if domain::is_own(&staff.caller.gateway, &domain) {
+            return Err(ApiError::invalid(format!("{domain} is this site's own domain")));
+        }
+        Ok(domain)
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct BlockParams {
+    severity: Option<String>,
+    reject_media: Option<bool>,
+    reject_reports: Option<bool>,
+    private_comment: Verbatim,
+    public_comment: Verbatim,
+}
+
+impl BlockParams {
+    /// The rule with the changes that the request names.
+    fn apply(self, before: DomainRule) -> ApiResult<DomainRule> {
+        let comment = |Verbatim(text), before| match text.map(|text| convert::plain(&text).trim().to_owned()) {
+            Some(text) if text.len() > COMMENT_BYTES_MAX => {
+                Err(ApiError::invalid(format!("A comment can have at most {COMMENT_BYTES_MAX} bytes")))
+            }
+            text => Ok(text.unwrap_or(before)),
+        };
+        Ok(DomainRule {
+            domain: before.domain,
+            severity: self.severity.as_deref().map_or(Ok(before.severity), severity_named)?,
+            rejects_media: self.reject_media.unwrap_or(before.rejects_media),
+            rejects_reports: self.reject_reports.unwrap_or(before.rejects_reports),
+            public_comment: comment(self.public_comment, before.public_comment)?,
+            private_comment: comment(self.private_comment, before.private_comment)?,
+        })
+    }
+}
+
+/// Adds a rule. A retry finds the same one.
+async fn create(staff: &Staff, rule: DomainRule) -> ApiResult {
+    let all = rules(staff).await?;
+    match all.get(&key_of(&rule.domain)) {
+        Some(known) if known.value == rule => json(&entity(known)),
+        Some(known) => {
+            let kind = Kind::of(&known.value).name();
+            Err(ApiError::invalid(format!("{} is already {kind}ed. Change or delete that rule first", rule.domain)))
+        }
+        None => {
+            check_count(all.len() + 1)?;
+            save(staff, "create", &rule).await
+        }
+    }
+}
+
+async fn block(Admin(staff): Admin, Params((domain, params)): Params<(DomainParams, BlockParams)>) -> ApiResult {
+    create(&staff, params.apply(new_rule(domain.domain(&staff)?, Severity::Silence))?).await
+}
+
+async fn allow(Admin(staff): Admin, Params(domain): Params<DomainParams>) -> ApiResult {
+    create(&staff, new_rule(domain.domain(&staff)?, Severity::Allow)).await
+}
+
+async fn update(Admin(staff): Admin, Path(id): Path<String>, Params(params): Params<BlockParams>) -> ApiResult {
+    let known = find(&staff, &id, Kind::Block).await?;
+    let rule = params.apply(known.value.clone())?;
+    if rule == known.value { json(&entity(&known)) } else { save(&staff, "update", &rule).await }
+}
+
+async fn delete(Admin(staff): Admin, Path(id): Path<String>, kind: Kind) -> ApiResult {
+    write(&staff, "delete", &find(&staff, &id, kind).await?.value, Value::Off).await?;
+    Ok(empty_object())
+}
+
+async fn export(Admin(staff): Admin) -> ApiResult {
+    let row = |Stored { value: rule, .. }: Stored<DomainRule>| {
+        Some(DomainBlock {
+            severity: listed_severity(&rule)?,
+            domain: rule.domain,
+            reject_media: rule.rejects_media,
+            reject_reports: rule.rejects_reports,
+            public_comment: rule.public_comment,
+            obfuscate: false,
+        })
+    };
+    let mut rows: Vec<DomainBlock> = rules(&staff).await?.into_values().filter_map(row).collect();
+    rows.sort_by(|a, b| a.domain.cmp(&b.domain));
+    let headers = [
+        (header::CONTENT_TYPE, "text/csv; charset=utf-8"),
+        (header::CONTENT_DISPOSITION, "attachment; filename=\"domain_blocks.csv\""),
+    ];
+    Ok((headers, domain_list::write(&rows)).into_response())
+}
+
+#[derive(Deserialize)]
+struct ImportParams {
+    csv: String,
+}
+
+/// Adds and changes blocks, and lifts none. It skips unusable rows, the site's own domain, and allowed domains.
+async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> ApiResult {
+    let (list, known) = (domain_list::parse(params.csv.as_bytes()), rules(&staff).await?);
+    // Of several rows for a domain, the last one counts.
+    let rows: BTreeMap<UserId, DomainBlock> = list.blocks.into_iter().map(|row| (key_of(&row.domain), row)).collect();
+    let (mut changes, mut added, mut skipped) = (Vec::new(), 0, list.skipped.len());
+    for (key, mut row) in rows {
+        let before = known.get(&key).map(|known| &known.value);
+        if before.map(Kind::of) == Some(Kind::Allow) || domain::is_own(&staff.caller.gateway, &row.domain) {
+            skipped += 1;
+            continue;
+        }
+        row.public_comment.truncate(row.public_comment.floor_char_boundary(COMMENT_BYTES_MAX));
+        let rule = DomainRule {
+            domain: row.domain,
+            severity: severity_named(row.severity.as_str())?,
+            rejects_media: row.reject_media,
+            rejects_reports: row.reject_reports,
+            public_comment: row.public_comment,
+            private_comment: before.map(|before| before.private_comment.clone()).unwrap_or_default(),
+        };
+        added += usize::from(before.is_none());
+        changes.extend((before != Some(&rule)).then_some(rule));
+    }
+    check_count(known.len() + added)?;
+    write_batches(&staff, &changes).await?;
+    reload(&staff).await?;
+    json(&json!({"added": added, "changed": changes.len() - added, "skipped": skipped}))
+}
+
+/// Stores rules in as few requests as their size allows, each with one entry in the audit log.
+async fn write_batches(staff: &Staff, mut rules: &[DomainRule]) -> ApiResult<()> {
+    while !rules.is_empty() {
+        let mut bytes = 0;
+        let fits = |rule: &&DomainRule| {
+            bytes += tagged::encode(*rule).len();
+            bytes <= BATCH_BYTES_MAX
+        };
+        let (batch, rest) = rules.split_at(rules.iter().take(limits::COMMAND_ITEMS_MAX).take_while(fits).count());
+        let domains: Vec<&str> = batch.iter().map(|rule| rule.domain.as_str()).collect();
+        let ops = batch.iter().map(|rule| set(&rule.domain, Value::of(rule))).collect();
+        staff.act_all(vec![Event::new("import_domain_blocks").detail(domains.join(", "))], ops).await?;
+        rules = rest;
+    }
+    Ok(())
+}

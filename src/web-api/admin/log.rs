@@ -1,0 +1,25 @@
+//! The audit log.
+
+use axum::http::Uri;
+use axum::routing::get;
+
+use crate::admin::listing;
+use crate::common::paging::PageParams;
+use gaggle_client::v2::admin_model::{AdminQuery, EventView, Listing};
+use gaggle_web::entities::admin::event;
+use gaggle_web::error::ApiResult;
+use gaggle_web::params::Params;
+use gaggle_web::server::staff::Moderator;
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/api/gaggle/admin/log", get(list))
+}
+
+async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
+    let range = listing::range(&params);
+    let page: Listing<EventView> = staff.operator().admin_query(AdminQuery::Log(range)).await?;
+    let calendar = staff.operator().calendar().await?;
+    let events: Vec<_> = page.found.iter().map(|(at, view)| event(*at, calendar.date(*at), view)).collect();
+    listing::respond(&staff, &uri, (range, &page), &events)
+}

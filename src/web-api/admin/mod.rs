@@ -1,0 +1,30 @@
+//! Administration: Mastodon's admin API for accounts, reports and domains, and the web UI's own routes under `/api/gaggle/admin`.
+//!
+//! Handlers take a [`Moderator`](gaggle_web::server::staff::Moderator) or an [`Admin`](gaggle_web::server::staff::Admin),
+//! and write through [`Staff::act`](gaggle_web::server::staff::Staff::act), so that every change is in the audit log.
+
+mod accounts;
+mod config;
+mod domains;
+mod listing;
+mod log;
+mod posts;
+mod reports;
+mod roles;
+mod sanctions;
+mod site;
+
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .merge(accounts::routes())
+        .merge(config::routes())
+        .merge(domains::routes())
+        .merge(log::routes())
+        .merge(posts::routes())
+        .merge(reports::routes())
+        .merge(roles::routes())
+        .merge(sanctions::routes())
+        .merge(site::routes())
+}

@@ -1,0 +1,51 @@
+//! Removing posts, and restoring them.
+
+use axum::extract::Path;
+use axum::http::{StatusCode, Uri};
+use axum::routing::{get, put};
+
+use crate::admin::listing;
+use crate::common::paging::PageParams;
+use gaggle_client::v2::admin_model::{AdminQuery, Listing, ModeratedPost};
+use gaggle_client::v2::{Collection, Operation, PostView, Value};
+use gaggle_web::entities::status;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::params::Params;
+use gaggle_web::response::empty_object;
+use gaggle_web::server::staff::{Event, Moderator, Staff};
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/gaggle/admin/removed", get(list))
+        .route("/api/gaggle/admin/removed/{id}", put(remove).delete(restore))
+}
+
+async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
+    let range = listing::range(&params);
+    let page: Listing<PostView> = staff.operator().admin_query(AdminQuery::Removed(staff.user, range)).await?;
+    let posts: Vec<&PostView> = page.found.iter().map(|(_, post)| post).collect();
+    let accounts = listing::accounts_of(&staff, &posts).await?;
+    let statuses: Vec<_> =
+        posts.iter().filter_map(|post| status::status(post, &accounts, &staff.caller.base)).collect();
+    listing::respond(&staff, &uri, (range, &page), &statuses)
+}
+
+async fn remove(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    set(&staff, &id, Value::On).await
+}
+
+async fn restore(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    set(&staff, &id, Value::Off).await
+}
+
+async fn set(staff: &Staff, id: &str, value: Value) -> ApiResult {
+    let query = AdminQuery::Post(staff.user, listing::timestamp(id)?);
+    let ModeratedPost { post, .. } = staff.operator().admin_query(query).await?;
+    if value == Value::Off && !staff.may_decide_about(post.details.user) {
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "You cannot restore your own post. Ask an admin"));
+    }
+    let event = Event::of_removal(&value, Some(&post));
+    staff.act(event, Operation::set_post(Collection::Remove, post.post_id(), value)).await?;
+    Ok(empty_object())
+}

@@ -1,0 +1,161 @@
+//! The admin API for reports.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+use serde::Deserialize;
+
+use crate::admin::listing;
+use crate::common::paging::PageParams;
+use crate::reports::ClassificationParams;
+use gaggle_base::build;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::admin_model::{AdminQuery, Listing, ReportFilter, ReportView, Triage};
+use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value, if_upgraded};
+use gaggle_web::entities::admin::{self, Lookups};
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::ids;
+use gaggle_web::params::Params;
+use gaggle_web::response::json;
+use gaggle_web::server::staff::{Event, Moderator, Staff};
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    let mut routes = Routes::new()
+        .route("/api/v1/admin/reports", get(list))
+        .route("/api/v1/admin/reports/{id}", get(show).put(classify));
+    let steps = [
+        ("assign_to_self", Step::Assign),
+        ("reopen", Step::Reopen),
+        ("resolve", Step::Resolve),
+        ("unassign", Step::Unassign),
+    ];
+    for (name, step) in steps {
+        let handler = move |moderator: Moderator, id: Path<String>| advance(moderator, id, step);
+        routes = routes.route(&format!("/api/v1/admin/reports/{{id}}/{name}"), post(handler));
+    }
+    routes
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Filter {
+    resolved: Option<bool>,
+    /// Together with `resolved`, it selects all reports.
+    unresolved: Option<bool>,
+    account_id: Option<String>,
+    target_account_id: Option<String>,
+}
+
+async fn list(
+    Moderator(staff): Moderator,
+    uri: Uri,
+    Params((params, filter)): Params<(PageParams, Filter)>,
+) -> ApiResult {
+    // The empty name matches no account.
+    let name = |id: Option<String>| id.map(|id| ids::user_ref(&id).unwrap_or_default());
+    let is_resolved = filter.resolved == Some(true);
+    let filter = build!(ReportFilter {
+        is_resolved: (!is_resolved || filter.unresolved != Some(true)).then_some(is_resolved),
+        by: name(filter.account_id),
+        about: name(filter.target_account_id),
+        ..ReportFilter::default()
+    });
+    let range = listing::range(&params);
+    let page = read(&staff, filter, range).await?;
+    let visible = page.found.iter().filter(|(_, view)| staff.may_decide_about(view.report.account));
+    let reports = entities(&staff, &visible.cloned().collect::<Vec<_>>()).await?;
+    listing::respond(&staff, &uri, (range, &page), &reports)
+}
+
+/// One page of reports. A primary before version 9 knows no evidence.
+async fn read(staff: &Staff, filter: ReportFilter, range: TimeRange) -> ApiResult<Listing<ReportView>> {
+    let query = AdminQuery::ReportsAt(filter.clone(), range, listing::now().wall());
+    match if_upgraded(staff.operator().admin_query(query).await)? {
+        Some(page) => Ok(page),
+        None => Ok(staff.operator().admin_query(AdminQuery::Reports(filter, range)).await?),
+    }
+}
+
+async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec<serde_json::Value>> {
+    let mut posts: Vec<&PostView> = Vec::new();
+    for (_, report) in reports {
+        posts.extend(report.posts.iter().map(|found| &found.post));
+    }
+    let (accounts, gateway) = (listing::accounts_of(staff, &posts).await?, &staff.caller.gateway);
+    let (pictures, info) = (gateway.site().await, gateway.info().await);
+    let calendar = &staff.operator().calendar().await?;
+    let with = Lookups { calendar, base: &staff.caller.base, pictures: &pictures, info: &info, accounts: &accounts };
+    Ok(reports.iter().map(|(id, report)| admin::report(*id, report, &with)).collect())
+}
+
+/// The report with this id. Moderators do not see reports about themselves, which name the reporter.
+pub(super) async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, ReportView)> {
+    let Hlc(id) = listing::timestamp(id)?;
+    let (after, before) = (Some(Hlc(id.saturating_sub(1))), Some(Hlc(id.saturating_add(1))));
+    let mut page =
+        read(staff, ReportFilter::default(), build!(TimeRange { before, after, limit: 1, ..TimeRange::default() }))
+            .await?;
+    page.found.pop().filter(|(_, view)| staff.may_decide_about(view.report.account)).ok_or_else(ApiError::not_found)
+}
+
+async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let report = find(&staff, &id).await?;
+    json(&entities(&staff, &[report]).await?.pop())
+}
+
+/// The audit event and the write that store a report's triage, if it has changed.
+fn decision((id, report): (Hlc, &ReportView), action: &str, triage: &Triage) -> Option<(Event, Operation)> {
+    let event = Event::new(action).account(report.report.account).detail(ids::of_timestamp(id));
+    let op = Operation::set(Collection::ReportTriage, RecordKey::Id(report.key), Value::of(triage));
+    (*triage != report.triage).then_some((event, op))
+}
+
+/// The decision that resolves a report, unless somebody has done so.
+pub(super) fn resolution(staff: &Staff, id: Hlc, report: &ReportView) -> Option<(Event, Operation)> {
+    let resolved = report.triage.resolved.or_else(|| Some((staff.user, listing::now())));
+    decision((id, report), "resolve_report", &Triage { resolved, ..report.triage.clone() })
+}
+
+/// Stores a decision, if there is one.
+pub(super) async fn decide(staff: &Staff, decision: Option<(Event, Operation)>) -> ApiResult<()> {
+    let Some((event, op)) = decision else { return Ok(()) };
+    staff.act(event, op).await.map(drop)
+}
+
+/// A change of a report's state.
+#[derive(Clone, Copy)]
+enum Step {
+    Assign,
+    Unassign,
+    Resolve,
+    Reopen,
+}
+
+async fn advance(Moderator(staff): Moderator, Path(id): Path<String>, step: Step) -> ApiResult {
+    let (at, report) = find(&staff, &id).await?;
+    let (found, triage) = ((at, &report), report.triage.clone());
+    let change = match step {
+        Step::Assign => decision(found, "assign_report", &Triage { assigned: Some(staff.user), ..triage }),
+        Step::Unassign => decision(found, "unassign_report", &Triage { assigned: None, ..triage }),
+        Step::Reopen => decision(found, "reopen_report", &Triage { resolved: None, ..triage }),
+        Step::Resolve => resolution(&staff, at, &report),
+    };
+    decide(&staff, change).await?;
+    show(Moderator(staff), Path(id)).await
+}
+
+async fn classify(
+    Moderator(staff): Moderator,
+    Path(id): Path<String>,
+    Params(params): Params<ClassificationParams>,
+) -> ApiResult {
+    let (at, report) = find(&staff, &id).await?;
+    let before = report.triage.classification.as_ref().unwrap_or(&report.report.classification);
+    let classification = params.apply(before, &*staff.caller.gateway.info().await)?;
+    if classification != *before {
+        let triage = Triage { classification: Some(classification), ..report.triage.clone() };
+        decide(&staff, decision((at, &report), "classify_report", &triage)).await?;
+    }
+    show(Moderator(staff), Path(id)).await
+}

@@ -1,0 +1,158 @@
+//! What staff do to accounts: warn, silence, suspend and delete them.
+
+use axum::extract::Path;
+use axum::routing::{delete, post};
+use serde::Deserialize;
+
+use crate::admin::accounts::respond;
+use crate::admin::listing::find_account;
+use crate::admin::reports;
+use gaggle_base::error::Reason;
+use gaggle_base::{convert, limits};
+use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
+use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of};
+use gaggle_engine::jobs::{Job, Task};
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::params::Params;
+use gaggle_web::response::empty_object;
+use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
+use gaggle_web::server::state::Routes;
+use gaggle_web::token::secret;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/admin/accounts/{id}", delete(delete_account))
+        .route("/api/v1/admin/accounts/{id}/action", post(act))
+        .route("/api/v1/admin/accounts/{id}/unsilence", post(unsilence))
+        .route("/api/v1/admin/accounts/{id}/unsuspend", post(unsuspend))
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Action {
+    None,
+    Sensitive,
+    Disable,
+    Silence,
+    Suspend,
+}
+
+#[derive(Deserialize)]
+struct ActionParams {
+    r#type: Action,
+    report_id: Option<String>,
+    /// The reason. It goes into the audit log, and to a user who is warned or silenced.
+    text: Option<String>,
+    /// Makes the action `none` a warning. Otherwise its text is a note that only staff can read, as it is in releases.
+    warn: Option<bool>,
+}
+
+/// Acts against an account, and resolves the report that led to it.
+async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params): Params<ActionParams>) -> ApiResult {
+    let profile = find_account(&staff, &id).await?.profile;
+    let report = match &params.report_id {
+        Some(id) => Some(reports::find(&staff, id).await?),
+        None => None,
+    };
+    if report.as_ref().is_some_and(|(_, report)| report.report.account != profile.user) {
+        return Err(ApiError::invalid("The report is about another account"));
+    }
+    let reason = convert::plain(params.text.as_deref().unwrap_or_default());
+    let reason = reason.trim();
+    let (action, ops) = match params.r#type {
+        Action::None if params.warn == Some(true) => {
+            check_version(&staff).await?;
+            ("warn_account", vec![warning(&profile, Sanction::None, reason)?])
+        }
+        Action::None => ("review_account", Vec::new()),
+        Action::Silence => {
+            check_possible(&staff, &profile).await?;
+            // An account that is silenced already still gets the message.
+            let silence = profile.silenced.is_none().then(|| set(Collection::Silence, &profile, Value::On));
+            ("silence_account", silence.into_iter().chain([warning(&profile, Sanction::Silence, reason)?]).collect())
+        }
+        Action::Suspend => {
+            staff.check_outranks(&profile)?;
+            ("suspend_account", vec![set(Collection::Suspend, &profile, Value::On)])
+        }
+        Action::Sensitive | Action::Disable => {
+            return Err(ApiError::unsupported("this type of action. Use none, silence or suspend"));
+        }
+    };
+    let event = Event::new(action).account(profile.user).detail(reason);
+    let mut resolution = report.and_then(|(id, report)| reports::resolution(&staff, id, &report));
+    // An older primary takes the steps one by one, and could log a resolution that it then rejects.
+    if let Some((resolved, triage)) = resolution.clone()
+        && staff.operator().has_version_10().await?
+    {
+        match staff.act_all(vec![event.clone(), resolved], [&ops[..], &[triage]].concat()).await {
+            Ok(true) => resolution = None,
+            Err(error) if !error.is_out_of_space() => return Err(error),
+            // The account has the sanction already, or only the sanction is exempt from the quota or may use the disk reserve.
+            Ok(false) | Err(_) => _ = staff.act_all(vec![event], ops).await?,
+        }
+    } else {
+        staff.act_all(vec![event], ops).await?;
+    }
+    staff.caller.gateway.forget(&profile.name);
+    reports::decide(&staff, resolution).await?;
+    Ok(empty_object())
+}
+
+async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let mut account = find_account(&staff, &id).await?;
+    let profile = &mut account.profile;
+    if profile.silenced.take().is_some() {
+        let event = Event::new("unsilence_account").account(profile.user);
+        staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
+        staff.caller.gateway.forget(&profile.name);
+    }
+    respond(&staff, &account).await
+}
+
+async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let profile = find_account(&staff, &id).await?.profile;
+    staff.check_outranks(&profile)?;
+    let event = Event::new("unsuspend_account").account(profile.user);
+    staff.act(event, set(Collection::Suspend, &profile, Value::Off)).await?;
+    respond(&staff, &AccountView { profile, is_suspended: false }).await
+}
+
+/// Deletes a suspended account as its user would. If this request is interrupted, the job finishes it.
+async fn delete_account(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
+    let (account, operator) = (find_account(&staff, &id).await?, staff.operator());
+    let user = account.profile.user;
+    check_possible(&staff, &account.profile).await?;
+    let job = Job::new(Task::DeleteAccount(user), operator.time_in(limits::DELETION_TAKEOVER));
+    let ops = vec![
+        set(Collection::DeletionOrder, &account.profile, Value::On),
+        Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(&job)),
+    ];
+    staff.act_all(vec![Event::new("delete_account").account(user)], ops).await?;
+    operator.as_account(user).finish_deletion().await?;
+    respond(&staff, &account).await
+}
+
+/// Rejects an action against an equal or higher role, or before cluster version 10.
+async fn check_possible(staff: &Staff, profile: &Profile) -> ApiResult<()> {
+    staff.check_outranks(profile)?;
+    check_version(staff).await
+}
+
+/// Rejects an action before cluster version 10. A client sends an older primary the steps one by one, so the action
+/// would be logged before it fails.
+async fn check_version(staff: &Staff) -> ApiResult<()> {
+    let error = || ClientError::Refused(Reason::OldCluster.into()).into();
+    if staff.operator().has_version_10().await? { Ok(()) } else { Err(error()) }
+}
+
+fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {
+    Operation::set_account(collection, format!("~{}", profile.user), value)
+}
+
+/// The write that sends a warning. Earlier releases accept a text of any length, so a longer one than a post is cut.
+fn warning(profile: &Profile, sanction: Sanction, text: &str) -> ApiResult<Operation> {
+    let warning =
+        Warning { account: profile.user, sanction, text: text.chars().take(limits::POST_CHARS_MAX).collect() };
+    Ok(Operation::set(Collection::Warning, RecordKey::Id(key_of(secret()?)), Value::of(&warning)))
+}

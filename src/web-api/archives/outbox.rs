@@ -1,0 +1,196 @@
+//! The user's archive in Mastodon's format: a zip file with ActivityStreams documents and the media files.
+//!
+//! It is compressed on a blocking thread while the client downloads it, and never stored.
+
+use std::io::{self, BufWriter, Write};
+
+use axum::body::Body;
+use futures_util::stream;
+use serde_json::{Value, json};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use zip::ZipWriter;
+use zip::write::{SimpleFileOptions, StreamWriter};
+
+use super::lists::{marked, next_page, uri_of};
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_client::Place;
+use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Timeline, Visibility};
+use gaggle_web::entities::account::{Accounts, account};
+use gaggle_web::entities::attachment::{ORIGINAL, file_name};
+use gaggle_web::entities::status;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::server::caller::Caller;
+
+const CONTEXT: &str = "https://www.w3.org/ns/activitystreams";
+const PUBLIC: &str = "https://www.w3.org/ns/activitystreams#Public";
+/// The size and number of the pieces that wait for the client.
+const CHUNK_BYTES: usize = 64 << 10;
+const CHUNKS_MAX: usize = 4;
+
+/// The body of the archive. After a failure it ends with an error, so that the client does not take a part for the whole.
+pub(super) fn archive(caller: Caller, permit: Place<UserId>) -> Body {
+    let ((sender, receiver), runtime) = (mpsc::channel(CHUNKS_MAX), Handle::current());
+    tokio::task::spawn_blocking(move || {
+        let zip = ZipWriter::new_stream(BufWriter::with_capacity(CHUNK_BYTES, Pipe(sender.clone())));
+        if let Err(error) = (Archive { caller, runtime, zip, files: Vec::new() }).write() {
+            tracing::debug!(error = error.message(), "the download of an archive ended early");
+            let _ = sender.blocking_send(Err(io::Error::other(error.message().to_owned())));
+        }
+        drop(permit);
+    });
+    Body::from_stream(stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver))))
+}
+
+/// Passes bytes to the response, and blocks while the client is behind.
+struct Pipe(mpsc::Sender<io::Result<Vec<u8>>>);
+
+impl Write for Pipe {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.blocking_send(Ok(bytes.to_vec())).map(|()| bytes.len()).map_err(|_| io::ErrorKind::BrokenPipe.into())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+struct Archive {
+    caller: Caller,
+    runtime: Handle,
+    zip: ZipWriter<StreamWriter<BufWriter<Pipe>>>,
+    /// The media files that the documents refer to, with their paths.
+    files: Vec<(String, FileRef)>,
+}
+
+impl Archive {
+    fn write(mut self) -> ApiResult<()> {
+        self.outbox()?;
+        self.actor()?;
+        for (name, collection) in [("likes.json", Collection::Like), ("bookmarks.json", Collection::Bookmark)] {
+            let items = self.runtime.block_on(marked(&self.caller, collection))?;
+            self.start(name)?;
+            self.append(json!({"@context": CONTEXT, "id": name, "type": "OrderedCollection", "orderedItems": items}))?;
+        }
+        for (path, file) in std::mem::take(&mut self.files) {
+            let mut content = self.runtime.block_on(self.caller.gateway.files.open(&file))?;
+            self.start(&path)?;
+            io::copy(&mut content, &mut self.zip).map_err(ApiError::internal)?;
+        }
+        self.zip.finish().map_err(ApiError::internal)?.flush().map_err(ApiError::internal)
+    }
+
+    /// Even media is deflated: some programs cannot find the end of a stored file in a streamed archive.
+    fn start(&mut self, path: &str) -> ApiResult<()> {
+        let options = SimpleFileOptions::default().compression_method(zip::CompressionMethod::Deflated);
+        self.zip.start_file(path, options.compression_level(Some(1))).map_err(ApiError::internal)
+    }
+
+    fn append(&mut self, text: impl ToString) -> ApiResult<()> {
+        self.zip.write_all(text.to_string().as_bytes()).map_err(ApiError::internal)
+    }
+
+    fn outbox(&mut self) -> ApiResult<()> {
+        self.start("outbox.json")?;
+        self.append(format!(
+            r#"{{"@context":"{CONTEXT}","id":"outbox.json","type":"OrderedCollection","orderedItems":["#
+        ))?;
+        let (own, mut after, mut count) = (Timeline::By(format!("~{}", self.caller.me()?.user)), Hlc::ZERO, 0_u64);
+        while let Some(page) = self.runtime.block_on(next_page(&self.caller, own.clone(), &mut after))? {
+            let accounts = self.runtime.block_on(self.caller.accounts(status::names(&page)))?;
+            for post in &page {
+                let activity = activity(post, &accounts, &self.caller.base)?;
+                self.append(format!("{}\n{activity}", if count == 0 { "" } else { "," }))?;
+                self.files.extend(post.attachments().iter().filter_map(|attachment| media_file(&attachment.files)));
+                count += 1;
+            }
+        }
+        self.append(format!("\n],\"totalItems\":{count}}}"))
+    }
+
+    fn actor(&mut self) -> ApiResult<()> {
+        let (me, base) = (self.runtime.block_on(self.caller.client.profile(None))?, &self.caller.base);
+        let entity = account(&me, base, &self.runtime.block_on(self.caller.gateway.site()));
+        let id = format!("{base}/@~{}", me.user);
+        let field = |field: &Value| json!({"type": "PropertyValue", "name": field["name"], "value": field["value"]});
+        let fields: Vec<Value> = entity["fields"].as_array().into_iter().flatten().map(field).collect();
+        let mut actor = json!({
+            "@context": CONTEXT, "id": id, "type": "Person", "preferredUsername": entity["username"],
+            "name": entity["display_name"], "summary": entity["note"], "url": entity["url"],
+            "published": entity["created_at"], "manuallyApprovesFollowers": me.locked, "attachment": fields,
+            "followers": format!("{id}/followers"), "following": format!("{id}/following"),
+            "discoverable": entity["discoverable"], "indexable": entity["indexable"],
+            "outbox": "outbox.json", "likes": "likes.json", "bookmarks": "bookmarks.json",
+        });
+        for (key, stem, files) in [("icon", "avatar", me.avatar), ("image", "header", me.header)] {
+            if let Some(file) = files.and_then(|files| files.original) {
+                let path = file_name(stem, &file);
+                actor[key] = json!({"type": "Image", "mediaType": file.content_type, "url": path});
+                self.files.push((path, file));
+            }
+        }
+        self.start("actor.json")?;
+        self.append(actor)
+    }
+}
+
+/// The path of an attachment in the archive, and its file.
+fn media_file(files: &MediaFiles) -> Option<(String, FileRef)> {
+    let file = files.original.clone()?;
+    Some((format!("media_attachments/files/{}/{}", files.id, file_name(ORIGINAL, &file)), file))
+}
+
+fn document(attachment: &Attachment) -> Option<Value> {
+    let ((path, file), (width, height)) = (media_file(&attachment.files)?, attachment.size.unzip());
+    Some(json!({
+        "type": "Document", "mediaType": file.content_type, "url": format!("/{path}"), "name": attachment.description,
+        "blurhash": attachment.blurhash, "width": width, "height": height,
+        "focalPoint": attachment.focus.map(|(x, y)| [x, y].map(|hundredths| f64::from(hundredths) / 100.0)),
+    }))
+}
+
+/// The activity that created a post.
+fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value> {
+    let entity = status::original(post, accounts, base).ok_or_else(ApiError::not_found)?;
+    let entity = serde_json::to_value(entity).map_err(ApiError::internal)?;
+    let items = |list: &Value| list.as_array().cloned().unwrap_or_default().into_iter();
+    let actor = format!("{base}/@~{}", post.details.user);
+    let (everybody, followers) = (json!(PUBLIC), json!(format!("{actor}/followers")));
+    let mentioned = items(&entity["mentions"]).map(|mention| mention["url"].clone());
+    let (to, cc): (Vec<Value>, Vec<Value>) = match post.visibility() {
+        Visibility::Public => (vec![everybody], [followers].into_iter().chain(mentioned).collect()),
+        Visibility::Unlisted => (vec![followers], [everybody].into_iter().chain(mentioned).collect()),
+        Visibility::Private => (vec![followers], mentioned.collect()),
+        Visibility::Direct | _ => (mentioned.collect(), Vec::new()),
+    };
+    let tag = |kind: &str, sign: char, name: &Value, url: &Value| json!({"type": kind, "href": url, "name": format!("{sign}{}", name.as_str().unwrap_or_default())});
+    let mentions = items(&entity["mentions"]).map(|one| tag("Mention", '@', &one["acct"], &one["url"]));
+    let tags = mentions.chain(items(&entity["tags"]).map(|one| tag("Hashtag", '#', &one["name"], &one["url"])));
+    let uri = uri_of(&post.post_id(), base);
+    let mut note = json!({
+        "id": uri, "type": "Note", "summary": post.warning(), "published": entity["created_at"],
+        "inReplyTo": post.details.reply_to.as_ref().map(|parent| uri_of(parent, base)),
+        "url": entity["url"], "attributedTo": actor, "to": to, "cc": cc, "sensitive": entity["sensitive"],
+        "content": entity["content"], "tag": tags.collect::<Vec<_>>(),
+        "attachment": post.attachments().iter().filter_map(document).collect::<Vec<_>>(),
+    });
+    if let Some(language) = entity["language"].as_str() {
+        note["contentMap"][language] = entity["content"].clone();
+    }
+    if let Some(quoted) = entity["quote"]["quoted_status"]["uri"].as_str() {
+        note["quote"] = quoted.into();
+    }
+    if post.details.edited.is_some() {
+        note["updated"] = entity["edited_at"].clone();
+    }
+    if let Some(options) = entity["poll"]["options"].as_array() {
+        let option = |one: &Value| json!({"type": "Note", "name": one["title"], "replies": {"type": "Collection", "totalItems": one["votes_count"]}});
+        (note["type"], note["endTime"]) = (json!("Question"), entity["poll"]["expires_at"].clone());
+        note[if entity["poll"]["multiple"] == true { "anyOf" } else { "oneOf" }] = options.iter().map(option).collect();
+    }
+    Ok(json!({
+        "id": format!("{uri}/activity"), "type": "Create", "actor": actor, "published": entity["created_at"],
+        "to": to, "cc": cc, "object": note,
+    }))
+}

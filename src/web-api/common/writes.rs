@@ -1,0 +1,34 @@
+//! Idempotent writes of toggles and text settings.
+
+use gaggle_base::id::PostText;
+use gaggle_base::time::Hlc;
+use gaggle_client::text::compose;
+use gaggle_client::v2::{Client, Collection, Operation, Value};
+use gaggle_client::{ClientError, ErrorCode};
+use gaggle_web::error::{ApiError, ApiResult};
+
+/// Turns something on or off. Returns the timestamp of the change, or `None` if it was already in that state.
+pub(crate) async fn toggle(client: &Client, op: Operation) -> ApiResult<Option<Hlc>> {
+    match client.write(op).await {
+        Ok(written) => Ok(Some(written.accepted.hlc)),
+        Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::AlreadyJoined | ErrorCode::NotJoined) => {
+            Ok(None)
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Sets one of the user's text settings. A blank text clears it.
+pub(crate) async fn set_text(client: &Client, collection: Collection, text: &str) -> ApiResult<()> {
+    toggle(client, text_op(collection, text)?).await.map(drop)
+}
+
+/// Validates a text setting, and returns the write that stores it.
+pub(crate) fn text_op(collection: Collection, text: &str) -> ApiResult<Operation> {
+    let value = match text.trim() {
+        "" => Value::Off,
+        _ if collection == Collection::About => Value::Text(compose(text, "", 0).map_err(ApiError::invalid)?.0),
+        _ => Value::Text(PostText::stored(text.to_owned()).map_err(ApiError::invalid)?),
+    };
+    Ok(Operation::set_own(collection, value))
+}

@@ -1,0 +1,124 @@
+//! Conversations: the user's direct messages, grouped by their participants.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{delete, get, post};
+use serde_json::json;
+
+use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::common::posts::timeline_response;
+use crate::common::writes::toggle;
+use gaggle_base::convert::to_usize;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{Conversation, Operation, Timeline};
+use gaggle_web::entities::conversation::conversation;
+use gaggle_web::entities::status::names;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::params::Params;
+use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::state::Routes;
+
+/// An unread count covers so many pages of the most recent conversations.
+const COUNTED_PAGES_MAX: usize = 25;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/gaggle/conversations/unread_count", get(unread_count))
+        .route("/api/gaggle/conversations/{id}", get(read))
+        .route("/api/gaggle/conversations/{id}/statuses", get(messages))
+        .route("/api/v1/conversations", get(list))
+        .route("/api/v1/conversations/{id}", delete(remove))
+        .route("/api/v1/conversations/{id}/read", post(mark_read))
+        .route("/api/v1/conversations/{id}/unread", post(mark_unread))
+}
+
+/// Lists conversations, the most recently active first. Pages are bounded by the ids of the last messages.
+async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
+    let (me, found) = (caller.me()?.user, read_page(&caller, &params.page(PageSize::POSTS)).await?);
+    let accounts = caller.accounts(names(found.iter().map(|one| &one.last))).await?;
+    let entities: Vec<_> = found.iter().filter_map(|one| conversation(one, me, &accounts, &caller.base)).collect();
+    let links = Links::of_timestamps(found.first().map(position), found.last().map(position));
+    Ok(with_links(json(&entities)?, &caller, &uri, links))
+}
+
+fn position(conversation: &Conversation) -> Hlc {
+    conversation.last.details.created
+}
+
+/// The conversations in a range, newest first.
+async fn read_page(caller: &Caller, page: &Page) -> ApiResult<Vec<Conversation>> {
+    let (mut found, mut before) = (Vec::new(), page.before());
+    loop {
+        let batch = caller.client.conversations(before, page.limit).await?;
+        let is_last = batch.len() < to_usize(page.limit);
+        before = batch.last().map(position);
+        found.extend(batch.into_iter().filter(|one| page.contains(position(one))));
+        // The cluster returns the newest first. A page that is read upwards keeps going, and keeps the oldest.
+        found.drain(..found.len().saturating_sub(to_usize(page.limit)));
+        if is_last || !page.is_upwards() || before.is_none_or(|before| page.is_past(before)) {
+            return Ok(found);
+        }
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
+}
+
+/// The caller's conversation with this id. Anyone else's is a 404.
+async fn find(caller: &Caller, id: &str) -> ApiResult<Conversation> {
+    let id = id.parse().map_err(|_| ApiError::not_found())?;
+    caller.client.conversation(id).await?.ok_or_else(ApiError::not_found)
+}
+
+async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    respond(&caller, &find(&caller, &id).await?).await
+}
+
+/// One page of a conversation's messages, also after it was removed from the list. Anyone else's has none.
+async fn messages(User(caller): User, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    let list = Timeline::Conversation(id.parse().map_err(|_| ApiError::not_found())?);
+    timeline_response(&caller, &uri, &page, &[list], |_| true).await
+}
+
+async fn unread_count(User(caller): User) -> ApiResult {
+    let (mut count, mut before) = (0, None);
+    for _ in 0..COUNTED_PAGES_MAX {
+        let batch = caller.client.conversations(before, PageSize::POSTS.max).await?;
+        count += batch.iter().filter(|one| one.unread).count();
+        if batch.len() < to_usize(PageSize::POSTS.max) {
+            break;
+        }
+        before = batch.last().map(position);
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
+    json(&json!({"count": count}))
+}
+
+async fn mark_read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let mut found = find(&caller, &id).await?;
+    caller.check_read_scope(&found.last)?;
+    if found.unread {
+        toggle(&caller.client, Operation::read_conversation(found.id, position(&found))).await?;
+        found.unread = false;
+    }
+    respond(&caller, &found).await
+}
+
+async fn mark_unread(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let mut found = find(&caller, &id).await?;
+    caller.check_read_scope(&found.last)?;
+    toggle(&caller.client, Operation::read_conversation(found.id, Hlc::ZERO)).await?;
+    found.unread = true;
+    respond(&caller, &found).await
+}
+
+async fn respond(caller: &Caller, found: &Conversation) -> ApiResult {
+    let accounts = caller.accounts(names([&found.last])).await?;
+    json(&conversation(found, caller.me()?.user, &accounts, &caller.base).ok_or_else(ApiError::not_found)?)
+}
+
+/// Removes a conversation from the caller's list until its next message. No message is deleted.
+async fn remove(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let found = find(&caller, &id).await?;
+    toggle(&caller.client, Operation::remove_conversation(found.id, position(&found))).await?;
+    Ok(empty_object())
+}

@@ -1,0 +1,37 @@
+//! Follow requests to a locked account.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+
+use crate::common::paging::PageParams;
+use crate::common::users::{related_response, relationship_response, relationship_with, user_ref};
+use crate::common::writes::toggle;
+use gaggle_client::v2::{FollowState, Operation, Related};
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::params::Params;
+use gaggle_web::server::caller::User;
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/follow_requests", get(list))
+        .route("/api/v1/follow_requests/{id}/authorize", post(|user, id| decide(user, id, Operation::approve_follower)))
+        .route("/api/v1/follow_requests/{id}/reject", post(|user, id| decide(user, id, Operation::RemoveFollower)))
+}
+
+async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::FollowRequests).await
+}
+
+/// Writes the decision on a pending request, and responds with the new relationship.
+async fn decide(User(caller): User, Path(id): Path<String>, decision: fn(String) -> Operation) -> ApiResult {
+    let name = user_ref(&id)?;
+    // Otherwise rejecting from a stale list would remove a follower who has been accepted since.
+    if relationship_with(&caller, &name).await?.incoming != FollowState::Requested {
+        return Err(ApiError::not_found());
+    }
+    toggle(&caller.client, decision(name.clone())).await?;
+    caller.gateway.forget(&caller.me()?.name);
+    relationship_response(&caller, &name).await
+}

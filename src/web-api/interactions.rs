@@ -1,0 +1,148 @@
+//! Interactions with a status: favourites, boosts, bookmarks and pins.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+use serde::Deserialize;
+
+use crate::common::commands::{perform, post_ref, read_scope, returned_post};
+use crate::common::paging::{Page, PageParams};
+use crate::common::posts::{at, find, scan, status_response};
+use crate::common::users::related_response;
+use crate::common::writes::toggle;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{
+    Action, Collection, Operation, PersonalQuery, PostId, PostView, RecordKey, Related, Timeline, Value, Visibility,
+};
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::params::Params;
+use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    let set = |collection: Collection, value: Value| post(move |user, id| mark(user, id, collection, value));
+    let users = |collection: Collection| get(move |caller, id, uri, page| marked_by(caller, id, uri, page, collection));
+    Routes::new()
+        .route("/api/v1/statuses/{id}/favourite", set(Collection::Like, Value::On))
+        .route("/api/v1/statuses/{id}/unfavourite", set(Collection::Like, Value::Off))
+        .route("/api/v1/statuses/{id}/reblog", post(boost))
+        .route("/api/v1/statuses/{id}/unreblog", set(Collection::Boost, Value::Off))
+        .route("/api/v1/statuses/{id}/bookmark", set(Collection::Bookmark, Value::On))
+        .route("/api/v1/statuses/{id}/unbookmark", set(Collection::Bookmark, Value::Off))
+        .route("/api/v1/statuses/{id}/mute", post(|user, id| mute_thread(user, id, Value::On)))
+        .route("/api/v1/statuses/{id}/unmute", post(|user, id| mute_thread(user, id, Value::Off)))
+        .route("/api/v1/statuses/{id}/pin", set(Collection::Pin, Value::On))
+        .route("/api/v1/statuses/{id}/unpin", set(Collection::Pin, Value::Off))
+        .route("/api/v1/statuses/{id}/favourited_by", users(Collection::Like))
+        .route("/api/v1/statuses/{id}/reblogged_by", users(Collection::Boost))
+}
+
+/// Sets or clears a mark on a post, and responds with the updated post.
+async fn mark(User(caller): User, Path(id): Path<String>, collection: Collection, value: Value) -> ApiResult {
+    let outcome = perform(&caller, Action::Mark(post_ref(&id)?, read_scope(&caller), collection, value)).await?;
+    status_response(&caller, &returned_post(&caller, outcome).await?).await
+}
+
+/// Mutes the topmost existing ancestor of a post, or unmutes all of its ancestors.
+async fn mute_thread(User(caller): User, Path(id): Path<String>, value: Value) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    caller.check_read_scope(&post)?;
+    let mut chain: Vec<PostId> = caller.client.personal(PersonalQuery::Ancestors(post.post_id())).await?;
+    let set = |id| Operation::set_post(Collection::MutedThread, id, value.clone());
+    if value == Value::Off {
+        let muted = caller.client.own_records(Collection::MutedThread).await?;
+        chain.retain(|id| muted.iter().any(|(key, ..)| matches!(key, RecordKey::Post(known) if known == id)));
+        caller.client.write_in_batches(chain.into_iter().map(set).collect()).await?;
+        return updated(&caller, &post).await;
+    }
+    if chain.is_empty() {
+        // The cluster is too old, and rejects the write.
+        chain.push(post.post_id());
+    }
+    while let Some(id) = chain.pop() {
+        match toggle(&caller.client, set(id)).await {
+            Ok(_) => break,
+            Err(error) if chain.is_empty() || !error.is_client_error() => return Err(error),
+            Err(_) => {}
+        }
+    }
+    updated(&caller, &post).await
+}
+
+async fn updated(caller: &Caller, post: &PostView) -> ApiResult {
+    status_response(caller, &at(&caller.client, post.details.created).await?.ok_or_else(ApiError::not_found)?).await
+}
+
+#[derive(Deserialize)]
+struct BoostParams {
+    visibility: Option<Visibility>,
+}
+
+/// Boosts a post, and responds with the boost.
+async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Params<BoostParams>) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    caller.check_read_scope(&post)?;
+    // A boost has the audience of its post, so it cannot honour a request for a smaller one.
+    if params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility()) {
+        return Err(ApiError::unsupported("boosts with a smaller audience than their post"));
+    }
+    let mut ops = Vec::new();
+    // The visibility comes first, so that no host shows an unlisted boost as public.
+    if !post.details.marks.contains(&Collection::Boost) && !post.visibility().is_restricted() {
+        ops.push(boost_visibility(&post, params.visibility)?);
+    }
+    let is_alone = ops.is_empty();
+    ops.push(Operation::set_post(Collection::Boost, post.post_id(), Value::On));
+    let (written, outcome) = caller.client.perform_as(caller.client.new_request_id(), Action::Write(ops), None).await?;
+    let timestamp = match written {
+        Some(written) if is_alone || outcome.unchanged.is_some() => Some(written.accepted.hlc),
+        // The acknowledgement has the timestamp of the visibility.
+        Some(_) => boosted_at(&caller, &post).await,
+        None => None,
+    };
+    let boost = match timestamp {
+        Some(timestamp) => at(&caller.client, timestamp).await,
+        None => earlier_boost(&caller, &post).await,
+    };
+    match boost {
+        Ok(Some(boost)) => status_response(&caller, &boost).await,
+        // The boost has another timestamp if a host that crashed had accepted it too.
+        Ok(None) | Err(_) => updated(&caller, &post).await,
+    }
+}
+
+/// The write that makes a boost of a post public or unlisted, if that differs from the post.
+fn boost_visibility(post: &PostView, wanted: Option<Visibility>) -> ApiResult<Operation> {
+    let value = match wanted.filter(|wanted| *wanted != post.visibility()) {
+        Some(wanted) => Value::Text(wanted.name().parse().map_err(ApiError::internal)?),
+        // An earlier boost may have left a value.
+        None => Value::Off,
+    };
+    Ok(Operation::set_post(Collection::BoostVisibility, post.post_id(), value))
+}
+
+/// The timestamp of the user's boost of a post, if the cluster can look it up.
+async fn boosted_at(caller: &Caller, post: &PostView) -> Option<Hlc> {
+    let (user, key) = (caller.me().ok()?.user, RecordKey::Post(post.post_id()));
+    Some(caller.gateway.client().dated_account_record(user, Collection::Boost, key).await.ok()??.0)
+}
+
+/// The user's existing boost of a post.
+async fn earlier_boost(caller: &Caller, post: &PostView) -> ApiResult<Option<PostView>> {
+    let me = &caller.me()?.name;
+    let is_it = |one: &PostView| one.details.boosted_by.as_ref() == Some(me) && one.post_id() == post.post_id();
+    let page = Page::between(post.details.created, Hlc(u64::MAX), 1);
+    Ok(scan(caller, &page, &[Timeline::Profile(me.clone())], is_it).await?.posts.pop())
+}
+
+/// The accounts that have favourited or boosted a post.
+async fn marked_by(
+    caller: Caller,
+    Path(id): Path<String>,
+    uri: Uri,
+    Params(page): Params<PageParams>,
+    collection: Collection,
+) -> ApiResult {
+    let post = find(&caller.client, &id).await?.post_id();
+    related_response(&caller, &uri, &page, Related::ToPost(post, collection)).await
+}

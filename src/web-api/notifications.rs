@@ -1,0 +1,60 @@
+//! Notifications, one by one (version 1 of the API).
+
+use axum::extract::Path;
+use axum::http::Uri;
+use axum::routing::{get, post};
+use serde_json::{Value, json};
+
+use crate::common::inbox::{self, Filter};
+use crate::common::paging::{PageParams, with_links};
+use crate::common::writes::set_text;
+use gaggle_client::ReadOnes;
+use gaggle_client::v2::Collection;
+use gaggle_web::entities::notification::{names, notification, ungrouped_key};
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::ids;
+use gaggle_web::params::Params;
+use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::caller::User;
+use gaggle_web::server::state::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .route("/api/v1/notifications", get(list))
+        .route("/api/v1/notifications/clear", post(clear))
+        .route("/api/v1/notifications/unread_count", get(unread_count))
+        .route("/api/v1/notifications/{id}", get(read))
+        .route("/api/v1/notifications/{id}/dismiss", post(dismiss))
+}
+
+async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
+    let (found, links) = inbox::page(&caller, &page, &filter, ungrouped_key).await?;
+    let accounts = caller.accounts(names(&found)).await?;
+    let entities: Vec<Value> = found.iter().filter_map(|one| notification(one, &accounts, &caller.base)).collect();
+    Ok(with_links(json(&entities)?, &caller, &uri, links))
+}
+
+async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let timestamp = ids::timestamp(&id).ok_or_else(ApiError::not_found)?;
+    let one = inbox::find(&caller, timestamp).await?.ok_or_else(ApiError::not_found)?;
+    let accounts = caller.accounts(names([&one])).await?;
+    json(&notification(&one, &accounts, &caller.base))
+}
+
+async fn unread_count(User(caller): User, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
+    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, ungrouped_key).await?}))
+}
+
+async fn dismiss(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let timestamp = ids::timestamp(&id).ok_or_else(ApiError::not_found)?;
+    let one = inbox::find(&caller, timestamp).await?.ok_or_else(ApiError::not_found)?;
+    inbox::dismiss(&caller, &[one]).await.map(|()| empty_object())
+}
+
+/// Hides all current notifications.
+async fn clear(User(caller): User) -> ApiResult {
+    if let Some(newest) = caller.client.notifications(ReadOnes::Included, None).await?.0.first() {
+        set_text(&caller.client, Collection::NotificationsCleared, &ids::of_timestamp(newest.timestamp.hlc)).await?;
+    }
+    Ok(empty_object())
+}

@@ -1,0 +1,104 @@
+//! Filing reports. Moderators read them through the admin API.
+
+use axum::http::HeaderMap;
+use axum::routing::post;
+use serde::Deserialize;
+
+use crate::common::{posts, users};
+use gaggle_base::{convert, limits};
+use gaggle_client::text::graphemes;
+use gaggle_client::v2::admin_model::{Category, Classification, Report, SiteInfo};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
+use gaggle_web::entities::account::account;
+use gaggle_web::entities::admin::own_report;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::params::Params;
+use gaggle_web::response::json;
+use gaggle_web::server::caller::User;
+use gaggle_web::server::state::Routes;
+use gaggle_web::token::secret;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().route("/api/v1/reports", post(create))
+}
+
+/// The parameters that classify a report.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ClassificationParams {
+    category: Option<Category>,
+    rule_ids: Vec<String>,
+}
+
+impl ClassificationParams {
+    /// The classification after these parameters. Any rule makes it a violation, and only a violation has rules.
+    pub(super) fn apply(&self, before: &Classification, info: &SiteInfo) -> ApiResult<Classification> {
+        let mut rules = Vec::new();
+        for id in self.rule_ids.iter().filter(|id| !id.is_empty()) {
+            let rule = info.rules().find(|rule| rule.id.to_string() == *id);
+            rules.push(rule.ok_or_else(|| ApiError::invalid("Rule ids does not reference valid rules"))?.id);
+        }
+        rules.sort_unstable();
+        rules.dedup();
+        Ok(match self.category {
+            _ if !rules.is_empty() => Classification { category: Category::Violation, rules },
+            Some(category) if category != before.category => Classification { category, rules },
+            Some(_) | None => before.clone(),
+        })
+    }
+}
+
+#[derive(Deserialize)]
+struct ReportParams {
+    account_id: String,
+    #[serde(default)]
+    status_ids: Vec<String>,
+    comment: Option<String>,
+    /// Whether the server of a remote account gets the report too, without the reporter's name.
+    forward: Option<bool>,
+}
+
+async fn create(
+    User(caller): User,
+    headers: HeaderMap,
+    Params((params, classification)): Params<(ReportParams, ClassificationParams)>,
+) -> ApiResult {
+    let comment = convert::plain(params.comment.as_deref().unwrap_or_default()).trim().to_owned();
+    if graphemes(&comment) > limits::REPORT_COMMENT_CHARS_MAX {
+        let max = limits::REPORT_COMMENT_CHARS_MAX;
+        return Err(ApiError::invalid(format!("A comment can have at most {max} characters")));
+    }
+    if params.status_ids.len() > limits::REPORT_POSTS_MAX {
+        return Err(ApiError::invalid(format!("A report can have at most {} posts", limits::REPORT_POSTS_MAX)));
+    }
+    let target = users::find(&caller, &params.account_id).await?;
+    let classification = classification.apply(&Classification::default(), &*caller.gateway.info().await)?;
+    let (mut report, mut created) =
+        (Report { account: target.user, posts: Vec::new(), comment, classification }, Vec::new());
+    for id in &params.status_ids {
+        let post = posts::find(&caller.client, id).await?;
+        // The report shows the post to moderators, and the token's holder may be one of them.
+        caller.check_read_scope(&post)?;
+        if !report.posts.contains(&post.post_id()) {
+            report.posts.push(post.post_id());
+            created.push(post.details.created);
+        }
+    }
+    let value = Value::of(&report);
+    if matches!(&value, Value::Typed(bytes) if bytes.len() > limits::RECORD_BYTES_MAX) {
+        return Err(ApiError::invalid("The report is too long. Shorten the comment, or attach fewer posts"));
+    }
+    let given = headers.get("idempotency-key").filter(|key| !key.is_empty());
+    let key = given.map_or_else(|| secret().map(key_of), |key| Ok(key_of(key.as_bytes())))?;
+    let id = format!("report-{key}").parse().map_err(ApiError::internal)?;
+    let is_forwarded = params.forward == Some(true) && target.remote.is_some() && caller.gateway.federation.is_some();
+    let mut ops = vec![Operation::set(Collection::Report, RecordKey::Id(key), value)];
+    ops.extend(is_forwarded.then(|| Operation::set(Collection::ForwardedReport, RecordKey::Id(key), Value::On)));
+    let (written, _) = caller.client.perform_as(id, Action::Write(ops), None).await?;
+    let written = written.ok_or_else(|| ApiError::internal("the report was not stored"))?;
+    let target = account(&target, &caller.base, &*caller.gateway.site().await);
+    let date = caller.client.recent_date(written.accepted.hlc).await;
+    let mut entity = own_report(written.accepted.hlc, date, &report, &created, &target);
+    entity["forwarded"] = is_forwarded.into();
+    json(&entity)
+}
