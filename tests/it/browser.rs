@@ -67,15 +67,8 @@ impl Page {
     fn new(driver: &Driver, name: &'static str) -> Self {
         let agent = Agent::config_builder().http_status_as_error(false).timeout_global(Some(PATIENCE)).build().into();
         let mut page = Self { agent, session: driver.address.clone(), name };
-        // What moves would slip away from under a click.
-        let options = json!({"args": [
-            "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--force-prefers-reduced-motion",
-            "--window-size=1280,800",
-            // Parts of the browser's own window, which take most of the time of its start.
-            "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,\
-             WebUIReloadButton,PreloadTopChromeWebUI"
-        ]});
-        let wanted = json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}});
+        let wanted =
+            json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": driver::BROWSER_ARGUMENTS}}}});
         let id = page.send("", &wanted)["sessionId"].as_str().unwrap().to_owned();
         page.session = format!("{}/{id}", driver.address);
         page

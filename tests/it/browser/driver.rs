@@ -14,6 +14,35 @@ use tokio::task::block_in_place;
 static CORES: LazyLock<Semaphore> =
     LazyLock::new(|| Semaphore::new(std::thread::available_parallelism().map_or(1, NonZero::get)));
 
+/// The command line of each browser.
+pub(super) const BROWSER_ARGUMENTS: &[&str] = &[
+    "--headless=new",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-dev-shm-usage",
+    "--window-size=1280,800",
+    // A moving element could escape a click.
+    "--force-prefers-reduced-motion",
+    // Without a pipe, a browser whose test fails to close it outlives its driver.
+    "--remote-debugging-pipe",
+    // The rest saves CPU time: fewer processes, no background services, and no WebUI in the browser's own window.
+    "--in-process-gpu",
+    "--enable-features=NetworkServiceInProcess2",
+    "--disable-field-trial-config",
+    "--disable-extensions",
+    "--disable-component-update",
+    "--disable-component-extensions-with-background-pages",
+    "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton,\
+     PreloadTopChromeWebUI,SpareRendererForSitePerProcess",
+];
+
+/// A folder for browsers' profiles and shared memory. It is in RAM if there is room, which containers often lack.
+fn browser_folder() -> tempfile::TempDir {
+    const RAM: &str = "/dev/shm";
+    let has_room = rustix::fs::statvfs(RAM).is_ok_and(|disk| disk.f_bavail * disk.f_frsize >= 4 << 30);
+    has_room.then(|| tempfile::tempdir_in(RAM).ok()).flatten().unwrap_or_else(|| tempfile::tempdir().unwrap())
+}
+
 /// A running chromedriver. Dropping it ends it; each browser ends with its `Page`.
 pub(super) struct Driver {
     child: Child,
@@ -28,7 +57,7 @@ impl Driver {
     pub(super) fn start() -> Option<Self> {
         // Not every test has a runtime.
         let core = block_in_place(|| Builder::new_current_thread().build().unwrap().block_on(CORES.acquire())).unwrap();
-        let (mut command, folder) = (Command::new("chromedriver"), tempfile::tempdir().unwrap());
+        let (mut command, folder) = (Command::new("chromedriver"), browser_folder());
         command.env("TMPDIR", folder.path());
         let Ok(mut child) = command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {
             skip("chromedriver is not installed");
