@@ -22,16 +22,19 @@ impl VersionVector {
     }
 
     /// The highest sequence number of `origin`; zero if the vector does not have that origin.
+    #[inline]
     pub fn get(&self, origin: Origin) -> Seq {
         self.place(origin).map_or(Seq::ZERO, |at| self.0[at].1)
     }
 
     /// The index of an origin, or else the index at which to insert it.
+    #[inline]
     fn place(&self, origin: Origin) -> Result<usize, usize> {
         self.0.binary_search_by_key(&origin, |(origin, _)| *origin)
     }
 
     /// Whether the vector includes this entry.
+    #[inline]
     pub fn holds(&self, entry: EntryId) -> bool {
         entry.seq <= self.get(entry.origin)
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
+use crate::replica::memory_key::Key;
 use crate::replica::rows::{KEY_BYTES_MAX, Rows, RowsMut, Table, Walk, key_range};
 
 /// Rows that were changed, the oldest change first; None: taken out.
@@ -11,7 +12,7 @@ pub type Changes = Vec<(Table, Vec<u8>, Option<Vec<u8>>)>;
 /// All tables.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Tables {
-    maps: [BTreeMap<Vec<u8>, Vec<u8>>; Table::ALL.len()],
+    maps: [BTreeMap<Key, Vec<u8>>; Table::ALL.len()],
     /// The total length of all keys and values.
     bytes: u64,
 }
@@ -37,8 +38,8 @@ impl Tables {
         let map = &mut self.maps[table as usize];
         let new_bytes = value.as_ref().map_or(0, size);
         let old = match value {
-            Some(value) => map.insert(key.to_vec(), value),
-            None => map.remove(key),
+            Some(value) => map.insert(Key::new(key), value),
+            None => map.remove(&Key::new(key)),
         };
         self.bytes = self.bytes + new_bytes - old.as_ref().map_or(0, size);
         old
@@ -52,9 +53,9 @@ impl Tables {
         from: &'a [u8],
         to: &'a [u8],
     ) -> impl DoubleEndedIterator<Item = (&'a [u8], &'a [u8])> {
-        let range = key_range(from, to).into_iter();
-        let rows = range.flat_map(move |range| self.maps[table as usize].range::<[u8], _>(range));
-        rows.map(|(key, value)| (key.as_slice(), value.as_slice()))
+        let range = key_range(from, to).map(|(from, to)| (from.map(Key::new), to.map(Key::new)));
+        let rows = range.into_iter().flat_map(move |range| self.maps[table as usize].range(range));
+        rows.map(|(key, value)| (key.bytes(), value.as_slice()))
     }
 }
 
@@ -64,20 +65,22 @@ impl Rows for Tables {
     }
 
     fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
-        self.maps[table as usize].get(key).cloned()
+        self.maps[table as usize].get(&Key::new(key)).cloned()
     }
 
     fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
         // Most walks visit one row or none, so searching for their end would double their cost.
-        let rows = self.maps[table as usize].range::<[u8], _>((Bound::Included(from), Bound::Unbounded));
-        let mut rows = rows.take_while(|(key, _)| to.is_empty() || key.as_slice() < to);
-        let _ = rows.find(|(key, value)| visit(key, value) == Walk::Stop);
+        let rows = self.maps[table as usize].range(Key::new(from)..);
+        let mut rows = rows.take_while(|(key, _)| to.is_empty() || key.bytes() < to);
+        let _ = rows.find(|(key, value)| visit(key.bytes(), value) == Walk::Stop);
     }
 
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
-        let end = if to.is_empty() { Bound::Unbounded } else { Bound::Excluded(to) };
-        let rows = self.maps[table as usize].range::<[u8], _>((Bound::Unbounded, end)).rev();
-        let _ = rows.take_while(|(key, _)| key.as_slice() >= from).find(|(key, value)| visit(key, value) == Walk::Stop);
+        let end = if to.is_empty() { Bound::Unbounded } else { Bound::Excluded(Key::new(to)) };
+        let rows = self.maps[table as usize].range((Bound::Unbounded, end)).rev();
+        let _ = rows
+            .take_while(|(key, _)| key.bytes() >= from)
+            .find(|(key, value)| visit(key.bytes(), value) == Walk::Stop);
     }
 }
 

@@ -18,6 +18,7 @@ pub mod keys;
 pub mod log;
 pub mod log_digest;
 pub(crate) mod memo;
+mod memory_key;
 pub(crate) mod memory_tables;
 pub(crate) mod merge;
 pub mod meta;
