@@ -360,9 +360,8 @@ impl World {
     }
 
     fn finish(&mut self, host: usize) {
-        let Some(running) = self.disks[host].running.take() else { return };
-        let (proc, life) = (running.proc, running.life);
-        let input = running.input.clone();
+        let Some(mut running) = self.disks[host].running.take() else { return };
+        let (proc, life, input) = (running.proc, running.life, running.input.take());
         self.make_durable(host, running);
         self.procs[proc].writing = false;
         if let Some(input) = input {

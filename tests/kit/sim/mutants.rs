@@ -366,14 +366,11 @@ impl<R: Deref<Target: Rows>> Rows for MutatedRows<R> {
         if self.mutant == Some(Mutant::ForgetsTheTrim) && table == Table::Meta && key == b"trim" {
             return None;
         }
-        if table == Table::Requests
+        if let Some(mutant @ (Mutant::ForgetsTheDelete | Mutant::EditUndoesDelete)) = self.mutant
+            && table == Table::Requests
             && let Some(row) = deleted(&value)
         {
-            match self.mutant {
-                Some(Mutant::ForgetsTheDelete) => return None,
-                Some(Mutant::EditUndoesDelete) => return Some(undeleted(row)),
-                Some(_) | None => {}
-            }
+            return (mutant == Mutant::EditUndoesDelete).then(|| undeleted(row));
         }
         // The value names the hosts of the entries that carry the id.
         let knows = || {
