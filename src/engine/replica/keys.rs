@@ -64,12 +64,16 @@ pub fn timestamp_of(hlc: Hlc) -> [u8; 8] {
 
 /// A request of a user.
 pub(crate) fn request(user: UserId, request: &RequestId) -> Vec<u8> {
-    [request.as_str().as_bytes(), &[0], &user.0].concat()
+    request_key(request, &user.0)
 }
 
 /// The beginning of the keys of all requests with this id, whoever asked.
 pub(crate) fn all_requests(request: &RequestId) -> Vec<u8> {
-    [request.as_str().as_bytes(), &[0]].concat()
+    request_key(request, &[])
+}
+
+fn request_key(request: &RequestId, user: &[u8]) -> Vec<u8> {
+    [request.as_str().as_bytes(), &[0], user].concat()
 }
 
 /// The smallest key above this one.

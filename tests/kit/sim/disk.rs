@@ -108,12 +108,8 @@ impl Disk {
 
     /// Shows the changes of a transaction to readers.
     fn apply(&mut self, changes: Changes) {
-        let apply = |(table, key, value): (Table, Vec<u8>, _)| {
-            self.tables.replace(table, &key, value);
-            (table, key)
-        };
-        let keys = changes.into_iter().map(apply).collect();
-        self.journal.record(keys);
+        self.journal.record(changes.iter().map(|(table, key, _)| (*table, key.clone())).collect());
+        self.tables.redo(changes);
     }
 
     fn room(&self) -> StoreDisk {

@@ -153,11 +153,11 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             is_addressed(viewer, post).then_some(NotificationKind::Mention)?
         }
     } else {
-        let Toggle { record, is_last, .. } =
+        let Toggle { record, is_remote, .. } =
             Toggle::of(view, item).filter(|toggle| toggle.notifying == item.timestamp)?;
         let last = || view.record(item.user, record.collection, &record.key);
         // Only the last write of a toggle is rendered.
-        if !is_last && let Some((last, row)) = last().filter(|(last, _)| *last != item.timestamp) {
+        if is_remote && let Some((last, row)) = last().filter(|(last, _)| *last != item.timestamp) {
             post = shown(Renderer::new(view).render(&Item {
                 timestamp: last,
                 entries: row.cause.entries,
@@ -187,19 +187,18 @@ struct Toggle {
     /// The one write that may notify: the last. Of a remote account it is the one that turned the toggle on, because servers
     /// repeat an activity under a new id.
     notifying: Timestamp,
-    /// Whether that is certainly the last write.
-    is_last: bool,
+    is_remote: bool,
 }
 
 impl Toggle {
     fn of(view: View<'_>, item: &Item) -> Option<Self> {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-        let is_last = !names::is_remote(view.rows, item.user);
-        let notifying = match is_last {
-            true => view.record(item.user, record.collection, &record.key)?.0,
-            false => view.turned_on(item.user, record.collection, &record.key)?.0,
+        let is_remote = names::is_remote(view.rows, item.user);
+        let notifying = match is_remote {
+            true => view.turned_on(item.user, record.collection, &record.key)?.0,
+            false => view.record(item.user, record.collection, &record.key)?.0,
         };
-        Some(Self { record, notifying, is_last })
+        Some(Self { record, notifying, is_remote })
     }
 }
 
