@@ -9,6 +9,7 @@ use crate::context::Context;
 use crate::failure::{Failure, Kind};
 use crate::session::{Credentials, Session};
 use crate::tasks::interrupted;
+use gaggle_net::tasks::spawn_blocking;
 
 /// A command that needs a session. It is a trait object, so that the code around it is compiled once.
 type InSession<'a> = Box<dyn FnOnce(Session) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + 'a>> + 'a>;
@@ -72,7 +73,7 @@ pub(crate) async fn cancellable<T: Send + 'static>(
 ) -> Result<T, Failure> {
     let (interrupt, cancel) = (interrupted(), CancellationToken::new());
     let cancelled = cancel.clone();
-    let mut working = tokio::task::spawn_blocking(move || work(&cancelled));
+    let mut working = spawn_blocking(move || work(&cancelled));
     let joined = tokio::select! {
         joined = &mut working => joined,
         () = interrupt => {

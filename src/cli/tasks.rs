@@ -4,18 +4,17 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
 use crate::failure::Failure;
+use gaggle_net::tasks::{boxed, spawn_blocking};
 
 /// Runs something beside the verb.
 #[expect(clippy::disallowed_methods, reason = "what a verb starts ends with its runtime, when the verb is done")]
 pub(crate) fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
-    tokio::spawn(task)
+    tokio::spawn(boxed(task))
 }
 
 /// Prints on another thread. This one must go on while a reader is slow: posts under way would run out of time, and no signal be heard.
 pub(crate) async fn print_aside(print: impl FnOnce() -> Result<(), Failure> + Send + 'static) -> Result<(), Failure> {
-    tokio::task::spawn_blocking(print)
-        .await
-        .map_err(|error| Failure::failed(format!("cannot print the output: {error}")))?
+    spawn_blocking(print).await.map_err(|error| Failure::failed(format!("cannot print the output: {error}")))?
 }
 
 /// Whether this process was started to outlive its terminal, as by `nohup`. A listener would undo that.

@@ -12,7 +12,6 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use uuid::Uuid;
 
 use crate::error::ClientError;
@@ -27,6 +26,7 @@ use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::time::{Now, micros};
 use gaggle_engine::wire::client::{ClientFrame, Response, ServerFrame};
+use gaggle_net::tasks::Tracker;
 use gaggle_net::{ClientEndpoint, CloseCode, FrameSender, Identity, Link, SendError};
 
 /// Events handled between two looks at the clock and the timer.
@@ -53,7 +53,7 @@ pub(super) fn start(
     options: ClientOptions,
     shared: Arc<Shared>,
     cancel: CancellationToken,
-) -> Result<(mpsc::Sender<Command>, TaskTracker), ClientError> {
+) -> Result<(mpsc::Sender<Command>, Tracker), ClientError> {
     if options.servers.is_empty() {
         return Err(ClientError::Invalid("no server is configured".into()));
     }
@@ -76,7 +76,7 @@ pub(super) fn start(
     });
     let (commands, commanded) = mpsc::channel(limits::CLIENT_REQUESTS_MAX);
     let (events, happened) = mpsc::channel(limits::INPUTS_WAITING_MAX);
-    let tracker = TaskTracker::new();
+    let tracker = Tracker::new();
     let driver = Driver {
         session,
         shared,
@@ -126,7 +126,7 @@ struct Driver {
     shared: Arc<Shared>,
     start: Instant,
     cancel: CancellationToken,
-    tracker: TaskTracker,
+    tracker: Tracker,
     events: mpsc::Sender<Event>,
     endpoint: ClientEndpoint,
     identity: Option<Identity>,

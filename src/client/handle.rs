@@ -8,7 +8,6 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tokio_util::task::TaskTracker;
 
 use crate::driver;
 use crate::error::ClientError;
@@ -21,6 +20,7 @@ use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_engine::wire::client::{RequestBody, Response};
+use gaggle_net::tasks::Tracker;
 
 /// The limit of concurrent calls; further ones wait. It is below a server's limit per connection, so that the session's own
 /// requests (probes, assignments, retried writes) always fit.
@@ -52,7 +52,7 @@ pub(super) struct Handle {
     timeout: Duration,
     pub(super) cancel: CancellationToken,
     _stop: DropGuard,
-    tasks: TaskTracker,
+    tasks: Tracker,
 }
 
 impl Client {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use crate::messages::{Event, FeedBatch};
 use crate::multiplex::{Inbox, Inboxes};
@@ -15,6 +14,7 @@ use crate::session::{ConnId, FeedKey, Input, StreamId, Trouble, TroubleKind};
 use gaggle_base::id::PublicKey;
 use gaggle_base::limits;
 use gaggle_engine::wire::client::{ClientFrame, FeedFrame, ServerFrame};
+use gaggle_net::tasks::Tracker;
 use gaggle_net::{
     ClientEndpoint, CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Identity, Link, ReadError,
 };
@@ -45,7 +45,7 @@ pub(super) struct Dialing {
 pub(super) struct Connection;
 
 impl Connection {
-    pub(super) async fn run(dialing: Dialing, tracker: TaskTracker) {
+    pub(super) async fn run(dialing: Dialing, tracker: Tracker) {
         let Dialing { conn, addr, key, identity, endpoint, events } = dialing;
         let link = match endpoint.dial_queued(addr, key, identity.as_ref()).await {
             Ok(link) => link,

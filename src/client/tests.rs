@@ -8,7 +8,6 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::*;
 use gaggle_base::id::{EntryId, Epoch, Origin, Seq, UserId};
@@ -20,6 +19,7 @@ use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::client::{
     AssignedHost, AssignedProcess, Assignment, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame,
 };
+use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, NodeEndpoint};
 
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -122,7 +122,7 @@ struct Server {
 }
 
 impl Server {
-    fn start(name: &str, world: &Arc<World>, tasks: &TaskTracker) -> Self {
+    fn start(name: &str, world: &Arc<World>, tasks: &Tracker) -> Self {
         let local = SocketAddr::from(([127, 0, 0, 1], 0));
         let endpoint = NodeEndpoint::bind(local, Identity::generate().unwrap()).unwrap();
         let id = name.parse().unwrap();
@@ -151,7 +151,7 @@ impl Server {
 }
 
 /// Serves each stream of a connection, as what its first frame makes it.
-async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: TaskTracker) {
+async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
     let mut streams = JoinSet::new();
     while let Ok((send, receive)) = link.accept_bi().await {
         let (frames, writer) = FrameWriter::new(send, 4_096);
@@ -220,7 +220,7 @@ fn options(servers: &[&Server]) -> ClientOptions {
 
 #[tokio::test]
 async fn a_client_writes_and_reads_in_as_many_answers_as_it_takes() {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     world.posts.store(1_234, Ordering::Relaxed);
@@ -248,7 +248,7 @@ async fn a_client_writes_and_reads_in_as_many_answers_as_it_takes() {
 
 #[tokio::test]
 async fn a_long_list_may_take_longer_than_an_answer() {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     world.posts.store(50, Ordering::Relaxed);
@@ -264,7 +264,7 @@ async fn next_seq(feed: &mut Feed) -> Seq {
 
 /// Writes under load, and a feed, over a change of the server; `fail` is how the first one goes.
 async fn fail_over(standby: Standby, fail: fn(&Server)) {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let first = Server::start("A", &world, &tasks);
     let second = Server::start("B", &world, &tasks);
     assign(&world, &first, &[&first, &second], 1);
@@ -312,7 +312,7 @@ async fn a_server_that_hangs_is_replaced_and_nothing_is_lost() {
 #[tokio::test]
 async fn feeds_that_nobody_reads_are_not_in_the_way_of_others() {
     const POSTS: u64 = 300;
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     world.posts.store(POSTS, Ordering::Relaxed);
@@ -333,7 +333,7 @@ async fn feeds_that_nobody_reads_are_not_in_the_way_of_others() {
 /// Whoever asks a door and hangs up has given up a call. While nobody serves, that may be thousands.
 #[tokio::test]
 async fn calls_that_were_given_up_are_not_in_the_way_of_others() {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let (first, second) = (Server::start("A", &world, &tasks), Server::start("B", &world, &tasks));
     assign(&world, &first, &[&first, &second], 1);
     let client = Client::connect(options(&[&first, &second]).timeout(PATIENCE * 2)).await.unwrap();
@@ -353,7 +353,7 @@ async fn calls_that_were_given_up_are_not_in_the_way_of_others() {
 
 #[tokio::test]
 async fn a_feed_goes_on_when_all_keys_were_replaced() {
-    let (world, tasks, folder) = (Arc::new(World::default()), TaskTracker::new(), tempfile::tempdir().unwrap());
+    let (world, tasks, folder) = (Arc::new(World::default()), Tracker::new(), tempfile::tempdir().unwrap());
     let (first, second) = (Server::start("A", &world, &tasks), Server::start("B", &world, &tasks));
     let process = |server: &Server| {
         format!("[[host.process]]\nid = \"{}\"\nrole = \"worker\"\naddr = \"{}\"\n", server.id, server.addr.addr)
@@ -380,7 +380,7 @@ async fn a_feed_goes_on_when_all_keys_were_replaced() {
 
 #[tokio::test]
 async fn a_client_whose_clock_is_behind_goes_by_that_of_the_host() {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     let client = Client::connect(options(&[&server])).await.unwrap();
@@ -400,7 +400,7 @@ async fn a_client_whose_clock_is_behind_goes_by_that_of_the_host() {
 /// The server died before it answered, and to its successor the key is nobody's.
 #[tokio::test]
 async fn whoever_revokes_the_own_key_need_not_see_the_first_answer() {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     let client = Client::connect(options(&[&server])).await.unwrap();
@@ -410,7 +410,7 @@ async fn whoever_revokes_the_own_key_need_not_see_the_first_answer() {
 
 #[tokio::test]
 async fn nobody_there_is_said_in_time() {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     let options = options(&[&server]).timeout(Duration::from_millis(300));
     server.end();
@@ -420,7 +420,7 @@ async fn nobody_there_is_said_in_time() {
 
 #[tokio::test]
 async fn a_thief_at_a_processs_address_is_named() {
-    let (world, tasks) = (Arc::new(World::default()), TaskTracker::new());
+    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     let key = Identity::generate().unwrap().public_key();
     let options = ClientOptions::new([ServerAddr { key, ..server.addr }]).timeout(Duration::from_millis(500));

@@ -27,6 +27,8 @@ mod receive_first;
 mod resolve;
 mod severable;
 mod socket;
+#[doc(hidden)]
+pub mod tasks;
 #[cfg(test)]
 mod tests;
 mod tls;

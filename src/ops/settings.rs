@@ -3,8 +3,6 @@
 use std::io;
 use std::time::Duration;
 
-use tokio::task::spawn_blocking;
-
 use crate::backups::{self, Destination, Encryption};
 use crate::clock::now;
 use crate::error::Error;
@@ -15,6 +13,7 @@ use gaggle_base::limits::DISK_RESERVE;
 use gaggle_base::topology::shared::{Change, Key, Layers, Resolved, Setting, SettingError};
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClusterHealth, ErrorCode, Life};
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_node::files::{Storage, disk};
 use gaggle_node::runtime::{HostPlace, count_expiring, hosts_here, store_bytes};
 use gaggle_node::settings::{Loss, REVISION_GAUGE, local, records};

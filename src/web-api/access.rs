@@ -3,7 +3,6 @@
 
 use axum::extract::Path;
 use axum::http::StatusCode;
-use axum::routing::{delete, get, post};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -18,6 +17,7 @@ use gaggle_web::params::{Params, required};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::Caller;
 use gaggle_web::server::passwords::check_length;
+use gaggle_web::server::routing::{delete, get, post};
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::Token;
 

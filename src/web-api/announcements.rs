@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
 use axum::middleware::map_response;
-use axum::routing::{get, post, put};
 
 use crate::common::writes::toggle;
 use gaggle_base::limits;
@@ -17,6 +16,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::response::{empty_if_denied, empty_list, empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post, put};
 use gaggle_web::server::state::Routes;
 
 /// The most bytes of a Unicode emoji. The longest sequences have 35.

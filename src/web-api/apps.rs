@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -14,6 +13,7 @@ use gaggle_web::response::json;
 use gaggle_web::scopes::Scopes;
 use gaggle_web::server::app_tokens::AppToken;
 use gaggle_web::server::caller::{Caller, Visitor};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::{Token, app_of_secret};
 

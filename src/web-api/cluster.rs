@@ -1,8 +1,6 @@
 //! The status of the cluster, for the web UI.
 
-use axum::routing::get;
 use serde_json::{Value, json};
-use tokio::task::spawn_blocking;
 
 use crate::demo;
 use gaggle_base::time::{DAY, micros};
@@ -10,10 +8,12 @@ use gaggle_client::v2::Role;
 use gaggle_client::{HostStatus, ProcessStatus};
 use gaggle_engine::jobs::{Incident, Stage};
 use gaggle_engine::wire::events::{EventKind, Recorded};
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::response::json;
 use gaggle_web::server::caller::{User, Visitor};
+use gaggle_web::server::routing::get;
 use gaggle_web::server::samples::disk_free;
 use gaggle_web::server::staff::Admin;
 use gaggle_web::server::state::Routes;

@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{delete, get, post};
 use serde_json::json;
 
 use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
@@ -17,6 +16,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{delete, get, post};
 use gaggle_web::server::state::Routes;
 
 /// An unread count covers so many pages of the most recent conversations.

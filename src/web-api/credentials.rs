@@ -2,7 +2,6 @@
 
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{HeaderMap, StatusCode};
-use axum::routing::{delete, get, patch, post};
 use serde::Deserialize;
 
 use crate::common::writes::text_op;
@@ -24,6 +23,7 @@ use gaggle_web::scopes::Scopes;
 use gaggle_web::server::app_tokens::AppToken;
 use gaggle_web::server::browser::{cookie, is_cross_origin, is_loopback, set_cookie};
 use gaggle_web::server::caller::{Caller, User, Visitor};
+use gaggle_web::server::routing::{delete, get, patch, post};
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::Token;
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::http::HeaderMap;
-use axum::routing::post;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
@@ -15,6 +14,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::response::json;
 use gaggle_web::server::browser::is_cross_origin;
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::post;
 use gaggle_web::server::state::{Gateway, Routes};
 
 /// The limits of the command's response.

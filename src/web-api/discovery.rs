@@ -2,7 +2,6 @@
 
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use maud::Render;
 use serde::Deserialize;
 use serde_json::json;
@@ -15,6 +14,7 @@ use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::scopes;
 use gaggle_web::server::caller::{Caller, Visitor};
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

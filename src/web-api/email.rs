@@ -1,6 +1,5 @@
 //! A user's e-mail address, which receives password resets. Like the password, it is managed only by browser sessions.
 
-use axum::routing::{post, put};
 use serde::Deserialize;
 
 use crate::access::{Passwords, check_current, session_token};
@@ -12,6 +11,7 @@ use gaggle_web::oauth::mail;
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
 use gaggle_web::server::caller::Caller;
+use gaggle_web::server::routing::{post, put};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{delete, get};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -23,6 +22,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_list, empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{delete, get};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -1,7 +1,6 @@
 //! Filters with their keywords and statuses. Version 1 of the API shows each keyword as a filter of its own.
 
 use axum::extract::Path;
-use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -17,6 +16,7 @@ use gaggle_web::ids;
 use gaggle_web::params::{Params, Records, Verbatim, is_true};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

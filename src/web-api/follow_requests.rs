@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post};
 
 use crate::common::paging::PageParams;
 use crate::common::users::{related_response, relationship_response, relationship_with, user_ref};
@@ -11,6 +10,7 @@ use gaggle_client::v2::{FollowState, Operation, Related};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -1,7 +1,6 @@
 //! The server's description and capabilities, which apps use to hide unsupported features.
 
 use axum::extract::Path;
-use axum::routing::get;
 use serde_json::{Value, json};
 
 use crate::common::domain;
@@ -18,6 +17,7 @@ use gaggle_web::oauth::login::registration_notice;
 use gaggle_web::oauth::sign_ups::is_approval_required;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::Visitor;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 /// Apps detect features by the Mastodon version, so that comes first.

@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::common::commands::{perform, post_ref, read_scope, returned_post};
@@ -17,6 +16,7 @@ use gaggle_client::v2::{
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use axum::extract::Path;
-use axum::routing::{delete, get, post, put};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -25,6 +24,7 @@ use gaggle_web::oauth::{mail, sign_ups};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::Caller;
+use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::typed_code;

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::get;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -21,6 +20,7 @@ use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

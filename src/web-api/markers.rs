@@ -1,6 +1,5 @@
 //! Read markers: how far a user has read the home timeline and the notifications.
 
-use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -14,6 +13,7 @@ use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 /// Each marker's name, and the setting that stores it.

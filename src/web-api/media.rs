@@ -5,7 +5,6 @@ use std::time::Duration;
 use axum::extract::{DefaultBodyLimit, Path, Request};
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
 use futures_util::future::OptionFuture;
 
 use crate::common::attachments::Details;
@@ -18,6 +17,7 @@ use gaggle_web::media::form::{self, Received};
 use gaggle_web::media::uploads::{self, Clean};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 /// How long version 2 waits for a video before it responds, so that most bad files get their error at once.

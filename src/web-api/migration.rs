@@ -1,6 +1,5 @@
 //! Moving between accounts. The new account lists the old one as an alias, and then the old one moves its followers.
 
-use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -18,6 +17,7 @@ use gaggle_web::federation::{moves, resolve};
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 /// The most aliases of an account. Each may cost a fetch.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -22,6 +21,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim, is_true};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 const ACCEPT: RequestDecision = RequestDecision { accepted: true };

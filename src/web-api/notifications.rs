@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post};
 use serde_json::{Value, json};
 
 use crate::common::inbox::{self, Filter};
@@ -16,6 +15,7 @@ use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

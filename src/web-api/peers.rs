@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use axum::routing::get;
 use serde_json::json;
 
 use gaggle_base::topology::Readers;
@@ -13,6 +12,7 @@ use gaggle_web::error::ApiResult;
 use gaggle_web::federation::site::Site;
 use gaggle_web::response::{empty_list, json};
 use gaggle_web::server::caller::Visitor;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::staff::Admin;
 use gaggle_web::server::state::Routes;
 

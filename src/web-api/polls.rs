@@ -1,7 +1,6 @@
 //! Polls: reading them, voting, and the parameters that create and edit them.
 
 use axum::extract::Path;
-use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::common::commands::{perform, post_ref, read_scope, returned_post};
@@ -14,6 +13,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::json;
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 /// Clients recognise this error by Mastodon's wording.

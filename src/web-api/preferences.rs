@@ -1,7 +1,6 @@
 //! A user's defaults for posting and reading.
 
 use axum::http::{HeaderMap, header};
-use axum::routing::get;
 use serde_json::json;
 
 use gaggle_base::id::Language;
@@ -9,6 +8,7 @@ use gaggle_web::entities::account::{Preferences, default_visibility};
 use gaggle_web::error::ApiResult;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use axum::routing::get;
 use data_encoding::BASE64URL_NOPAD;
 use serde::Deserialize;
 use serde_json::{Map, json};
@@ -17,6 +16,7 @@ use gaggle_web::params::Params;
 use gaggle_web::push::{Keys, is_valid_subscriber};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::Token;
 

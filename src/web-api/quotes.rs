@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post, put};
 use serde::Deserialize;
 
 use crate::common::commands::post_ref;
@@ -15,6 +14,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, variant};
 use gaggle_web::response::empty_list;
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post, put};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -3,7 +3,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::common::expiry::after_seconds;
@@ -19,6 +18,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::json;
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -1,7 +1,6 @@
 //! Filing reports. Moderators read them through the admin API.
 
 use axum::http::HeaderMap;
-use axum::routing::post;
 use serde::Deserialize;
 
 use crate::common::{posts, users};
@@ -15,6 +14,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::post;
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::secret;
 

@@ -1,6 +1,5 @@
 //! Search for accounts, posts and hashtags, and the directory of accounts.
 
-use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -21,6 +20,7 @@ use gaggle_web::federation::site::{Site, unless_permanent};
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::json;
 use gaggle_web::server::caller::Caller;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 use gaggle_web::{federation, ids};
 

@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::HeaderMap;
-use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -28,6 +27,7 @@ use gaggle_web::media::uploads;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 use gaggle_web::{federation, ids};
 

@@ -1,7 +1,6 @@
 //! Accounts to follow.
 
 use axum::extract::Path;
-use axum::routing::{delete, get};
 use serde_json::json;
 
 use crate::common::paging::{PageParams, PageSize};
@@ -13,6 +12,7 @@ use gaggle_web::error::ApiResult;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{delete, get};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post};
 
 use crate::common::paging::{Links, PageParams, PageSize, with_links};
 use crate::featured;
@@ -13,6 +12,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
-use axum::routing::get;
 
 use crate::common::posts::find;
 use gaggle_base::limits;
@@ -18,6 +17,7 @@ use gaggle_web::federation::backfill;
 use gaggle_web::federation::site::Site;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::Caller;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::get;
 use serde::Deserialize;
 
 use crate::common::paging::PageParams;
@@ -17,6 +16,7 @@ use gaggle_web::federation::site::Site;
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_list;
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 /// The most hashtags in each of `any`, `all` and `none`. Each is compared with every hashtag of every post.

@@ -2,7 +2,6 @@
 
 use std::fmt::Write as _;
 
-use axum::routing::post;
 use data_encoding::BASE32_NOPAD;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use qrcode::{Color, QrCode};
@@ -18,6 +17,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::Caller;
+use gaggle_web::server::routing::post;
 use gaggle_web::server::state::Routes;
 
 /// The length of a secret that RFC 4226 recommends.

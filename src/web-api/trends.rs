@@ -2,7 +2,6 @@
 
 use axum::http::Uri;
 use axum::middleware::map_response;
-use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,6 +18,7 @@ use gaggle_web::ids;
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::{empty_if_denied, json};
 use gaggle_web::server::caller::Caller;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 /// For hashtags and links.

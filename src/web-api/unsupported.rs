@@ -2,12 +2,12 @@
 //! working. Anything that a user asks for explicitly gets an error that names the feature.
 
 use axum::extract::Path;
-use axum::routing::{get, post};
 
 use crate::common::users;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::response::{empty_list, empty_object};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 /// Lists that anyone may read. All paths here are relative to `/api/`.

@@ -11,13 +11,14 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use socket2::{Domain, Socket, Type};
-use tokio::task::{spawn_blocking, yield_now};
+use tokio::task::yield_now;
 use tokio::time::sleep;
 
 use crate::reachability::HOLDER_GAUGE;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_client::LocalStatus;
+use gaggle_net::tasks::spawn_blocking;
 
 /// The pause between rounds. A connection that is younger than this when its machine dies may not have been reported.
 const ROUND_PAUSE: Duration = Duration::from_millis(250);

@@ -50,7 +50,7 @@ enum Content<'a> {
 /// A login at the cluster's gateways. It must be [closed](Self::close).
 pub(crate) struct Uploader<'a> {
     session: &'a Session,
-    http: HttpClient<Body>,
+    http: HttpClient,
     token: String,
 }
 
@@ -173,11 +173,11 @@ pub(super) async fn federates(gateways: &[String]) -> Option<bool> {
     None
 }
 
-async fn get(http: &HttpClient<Body>, request: Builder, wait: Duration) -> Result<(StatusCode, Json), Failure> {
+async fn get(http: &HttpClient, request: Builder, wait: Duration) -> Result<(StatusCode, Json), Failure> {
     send(http, request.body(Body::empty()).map_err(failed)?, wait).await
 }
 
-async fn send(http: &HttpClient<Body>, request: Request<Body>, wait: Duration) -> Result<(StatusCode, Json), Failure> {
+async fn send(http: &HttpClient, request: Request<Body>, wait: Duration) -> Result<(StatusCode, Json), Failure> {
     let cause = |error: &dyn std::error::Error| failed(error.source().unwrap_or(error));
     let exchange = async {
         let (head, body) = http.request(request).await.map_err(|error| cause(&error))?.into_parts();

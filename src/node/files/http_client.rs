@@ -3,18 +3,23 @@
 //! A client uses no proxy and follows no redirect, so it reaches only the server that a request names.
 
 use std::error::Error;
+use std::future::ready;
 use std::io;
 use std::iter::successors;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http_body_util::BodyExt;
+use axum::body::Body;
+use axum::http::Request;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::dns::GaiResolver;
-use hyper_util::client::legacy::connect::{Connect, HttpConnector};
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::connect::dns::{GaiResolver, Name};
+use hyper_util::client::legacy::{Client, ResponseFuture};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use rustls::{ClientConfig, RootCertStore};
+use tower::util::BoxCloneSyncService;
+use tower::{ServiceExt, service_fn};
 
 /// How long an idle connection is kept. Amazon closes one after about 20 seconds.
 const IDLE_MAX: Duration = Duration::from_secs(15);
@@ -22,8 +27,22 @@ const IDLE_MAX: Duration = Duration::from_secs(15);
 const KEEPALIVE: Duration = Duration::from_secs(5);
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
 
-/// A pool of connections for requests with bodies of type `B`. They run on the runtime that opens them.
-pub type HttpClient<B, R = GaiResolver> = Client<HttpsConnector<HttpConnector<R>>, B>;
+/// Finds the addresses of a name.
+type Resolver = BoxCloneSyncService<Name, std::vec::IntoIter<SocketAddr>, io::Error>;
+
+/// A pool of connections. They run on the runtime that opens them.
+///
+/// It has no type parameters, so that hyper's client is compiled once, and not again in every crate that sends a request.
+#[derive(Debug, Clone)]
+pub struct HttpClient(Client<HttpsConnector<HttpConnector<Resolver>>, Body>);
+
+impl HttpClient {
+    /// Sends a request, and waits for the head of the response.
+    #[inline(never)]
+    pub fn request(&self, request: Request<Body>) -> ResponseFuture {
+        self.0.request(request)
+    }
+}
 
 /// The settings in which clients differ.
 #[derive(Debug)]
@@ -48,15 +67,17 @@ impl HttpClientBuilder {
     }
 
     /// Builds it with the system's resolver.
-    pub fn build<B: BodyExt<Data: Send> + Send>(self) -> io::Result<HttpClient<B>> {
-        self.build_with_resolver(GaiResolver::new())
+    pub fn build(self) -> io::Result<HttpClient> {
+        let resolver = GaiResolver::new().map_response(|addrs| Vec::from_iter(addrs).into_iter());
+        self.build_with_resolver(Resolver::new(resolver))
     }
 
-    /// Builds it with a resolver that decides which addresses a name has.
-    pub fn build_with_resolver<B: BodyExt<Data: Send> + Send, R>(self, resolver: R) -> io::Result<HttpClient<B, R>>
-    where
-        HttpsConnector<HttpConnector<R>>: Connect + Clone,
-    {
+    /// Builds a client that resolves every name to these addresses.
+    pub fn build_for_addresses(self, addrs: Vec<SocketAddr>) -> io::Result<HttpClient> {
+        self.build_with_resolver(Resolver::new(service_fn(move |_| ready(Ok(addrs.clone().into_iter())))))
+    }
+
+    fn build_with_resolver(self, resolver: Resolver) -> io::Result<HttpClient> {
         let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
             .with_safe_default_protocol_versions()
             .map_err(io::Error::other)?
@@ -70,10 +91,8 @@ impl HttpClientBuilder {
         tcp.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX));
         let connector =
             HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().wrap_connector(tcp);
-        Ok(Client::builder(TokioExecutor::new())
-            .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_MAX)
-            .build(connector))
+        let mut client = Client::builder(TokioExecutor::new());
+        Ok(HttpClient(client.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX).build(connector)))
     }
 }
 

@@ -24,6 +24,7 @@ use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::social::model::tagged;
 use gaggle_engine::wire::files::Content;
 use gaggle_engine::wire::frame;
+use gaggle_net::tasks::{boxed, spawn_blocking};
 use gaggle_net::{RecvStream, SendStream};
 
 /// Bytes that are read or written at once.
@@ -42,7 +43,7 @@ static TRANSFERS: LazyLock<io::Result<Runtime>> =
 pub(super) async fn on_transfer_thread<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> io::Result<T> {
-    Ok(AbortOnDropHandle::new(transfers()?.spawn(work)).await?)
+    Ok(AbortOnDropHandle::new(transfers()?.spawn(boxed(work))).await?)
 }
 
 /// Runs work on the thread for transfers, and blocks until it is done.
@@ -50,7 +51,7 @@ pub(crate) fn block_on_transfer_thread<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> io::Result<T> {
     let (done, result) = std::sync::mpsc::sync_channel(1);
-    transfers()?.spawn(async move { done.send(work.await).is_ok() });
+    transfers()?.spawn(boxed(async move { drop(done.send(work.await)) }));
     result.recv().map_err(io::Error::other)
 }
 
@@ -89,7 +90,7 @@ impl Fetches {
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    tokio::task::spawn_blocking(work).await?
+    spawn_blocking(work).await?
 }
 
 /// Fails if one step of a transfer takes too long.

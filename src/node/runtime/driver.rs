@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
-use tokio_util::task::TaskTracker;
 
 use super::clock::Clock;
 use super::event::Event;
@@ -40,6 +39,7 @@ use gaggle_engine::service::{commit, device, log, log_digest};
 use gaggle_engine::social::model::query::{Query, Scope};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, ServerFrame};
 use gaggle_engine::wire::heartbeat::Life;
+use gaggle_net::tasks::Tracker;
 use gaggle_net::{FrameSender, LocalStatus, Usage};
 
 /// Events taken from the queue at once. Timeouts are checked in between.
@@ -76,7 +76,7 @@ pub(super) struct DriverChannels {
     /// Our connections to peers.
     pub(super) links: Links,
     /// Owns small tasks.
-    pub(super) tasks: TaskTracker,
+    pub(super) tasks: Tracker,
 }
 
 /// A client's connection.

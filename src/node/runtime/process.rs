@@ -14,7 +14,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::clock::Clock;
 use super::demo::DemoFolder;
@@ -45,6 +45,7 @@ use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{NodeConfig, too_old};
 use gaggle_engine::service::commit::{self, StoreState};
 use gaggle_engine::wire::{VERSION, VERSION_OLDEST, Versions};
+use gaggle_net::tasks::Tracker;
 use gaggle_net::{
     CloseCode, Identity, IdentityError, Keyring, LocalStatus, NodeEndpoint, bind, certs, random_bytes, severable,
 };
@@ -405,7 +406,7 @@ async fn is_closed(store: &Weak<LmdbStore>) -> bool {
 }
 
 /// Sends what is queued, and closes all connections. The driver is gone by now.
-async fn shut_down(outcome: &Outcome, endpoint: &NodeEndpoint, tasks: &TaskTracker, cancel: &CancellationToken) {
+async fn shut_down(outcome: &Outcome, endpoint: &NodeEndpoint, tasks: &Tracker, cancel: &CancellationToken) {
     tasks.close();
     if *outcome == Outcome::ShutDown {
         // Closing a connection drops what has not been sent yet.

@@ -7,7 +7,6 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use tokio::sync::mpsc;
-use tokio_util::task::TaskTracker;
 
 use super::clock::Clock;
 use super::cores;
@@ -22,6 +21,7 @@ use gaggle_engine::replica::repair::Finding;
 use gaggle_engine::service::cache::Cache;
 use gaggle_engine::service::feed::StreamIndex;
 use gaggle_engine::service::rows::Rows;
+use gaggle_net::tasks::Tracker;
 
 /// A read in one short transaction, with the state of its thread. Its result is an input of the node.
 type Read<S> = Box<dyn Fn(&dyn Rows, &mut S) -> Input + Send>;
@@ -40,7 +40,7 @@ impl ReaderThreads {
         clock: Clock,
         events: &mpsc::Sender<Event>,
         run_in: RunIn,
-        tasks: &TaskTracker,
+        tasks: &Tracker,
     ) -> std::io::Result<Self> {
         let reader = Arc::new(Reader { store: Arc::clone(store), clock, events: events.clone() });
         let threads = cores::count().min(limits::READER_THREADS_MAX);
@@ -69,7 +69,7 @@ impl<S: Default + Send + 'static> ReadQueue<S> {
         reader: &Arc<Reader>,
         (name, threads): (&'static str, usize),
         run_in: RunIn,
-        tasks: &TaskTracker,
+        tasks: &Tracker,
     ) -> std::io::Result<Self> {
         let reader = Arc::clone(reader);
         if run_in == RunIn::Thread {

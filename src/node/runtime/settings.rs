@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::task::spawn_blocking;
 
 use super::clock::{Clock, sleep_until_beat};
 use super::place::HostPlace;
@@ -26,6 +25,7 @@ use gaggle_engine::social::expiry::{self, Expiry};
 use gaggle_engine::social::records::cluster;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_engine::wire::health::Alarm;
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_net::{Identity, LocalStatus};
 
 /// The pause between two comparisons of the copy and the store.

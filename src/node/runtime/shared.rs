@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::clock::sleep_until_beat;
 use super::event::Event;
@@ -17,6 +16,7 @@ use gaggle_engine::core::damage::Upkeep;
 use gaggle_engine::core::io::{Input, Rank};
 use gaggle_engine::wire::client::ServerFrame;
 use gaggle_engine::wire::peer::PeerHello;
+use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, Keyring, Link, NodeEndpoint};
 
 /// Between two looks at the files of the public keys: what an operator replaces there is worthless after that.
@@ -39,7 +39,7 @@ pub(super) struct Shared {
     /// To the driver, for what clients send.
     pub(super) client_events: mpsc::Sender<Event>,
     /// Owns the tasks.
-    pub(super) tasks: TaskTracker,
+    pub(super) tasks: Tracker,
     /// Ends them.
     pub(super) cancel: CancellationToken,
     /// The keys of all processes. A connection ends when the key that it was proved with is replaced.

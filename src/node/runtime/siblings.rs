@@ -14,7 +14,6 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::clock::sleep_until_beat;
 use super::event::Event;
@@ -23,6 +22,7 @@ use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::wire::heartbeat::Life;
+use gaggle_net::tasks::Tracker;
 
 /// Commands queued for the watcher.
 const COMMANDS_WAITING_MAX: usize = 64;
@@ -83,7 +83,7 @@ impl SiblingWatcher {
     }
 
     /// Watches until cancelled.
-    pub(super) async fn run(mut self, tasks: TaskTracker, cancel: CancellationToken, events: mpsc::Sender<Event>) {
+    pub(super) async fn run(mut self, tasks: Tracker, cancel: CancellationToken, events: mpsc::Sender<Event>) {
         let mut interval = limits::PROC_POLL_INTERVAL;
         let mut watched: Vec<Option<OsProcess>> = vec![None; self.siblings.len()];
         loop {
@@ -107,7 +107,7 @@ impl SiblingWatcher {
     }
 
     /// Starts a small task for each new process, which waits until the kernel reports its end.
-    fn watch_pidfds(&self, watched: &mut [Option<OsProcess>], tasks: &TaskTracker, cancel: &CancellationToken) {
+    fn watch_pidfds(&self, watched: &mut [Option<OsProcess>], tasks: &Tracker, cancel: &CancellationToken) {
         for (sibling, watched) in self.siblings.iter().zip(watched) {
             let process = sibling.handle.as_ref().map(ProcessHandle::process);
             if *watched == process {
@@ -223,7 +223,7 @@ mod tests {
         assert_eq!(watcher.look(), []);
         let commands = watcher.commands();
         let (events, mut inbox) = mpsc::channel(8);
-        let (tasks, cancel) = (TaskTracker::new(), CancellationToken::new());
+        let (tasks, cancel) = (Tracker::new(), CancellationToken::new());
         tasks.spawn(watcher.run(tasks.clone(), cancel.clone(), events));
 
         let mut child = sleeper();

@@ -9,7 +9,6 @@ use std::sync::atomic::AtomicU64;
 
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::clock::{Clock, sleep_until_beat};
 use super::driver::{Driver, DriverChannels};
@@ -30,6 +29,7 @@ use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{Node, NodeConfig};
 use gaggle_engine::service::commit::WriterMark;
 use gaggle_engine::wire::peer::PeerHello;
+use gaggle_net::tasks::{Tracker, spawn_blocking};
 use gaggle_net::{Keyring, NodeEndpoint};
 
 /// What the tasks need.
@@ -50,7 +50,7 @@ pub(super) struct Tasks {
     pub(super) first: Vec<Input>,
     /// To the driver.
     pub(super) events: mpsc::Sender<Event>,
-    pub(super) tracker: TaskTracker,
+    pub(super) tracker: Tracker,
     pub(super) cancel: CancellationToken,
 }
 
@@ -67,7 +67,7 @@ pub(super) fn start(
     );
     let (events, inbox) = mpsc::channel(limits::INPUTS_WAITING_MAX);
     let (client_events, client_inbox) = mpsc::channel(limits::INPUTS_WAITING_MAX);
-    let (tracker, cancel) = (TaskTracker::new(), CancellationToken::new());
+    let (tracker, cancel) = (Tracker::new(), CancellationToken::new());
     let shared = Arc::new(Shared {
         endpoint,
         topology: config.topology.clone(),
@@ -126,7 +126,7 @@ impl Files {
     async fn watch(self, cancel: CancellationToken, events: mpsc::Sender<Event>) {
         loop {
             let files = self.clone();
-            for event in tokio::task::spawn_blocking(move || files.look()).await.into_iter().flatten() {
+            for event in spawn_blocking(move || files.look()).await.into_iter().flatten() {
                 if events.send(event).await.is_err() {
                     return;
                 }

@@ -9,7 +9,6 @@ use tempfile::TempDir;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::event::Event;
 use super::inbound;
@@ -19,6 +18,7 @@ use gaggle_base::limits;
 use gaggle_base::topology::Topology;
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::peer::PeerHello;
+use gaggle_net::tasks::Tracker;
 use gaggle_net::{Identity, Keyring, NodeEndpoint, certs};
 
 /// Longer than any step of a test takes.
@@ -72,7 +72,7 @@ fn end(me: ProcessId, endpoint: NodeEndpoint, topology: &Topology, folder: &Arc<
         hello: PeerHello { versions: Versions::OURS, cluster, boot_id: 1 },
         events,
         client_events,
-        tasks: TaskTracker::new(),
+        tasks: Tracker::new(),
         cancel: CancellationToken::new(),
         keyring: watch::Sender::new(Keyring::load(folder.path()).unwrap()),
         numbers: AtomicU64::new(1),

@@ -7,7 +7,6 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::mpsc;
-use tokio_util::task::TaskTracker;
 
 use super::clock::Clock;
 use super::event::Event;
@@ -17,6 +16,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{ClockBounds, Wall};
 use gaggle_engine::core::io::{CommitError, Input};
 use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
+use gaggle_net::tasks::Tracker;
 
 /// What the writer is told to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,7 +71,7 @@ pub(super) fn start(
     clock: WriterClock,
     events: mpsc::Sender<Event>,
     run_in: RunIn,
-    tasks: &TaskTracker,
+    tasks: &Tracker,
 ) -> std::io::Result<mpsc::Sender<WriteCommand>> {
     let (sender, commands) = mpsc::channel(COMMANDS_WAITING_MAX);
     let writer = Writer { store, mark, clock, commands, next: None };
@@ -227,7 +227,7 @@ mod tests {
         let gate = Arc::new(Gate::default());
         let (events, mut inbox) = mpsc::channel(8);
         let mark = WriterMark { process: "W5".parse().unwrap(), pid: 1, version: 1 };
-        let tasks = TaskTracker::new();
+        let tasks = Tracker::new();
         let commands =
             start(Arc::<Gate>::clone(&gate), mark, WriterClock::new(Clock::start()), events, RunIn::Thread, &tasks)
                 .unwrap();
@@ -264,7 +264,7 @@ mod tests {
         let gate = Arc::new(Gate::default());
         let (events, mut inbox) = mpsc::channel(8);
         let mark = WriterMark { process: "W5".parse().unwrap(), pid: 1, version: 1 };
-        let tasks = TaskTracker::new();
+        let tasks = Tracker::new();
         let commands =
             start(Arc::<Gate>::clone(&gate), mark, WriterClock::new(Clock::start()), events, RunIn::Thread, &tasks)
                 .unwrap();

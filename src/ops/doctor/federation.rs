@@ -87,7 +87,7 @@ async fn discover(base: &str) -> Result<(), String> {
 }
 
 /// Fetches a JSON document, and follows no redirect.
-async fn get(http: &HttpClient<Body>, url: &str, accept: &str) -> Result<Value, String> {
+async fn get(http: &HttpClient, url: &str, accept: &str) -> Result<Value, String> {
     let fetch = async {
         let request = Request::get(url).header(header::ACCEPT, accept).body(Body::empty());
         let response = http.request(request.map_err(|error| error.to_string())?).await;

@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use axum::routing::{get, post};
 use serde::Deserialize;
 
 use crate::admin::listing::{self, find_account};
@@ -16,6 +15,7 @@ use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_list, json};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::staff::{Moderator, Staff};
 use gaggle_web::server::state::Routes;
 

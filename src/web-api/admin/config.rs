@@ -4,19 +4,19 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::json;
-use tokio::task::spawn_blocking;
 use url::Url;
 
 use gaggle_base::topology::shared::{Change, Key, Layers, Origin, Resolved, SettingError};
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_node::files::disk;
 use gaggle_node::settings::{local, records};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::mail;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::staff::{Admin, Staff};
 use gaggle_web::server::state::Routes;
 

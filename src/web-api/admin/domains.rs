@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use axum::http::{Uri, header};
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
 use data_encoding::HEXLOWER;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
@@ -25,6 +24,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::staff::{Admin, Event, Staff};
 use gaggle_web::server::state::Routes;
 

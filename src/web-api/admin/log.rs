@@ -1,7 +1,6 @@
 //! The audit log.
 
 use axum::http::Uri;
-use axum::routing::get;
 
 use crate::admin::listing;
 use crate::common::paging::PageParams;
@@ -9,6 +8,7 @@ use gaggle_client::v2::admin_model::{AdminQuery, EventView, Listing};
 use gaggle_web::entities::admin::event;
 use gaggle_web::error::ApiResult;
 use gaggle_web::params::Params;
+use gaggle_web::server::routing::get;
 use gaggle_web::server::staff::Moderator;
 use gaggle_web::server::state::Routes;
 

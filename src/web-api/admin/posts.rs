@@ -2,7 +2,6 @@
 
 use axum::extract::Path;
 use axum::http::{StatusCode, Uri};
-use axum::routing::{get, put};
 
 use crate::admin::listing;
 use crate::common::paging::PageParams;
@@ -12,6 +11,7 @@ use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
+use gaggle_web::server::routing::{get, put};
 use gaggle_web::server::staff::{Event, Moderator, Staff};
 use gaggle_web::server::state::Routes;
 

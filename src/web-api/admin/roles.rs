@@ -1,7 +1,6 @@
 //! Granting and revoking roles, and the offer to the first account of a new site.
 
 use axum::extract::Path;
-use axum::routing::{post, put};
 use serde::Deserialize;
 
 use crate::admin::listing::find_account;
@@ -11,6 +10,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::{post, put};
 use gaggle_web::server::staff::{Admin, Staff};
 use gaggle_web::server::state::Routes;
 

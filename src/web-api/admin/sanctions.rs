@@ -1,7 +1,6 @@
 //! What staff do to accounts: warn, silence, suspend and delete them.
 
 use axum::extract::Path;
-use axum::routing::{delete, post};
 use serde::Deserialize;
 
 use crate::admin::accounts::respond;
@@ -15,6 +14,7 @@ use gaggle_engine::jobs::{Job, Task};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
+use gaggle_web::server::routing::{delete, post};
 use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::secret;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use axum::extract::{DefaultBodyLimit, Path, Request};
-use axum::routing::{get, post, put};
 use serde::Deserialize;
 
 use crate::admin::listing;
@@ -20,6 +19,7 @@ use gaggle_web::ids;
 use gaggle_web::media::{form, uploads};
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::routing::{get, post, put};
 use gaggle_web::server::staff::{Admin, Event, Staff};
 use gaggle_web::server::state::Routes;
 

@@ -8,11 +8,11 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::http::header;
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
 
 use gaggle_archive::ListKind;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::caller::User;
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

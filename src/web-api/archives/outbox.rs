@@ -17,6 +17,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::Place;
 use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Timeline, Visibility};
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_web::entities::account::{Accounts, account};
 use gaggle_web::entities::attachment::{ORIGINAL, file_name};
 use gaggle_web::entities::status;
@@ -32,7 +33,7 @@ const CHUNKS_MAX: usize = 4;
 /// The body of the archive. After a failure it ends with an error, so that the client does not take a part for the whole.
 pub(super) fn archive(caller: Caller, permit: Place<UserId>) -> Body {
     let ((sender, receiver), runtime) = (mpsc::channel(CHUNKS_MAX), Handle::current());
-    tokio::task::spawn_blocking(move || {
+    spawn_blocking(move || {
         let zip = ZipWriter::new_stream(BufWriter::with_capacity(CHUNK_BYTES, Pipe(sender.clone())));
         if let Err(error) = (Archive { caller, runtime, zip, files: Vec::new() }).write() {
             tracing::debug!(error = error.message(), "the download of an archive ended early");

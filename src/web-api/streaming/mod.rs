@@ -8,8 +8,7 @@ mod socket;
 mod sse;
 mod subscription;
 
-use axum::routing::get;
-
+use gaggle_web::server::routing::get;
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {

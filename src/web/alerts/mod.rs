@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use crate::readiness::leader;
@@ -19,6 +18,7 @@ use gaggle_client::v2::key_of;
 use gaggle_client::{ClientError, ClusterHealth, GatewayStatus, LocalStatus};
 use gaggle_engine::jobs::{ActiveAlarm, Incident, IncidentTracker, NOTICE_EVENTS_MAX, Observation};
 use gaggle_engine::wire::events::EventKind;
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_node::certificate::shown_time;
 
 /// The bounds of the pause between two observations.

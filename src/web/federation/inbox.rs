@@ -10,7 +10,6 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
-use axum::routing::post;
 
 use super::activities::{self, Applied};
 use super::fetch::Fetcher;
@@ -18,6 +17,7 @@ use super::site::{Site, is_transient, unavailable, unless_permanent};
 use super::{accounts, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
+use crate::server::routing::post;
 use crate::server::state::{Gateway, Routes};
 use gaggle_federation::limits::DOCUMENT_BYTES_MAX;
 use gaggle_federation::{Activity, Document, Kind, authority};

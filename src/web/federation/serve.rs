@@ -10,7 +10,6 @@ use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use serde_json::{Value as Json, json};
 
 use super::fetch::{Fetcher, is_activity_type};
@@ -19,6 +18,7 @@ use super::{documents, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use crate::server::rate_limits::{Principal, address};
+use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;

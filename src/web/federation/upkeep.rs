@@ -18,6 +18,7 @@ use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, operator_id};
 use gaggle_engine::jobs::Reach;
 use gaggle_federation::signature::SigningKey;
+use gaggle_net::tasks::spawn_blocking;
 
 /// The pause between two checks of who leads, and after an error.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -96,7 +97,7 @@ async fn turn_on(client: &Client, federation: &Federation) -> ApiResult<()> {
         if Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len()) != Reach::Majority {
             return Err(unavailable("most hosts must be up to create the site's key"));
         }
-        let key = tokio::task::spawn_blocking(SigningKey::generate).await.map_err(ApiError::internal)?;
+        let key = spawn_blocking(SigningKey::generate).await.map_err(ApiError::internal)?;
         let site = FederationSite { url: federation.config.url.clone(), key: key.map_err(ApiError::internal)? };
         client.put_record(SITE_KEY, &site).await?;
     }

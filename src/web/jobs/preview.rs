@@ -10,6 +10,7 @@ use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_client::v2::{Collection, LinkPreview, Operation, PostId, Value};
 use gaggle_client::{ClientError, ErrorCode};
+use gaggle_net::tasks::spawn_blocking;
 
 /// How much of a page is read.
 const PAGE_BYTES_MAX: usize = 1 << 20;
@@ -35,7 +36,7 @@ async fn fetch(gateway: &Gateway, author: UserId, link: &str) -> Option<LinkPrev
         return None;
     }
     let parse = move || page_summary::read(&page.body, &kind);
-    let Summary { preview, image, image_description } = tokio::task::spawn_blocking(parse).await.ok()??;
+    let Summary { preview, image, image_description } = spawn_blocking(parse).await.ok()??;
     let image = match image.and_then(|image| page.url.join(&image).ok()).filter(|url| !is_reserved(url)) {
         Some(url) => Box::pin(preview_image::copy(gateway, author, &url, image_description)).await,
         None => None,

@@ -18,6 +18,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Visitor;
 use gaggle_base::convert::to_usize;
 use gaggle_media::Format;
+use gaggle_net::tasks::spawn_blocking;
 
 /// The bytes of a streamed response that are read at once.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -90,7 +91,7 @@ pub(super) fn stream(visitor: &Visitor, mut file: File, bytes: Range<u64>) -> Ap
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
 ) -> ApiResult<T> {
-    tokio::task::spawn_blocking(work).await.map_err(ApiError::internal)?.map_err(ApiError::internal)
+    spawn_blocking(work).await.map_err(ApiError::internal)?.map_err(ApiError::internal)
 }
 
 fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {

@@ -4,13 +4,13 @@ use std::ops::Range;
 
 use axum::body::{Body, Bytes};
 use axum::extract::Path;
-use axum::routing::get;
 
 use crate::entities::attachment::{ORIGINAL, PREVIEW, file_name};
 use crate::error::{ApiError, ApiResult};
 use crate::media::response::{self, Description, blocking};
 use crate::server::caller::Visitor;
 use crate::server::file_cache::CACHED_FILE_BYTES_MAX;
+use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use gaggle_base::convert::to_usize;
 use gaggle_client::v2::{FileRef, MediaId};

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::routing::get;
 use serde::Deserialize;
 use url::Url;
 
@@ -20,6 +19,7 @@ use crate::params::{Params, required};
 use crate::scopes::Scopes;
 use crate::server::browser::is_cross_origin;
 use crate::server::caller::Visitor;
+use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use crate::token::Token;
 use gaggle_base::convert::is_unseen;

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use maud::html;
 use serde::Deserialize;
 
@@ -18,6 +17,7 @@ use crate::server::browser::is_cross_origin;
 use crate::server::caller::Visitor;
 use crate::server::passwords::check_length;
 use crate::server::rate_limits::Principal;
+use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use crate::token::Token;
 use gaggle_base::id::UserId;

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::routing::post;
 use serde::Deserialize;
 
 use crate::entities::account::handle;
@@ -16,6 +15,7 @@ use crate::params::Params;
 use crate::response::empty_object;
 use crate::server::browser::{is_cross_origin, is_same_origin, older_cookie, set_cookie};
 use crate::server::caller::{Caller, Visitor};
+use crate::server::routing::post;
 use crate::server::state::Routes;
 use crate::token::Token;
 use gaggle_base::id::UserName;

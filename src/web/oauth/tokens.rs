@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::routing::post;
 use data_encoding::{BASE64, BASE64URL_NOPAD};
 use ring::digest;
 use serde::Deserialize;
@@ -23,6 +22,7 @@ use crate::server::app_tokens::{self, AppToken};
 use crate::server::bearer::authorization;
 use crate::server::browser::is_cross_origin;
 use crate::server::caller::{Caller, Visitor};
+use crate::server::routing::post;
 use crate::server::state::{Gateway, Routes};
 use crate::token::{Token, app_of_secret};
 use gaggle_client::v2::Operation;

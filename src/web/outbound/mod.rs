@@ -8,23 +8,19 @@ mod guard;
 #[cfg(test)]
 mod tests;
 
-use std::convert::Infallible;
 use std::error::Error;
-use std::future::{Ready, ready};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
-use axum::body::{Body, Bytes};
+use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt, Full};
-use hyper_util::client::legacy::connect::dns::Name;
+use http_body_util::BodyExt;
 use rustls::RootCertStore;
 use tokio::time::error::Elapsed;
 use url::{Host, Position, Url};
 
-use gaggle_node::files::http_client::{HttpClient, HttpClientBuilder, machine_roots, with_causes};
+use gaggle_node::files::http_client::{HttpClientBuilder, machine_roots, with_causes};
 
 /// How long a request may take, with all its redirects and its body.
 const TIME_MAX: Duration = Duration::from_secs(10);
@@ -211,11 +207,10 @@ impl Outbound {
         url: &Url,
         (mut headers, body): (HeaderMap, Vec<u8>),
     ) -> Result<Response<Body>, OutboundError> {
-        let addrs = Resolved(self.resolve(url).await?);
+        let addrs = self.resolve(url).await?;
         let roots = Arc::clone(self.roots.get_or_init(|| Arc::new(machine_roots())));
-        let client: HttpClient<Full<Bytes>, _> =
-            HttpClientBuilder::new(roots, CONNECT_MAX).build_with_resolver(addrs).map_err(failed)?;
-        let request = Request::builder().method(method).uri(&url[..Position::AfterQuery]).body(Full::from(body));
+        let client = HttpClientBuilder::new(roots, CONNECT_MAX).build_for_addresses(addrs).map_err(failed)?;
+        let request = Request::builder().method(method).uri(&url[..Position::AfterQuery]).body(Body::from(body));
         let mut request = request.map_err(|error| OutboundError::Forbidden(error.to_string()))?;
         headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
         *request.headers_mut() = headers;
@@ -250,23 +245,5 @@ fn literal(url: &Url) -> Option<IpAddr> {
         Host::Ipv4(ip) => Some(ip.into()),
         Host::Ipv6(ip) => Some(ip.into()),
         Host::Domain(_) => None,
-    }
-}
-
-/// A resolver that returns addresses that have been checked.
-#[derive(Clone)]
-struct Resolved(Vec<SocketAddr>);
-
-impl tower::Service<Name> for Resolved {
-    type Response = std::vec::IntoIter<SocketAddr>;
-    type Error = Infallible;
-    type Future = Ready<Result<Self::Response, Infallible>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, _: Name) -> Self::Future {
-        ready(Ok(self.0.clone().into_iter()))
     }
 }

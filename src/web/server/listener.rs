@@ -123,9 +123,9 @@ impl<S, A: Accept<TcpStream, Placed<S>>> Accept<TcpStream, S> for Connections<A>
 #[cfg(test)]
 mod tests {
     use axum::Router;
+    use gaggle_net::tasks::Tracker;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::time::timeout;
-    use tokio_util::task::TaskTracker;
 
     use super::*;
 
@@ -134,7 +134,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let addr = listener.local_addr().unwrap();
         let server = limited(axum_server::from_tcp(listener).unwrap(), &Web::default());
-        let tasks = TaskTracker::new();
+        let tasks = Tracker::new();
         tasks.spawn(server.serve(Router::new().into_make_service()));
         let mut client = TcpStream::connect(addr).await.unwrap();
         client.write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n").await.unwrap();

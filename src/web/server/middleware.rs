@@ -13,7 +13,6 @@ use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
-use tokio_util::task::TaskTracker;
 use tower::Layer;
 use tower::util::MapRequestLayer;
 use tower_http::CompressionLevel;
@@ -26,6 +25,7 @@ use crate::server::state::{Gateway, Routes};
 use crate::server::{bearer, local_gateways, rate_headers};
 use gaggle_base::convert::to_usize;
 use gaggle_client::Place;
+use gaggle_net::tasks::Tracker;
 
 /// The most bytes in a request body: a post, with a generous margin.
 pub(crate) const BODY_MAX: usize = 64 << 10;
@@ -155,7 +155,7 @@ pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
 }
 
 /// Passes an upload to its handler as it arrives. What the handler leaves unread is discarded while the response is sent.
-async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: Option<Place<Principal>>) -> ApiResult {
+async fn stream_body(tasks: &Tracker, request: Request, next: Next, permit: Option<Place<Principal>>) -> ApiResult {
     let (parts, body) = request.into_parts();
     let (chunks, deadline) = (Arc::new(Mutex::new(body.into_data_stream().fuse())), Instant::now() + UPLOAD_WAIT);
     let body = Body::from_stream(
@@ -179,7 +179,7 @@ async fn stream_body(tasks: &TaskTracker, request: Request, next: Next, permit: 
 
 /// Finishes a request even if the client disconnects. Its queries keep running in the cluster and must keep counting
 /// against the limits, and an operation with several writes must not stop halfway.
-async fn run_to_completion(tasks: &TaskTracker, request: Request, next: Next) -> ApiResult {
+async fn run_to_completion(tasks: &Tracker, request: Request, next: Next) -> ApiResult {
     tasks.spawn(rate_headers::track(next.run(request))).await.map_err(ApiError::internal)
 }
 
@@ -265,7 +265,7 @@ mod tests {
             done.notify_one();
         };
         let layer = middleware::from_fn(async |request: Request, next: Next| {
-            run_to_completion(&TaskTracker::new(), request, next).await
+            run_to_completion(&Tracker::new(), request, next).await
         });
         let router = Router::new().route("/", get(slow)).layer(layer).with_state(Arc::clone(&done));
         assert!(router.oneshot(Request::new(Body::empty())).now_or_never().is_none());

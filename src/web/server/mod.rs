@@ -15,6 +15,7 @@ pub mod passwords;
 mod rate_headers;
 pub(crate) mod rate_limits;
 pub mod restart;
+pub mod routing;
 pub mod samples;
 mod site_cache;
 pub mod staff;

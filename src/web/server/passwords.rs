@@ -9,6 +9,7 @@ use crate::server::rate_limits::Principal;
 use gaggle_base::id::{PostText, UserName};
 use gaggle_base::topology::Topology;
 use gaggle_client::{PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, Places, stretch_password};
+use gaggle_net::tasks::spawn_blocking;
 
 /// The most passwords that wait to be hashed. Each takes about 30 ms.
 const WAITING_MAX: usize = 50;
@@ -36,7 +37,7 @@ impl PasswordHasher {
         let (cluster, password) = (self.cluster.clone(), password.to_owned());
         let _waiting = self.waiting.take(principal).ok_or_else(|| ApiError::rate_limited(5))?;
         let permit = Arc::clone(&self.running).acquire_owned().await.map_err(ApiError::internal)?;
-        let proof = tokio::task::spawn_blocking(move || {
+        let proof = spawn_blocking(move || {
             // The hash keeps running if the request is dropped, so it must keep the permit.
             let _permit = permit;
             stretch_password(&cluster, &name, &password)

@@ -10,7 +10,6 @@ use std::time::Duration;
 use axum::Router;
 use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
-use tokio_util::task::TaskTracker;
 
 use crate::entities::account::Accounts;
 use crate::entities::dates;
@@ -33,6 +32,7 @@ use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::admin_model::{AdminQuery, SiteInfo};
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use gaggle_client::{ClientError, ErrorCode, HostStatus, Refusal};
+use gaggle_net::tasks::Tracker;
 use gaggle_node::files::Files;
 use gaggle_node::runtime::demo::DemoFolder;
 
@@ -73,7 +73,7 @@ pub struct Gateway {
     pub(super) statuses: StatusCache,
     pub rate_limits: RateLimits,
     /// Background tasks. They end with the process.
-    pub tasks: TaskTracker,
+    pub tasks: Tracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub passwords: PasswordHasher,
     pub upload_slots: UploadSlots,
@@ -99,7 +99,7 @@ impl Gateway {
             local_gateways: LocalGateways::of(&topology),
             samples: Samples::default(),
             demo: None,
-            tasks: TaskTracker::new(),
+            tasks: Tracker::new(),
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),
             topology,

@@ -3,10 +3,10 @@
 use axum::extract::Path;
 use axum::http::header;
 use axum::response::IntoResponse;
-use axum::routing::get;
 
 use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Visitor;
+use crate::server::routing::get;
 use crate::server::state::Routes;
 
 /// The width and height of an avatar, in pixels. It has four tiles.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::routing::get;
 
 use crate::entities::attachment::original_url;
+use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use crate::ui::assets;
 use gaggle_client::v2::operator_id;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::IntoResponse;
-use axum::routing::get;
 use serde_json::Value;
 
 use crate::error::{ApiError, ApiResult};
+use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 
 /// The manifest of a site without settings.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, Method, Uri, header};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{any, get};
+use axum::routing::any;
 use jiff::fmt::rfc2822::DateTimePrinter;
 use maud::{Markup, PreEscaped, html};
 use percent_encoding::percent_decode_str;
@@ -23,6 +23,7 @@ use crate::params::Params;
 use crate::response::json;
 use crate::server::browser::has_cookie;
 use crate::server::caller::{Caller, Visitor};
+use crate::server::routing::get;
 use crate::server::state::Routes;
 use crate::ui::assets;
 use gaggle_client::PageOf;

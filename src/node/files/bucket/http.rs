@@ -4,11 +4,11 @@ use std::io;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use axum::body::Body;
 use http_body_util::BodyExt;
 use object_store::ClientOptions;
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse, HttpResponseBody,
-    HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody, HttpService,
 };
 use url::Url;
 
@@ -18,7 +18,7 @@ const CONNECT_WAIT: Duration = Duration::from_secs(3);
 
 /// A pool of connections. They run on the runtime that opens them.
 #[derive(Debug, Clone)]
-pub(super) struct Connector(http_client::HttpClient<HttpRequestBody>);
+pub(super) struct Connector(http_client::HttpClient);
 
 impl Connector {
     /// Loads the machine's root certificates if the endpoint needs them.
@@ -37,7 +37,7 @@ impl HttpConnector for Connector {
 impl HttpService for Connector {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         // The kind decides whether the request is retried.
-        let response = self.0.request(request).await.map_err(|error| {
+        let response = self.0.request(request.map(Body::new)).await.map_err(|error| {
             HttpError::new(if error.is_connect() { HttpErrorKind::Connect } else { HttpErrorKind::Request }, error)
         })?;
         let interrupted = |error| HttpError::new(HttpErrorKind::Interrupted, error);

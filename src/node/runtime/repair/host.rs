@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::crash::{OpenedStore, restart_on_crash};
@@ -24,6 +23,7 @@ use gaggle_engine::service::rows::Table;
 use gaggle_engine::service::salvage::Salvage;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_net::LocalStatus;
+use gaggle_net::tasks::spawn_blocking;
 
 /// The pause between two attempts, which also paces a process that crashes again and again.
 pub(in crate::runtime) const RETRY: Duration = Duration::from_secs(1);

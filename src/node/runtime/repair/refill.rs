@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
-use tokio::task::spawn_blocking;
 
 use super::host::{Repair, held_by, is_writer, salvage};
 use crate::runtime::event::Event;
@@ -19,6 +18,7 @@ use gaggle_engine::service::commit::Write;
 use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::salvage::{Carved, Wanted};
 use gaggle_engine::wire::events::{self, EventKind};
+use gaggle_net::tasks::spawn_blocking;
 
 /// The pause between two steps.
 const STEP: Duration = Duration::from_millis(500);

@@ -6,7 +6,6 @@ use std::process::Stdio;
 use std::sync::Arc;
 
 use tokio::sync::{Notify, mpsc};
-use tokio::task::spawn_blocking;
 
 use super::crash::own_command;
 use super::host::{Repair, held_by, is_writer};
@@ -21,6 +20,7 @@ use gaggle_engine::service::rows::Walk;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_engine::wire::health::Alarm;
 use gaggle_net::LocalStatus;
+use gaggle_net::tasks::spawn_blocking;
 
 /// Rounds between two passes of the scrub, and between two checks of the size and the history.
 const SLOW_ROUNDS: u64 = 5;

@@ -11,7 +11,6 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
-use tokio_util::task::TaskTracker;
 
 use super::control::{ChildEvent, SignalRequest, UpOptions};
 use super::messages::{ChildMessage, PARENT};
@@ -20,6 +19,7 @@ use crate::runtime::pids::{OsProcess, ProcessHandle};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::topology;
+use gaggle_net::tasks::Tracker;
 
 /// How long children have to shut down.
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(3);
@@ -102,7 +102,7 @@ pub(super) struct Children {
     events: mpsc::Sender<ChildEvent>,
     sender: mpsc::Sender<Report>,
     reports: mpsc::Receiver<Report>,
-    tasks: TaskTracker,
+    tasks: Tracker,
     clock: Clock,
     stopping: bool,
 }
@@ -132,7 +132,7 @@ impl Children {
             events,
             sender,
             reports,
-            tasks: TaskTracker::new(),
+            tasks: Tracker::new(),
             clock,
             stopping: false,
         }

@@ -14,7 +14,6 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::routing::get;
 use tokio::time::Instant;
 use url::Url;
 
@@ -27,6 +26,7 @@ use crate::ids;
 use crate::media::response::{self, Description, blocking};
 use crate::server::caller::Visitor;
 use crate::server::file_cache::{CACHED_FILE_BYTES_MAX, SharedLookups};
+use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{FederationQuery, Object};

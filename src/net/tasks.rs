@@ -1,0 +1,50 @@
+//! Spawns tasks in boxes.
+//!
+//! tokio compiles its task machinery anew for each type of future or closure. Boxed ones share one copy per result type,
+//! for one more allocation per task.
+
+use std::pin::Pin;
+
+use tokio::task::JoinHandle;
+use tokio_util::task::TaskTracker;
+
+/// Boxes a future, for a runtime or a `JoinSet`.
+pub fn boxed<T>(task: impl Future<Output = T> + Send + 'static) -> Pin<Box<dyn Future<Output = T> + Send>> {
+    Box::pin(task)
+}
+
+/// Runs work on a thread where it may block.
+pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
+    tokio::task::spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
+}
+
+/// The tasks of one owner, which can wait for their end. Clones share them.
+#[derive(Debug, Clone, Default)]
+pub struct Tracker(TaskTracker);
+
+impl Tracker {
+    /// One without tasks.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Starts a task on the current runtime.
+    pub fn spawn<T: Send + 'static>(&self, task: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
+        self.0.spawn(boxed(task))
+    }
+
+    /// Like [`spawn_blocking`], for work that [`Self::wait`] waits for.
+    pub fn spawn_blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
+        self.0.spawn_blocking(work)
+    }
+
+    /// Lets [`Self::wait`] return. Tasks can still be started.
+    pub fn close(&self) {
+        self.0.close();
+    }
+
+    /// Waits until it is closed and all tasks have ended.
+    pub async fn wait(&self) {
+        self.0.wait().await;
+    }
+}
