@@ -97,7 +97,13 @@ mod tests {
         assert_eq!(HostId::from_bytes(host.to_bytes()), Ok(host));
         let bytes = crate::convert::encode("bad name");
         assert!(postcard::from_bytes::<UserName>(&bytes).is_err());
-        assert!(postcard::from_bytes::<PostText>(&crate::convert::encode("a\rb")).is_err());
+        for (text, is_valid) in [("a\rb", false), ("a\u{7f}", false), ("é\u{85}", false), ("", false), ("é\nb", true)]
+        {
+            assert_eq!(postcard::from_bytes::<PostText>(&crate::convert::encode(text)).is_ok(), is_valid, "{text:?}");
+        }
+        for (id, is_valid) in [("a b", false), ("é", false), ("", false), ("a~!", true)] {
+            assert_eq!(postcard::from_bytes::<RequestId>(&crate::convert::encode(id)).is_ok(), is_valid, "{id:?}");
+        }
     }
 
     #[test]

@@ -20,7 +20,6 @@ const NOTICES_MAX: usize = 64;
 
 /// From a handle to the driver.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "nearly every command is a call, so a box would only add an allocation")]
 pub(super) enum Command {
     Call {
         call: CallId,

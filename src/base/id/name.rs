@@ -5,6 +5,7 @@
 use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use data_encoding::{BASE32HEX_NOPAD, HEXLOWER, HEXLOWER_PERMISSIVE};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -32,6 +33,11 @@ impl InvalidName {
 /// Whether a text has only the characters that the names of users, hosts and processes may have.
 pub fn is_word(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-')
+}
+
+/// Unlike `all` it does not stop early, so it tests many bytes in one instruction.
+fn all_bytes(text: &str, test: impl Fn(u8) -> bool) -> bool {
+    text.bytes().fold(true, |all, byte| all & test(byte))
 }
 
 /// Decodes a name without copying its text, because a timeline has eighty host names.
@@ -141,12 +147,12 @@ short_name!(
     ProcessId, "a process id"
 );
 
-/// Text checked by a rule, kept as it was written.
+/// Text checked by a rule, kept as it was written. Clones share it. `$decode` checks it where it is deserialised.
 macro_rules! checked_text {
-    ($(#[$doc:meta])* $name:ident, $what:literal, $rule:literal, $check:expr) => {
-        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    ($(#[$doc:meta])* $name:ident, $what:literal, $rule:literal, $check:expr, $decode:expr) => {
+        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
         $(#[$doc])*
-        pub struct $name(String);
+        pub struct $name(Arc<str>);
 
         impl $name {
             /// The text as it was written.
@@ -158,21 +164,33 @@ macro_rules! checked_text {
         impl FromStr for $name {
             type Err = InvalidName;
             fn from_str(text: &str) -> Result<Self, InvalidName> {
-                text.to_owned().try_into()
+                let check: fn(&str) -> bool = $check;
+                if check(text) { Ok(Self(text.into())) } else { Err(InvalidName::new($what, $rule, text)) }
             }
         }
 
         impl TryFrom<String> for $name {
             type Error = InvalidName;
             fn try_from(text: String) -> Result<Self, InvalidName> {
-                let check: fn(&str) -> bool = $check;
-                if check(&text) { Ok(Self(text)) } else { Err(InvalidName::new($what, $rule, &text)) }
+                text.parse()
             }
         }
 
         impl From<$name> for String {
             fn from(name: $name) -> String {
-                name.0
+                name.as_str().to_owned()
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_newtype_struct(stringify!($name), self.as_str())
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                deserializer.deserialize_string(Parser($decode))
             }
         }
 
@@ -192,80 +210,63 @@ macro_rules! checked_text {
 
 checked_text!(
     /// An account's name, compared case-insensitively (see [`UserName::folded`]).
-    #[serde(try_from = "String")]
     UserName,
     "a name",
     "1 to 32 ASCII letters, digits, '_' or '-'",
-    |text| !text.is_empty() && text.len() <= 32 && is_word(text)
+    |text| !text.is_empty() && text.len() <= 32 && is_word(text),
+    str::parse
 );
 checked_text!(
     /// The idempotency key of an account's request: a UUIDv7, unless the caller chose it.
-    #[serde(try_from = "String")]
     RequestId,
     "an id",
     "1 to 64 printable ASCII characters without spaces",
-    |text| !text.is_empty() && text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_graphic())
+    |text| !text.is_empty() && text.len() <= 64 && all_bytes(text, |byte| byte.is_ascii_graphic()),
+    str::parse
 );
 checked_text!(
     /// A user's text: 1 to 1,000 characters. Line breaks are allowed, other control characters are not.
     ///
     /// Parsing counts code points. `compose` counts as apps do, and so accepts longer texts.
-    #[serde(try_from = "StoredText")]
     PostText,
     "a text",
     "1 to 1,000 characters, with no control characters except line breaks",
-    |text| is_printable(text) && text.chars().nth(limits::POST_CHARS_MAX).is_none()
+    |text| is_printable(text) && text.chars().nth(limits::POST_CHARS_MAX).is_none(),
+    PostText::decode
 );
 
 checked_text!(
     /// A language as ISO 639 names it, perhaps with a region: `en`, `pt-BR`.
-    #[serde(try_from = "String")]
     Language,
     "a language",
     "a code such as en or pt-BR",
-    |text| (2..=12).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+    |text| (2..=12).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-'),
+    str::parse
 );
 checked_text!(
     /// A hashtag, without `#` and in lowercase.
-    #[serde(try_from = "StoredText")]
     Hashtag,
     "a hashtag",
     "1 to 100 lowercase letters, digits or '_', including at least one letter",
-    spelling::is_valid
+    spelling::is_valid,
+    Hashtag::decode
 );
 
 /// Whether a text is not empty, and has no control characters except line breaks.
 fn is_printable(text: &str) -> bool {
-    !text.is_empty() && !text.chars().any(|char| char.is_control() && char != '\n')
-}
-
-/// A [`PostText`] or a [`Hashtag`] as it is decoded.
-#[derive(Deserialize)]
-#[serde(transparent)]
-struct StoredText(String);
-
-impl TryFrom<StoredText> for PostText {
-    type Error = InvalidName;
-    fn try_from(StoredText(text): StoredText) -> Result<Self, InvalidName> {
-        Self::stored(text)
-    }
-}
-
-/// Decoding accepts any printable character outside ASCII, because a host with newer Unicode tables may know it as a
-/// letter. Admission checks the spelling.
-impl TryFrom<StoredText> for Hashtag {
-    type Error = InvalidName;
-    fn try_from(StoredText(text): StoredText) -> Result<Self, InvalidName> {
-        let as_ascii = text.replace(|char: char| !char.is_ascii() && !char.is_control(), "a");
-        if spelling::is_valid(&as_ascii) { Ok(Self(text)) } else { text.try_into() }
-    }
+    let is_plain = all_bytes(text, |byte| matches!(byte, b' '..=b'~'));
+    !text.is_empty() && (is_plain || !text.chars().any(|char| char.is_control() && char != '\n'))
 }
 
 impl PostText {
     /// Accepts any text that an entry can hold. It counts bytes, because hosts may have different Unicode tables; admission
     /// checks the length.
     pub fn stored(text: String) -> Result<Self, InvalidName> {
-        if is_printable(&text) && text.len() <= limits::TEXT_BYTES_MAX { Ok(Self(text)) } else { text.try_into() }
+        Self::decode(&text)
+    }
+
+    fn decode(text: &str) -> Result<Self, InvalidName> {
+        if is_printable(text) && text.len() <= limits::TEXT_BYTES_MAX { Ok(Self(text.into())) } else { text.parse() }
     }
 
     /// Whether it has more code points than a process before version 6 can decode.
@@ -282,6 +283,13 @@ impl UserName {
 }
 
 impl Hashtag {
+    /// Accepts any printable character outside ASCII, because a host with newer Unicode tables may know it as a letter.
+    /// Admission checks the spelling.
+    fn decode(text: &str) -> Result<Self, InvalidName> {
+        let as_ascii = text.replace(|char: char| !char.is_ascii() && !char.is_control(), "a");
+        if spelling::is_valid(&as_ascii) { Ok(Self(text.into())) } else { text.parse() }
+    }
+
     /// Whether a hashtag may contain this character. That includes the combining marks that Thai, Hindi and other
     /// scripts need, and the non-joiner of Persian.
     pub fn may_hold(char: char) -> bool {
@@ -303,12 +311,12 @@ impl Hashtag {
 impl RequestId {
     /// The id that all retention entries (trims) share, because none is ever retried.
     pub fn of_trim() -> Self {
-        Self("trim".to_owned())
+        Self("trim".into())
     }
 
     /// The encodings of a UUIDv7 as an id: the current one, and the hyphenated one of older programs, whose ids are in
     /// stores and still come from clients. Within each encoding, ids sort by time.
-    pub const FORMS: [fn(Uuid) -> Self; 2] = [Self::from, |uuid| Self(uuid.hyphenated().to_string())];
+    pub const FORMS: [fn(Uuid) -> Self; 2] = [Self::from, |uuid| Self(uuid.hyphenated().to_string().into())];
 
     /// The UUIDv7 that this id encodes; `None` if the caller chose another kind of id.
     pub fn uuid(&self) -> Option<Uuid> {
@@ -328,7 +336,7 @@ impl RequestId {
 /// Encodes the UUID in base32hex, which is shorter than its usual form and still sorts by time.
 impl From<Uuid> for RequestId {
     fn from(uuid: Uuid) -> Self {
-        Self(BASE32HEX_NOPAD.encode(uuid.as_bytes()).to_ascii_lowercase())
+        Self(BASE32HEX_NOPAD.encode(uuid.as_bytes()).to_ascii_lowercase().into())
     }
 }
 

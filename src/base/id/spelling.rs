@@ -20,13 +20,17 @@ pub fn is_joiner(char: char) -> bool {
 }
 
 fn lowercase(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
     // `İ` lowercases to `i` and a combining dot.
     text.to_lowercase().replace("i\u{307}", "i")
 }
 
 /// The stored form of a hashtag: without its sign, in lowercase and composed.
 pub fn normalize(text: &str) -> String {
-    lowercase(text.trim_start_matches(SIGNS)).nfc().collect()
+    let lower = lowercase(text.trim_start_matches(SIGNS));
+    if lower.is_ascii() { lower } else { lower.nfc().collect() }
 }
 
 /// Whether a text is a hashtag in its stored form.

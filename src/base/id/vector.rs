@@ -9,6 +9,9 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use super::entry::{EntryId, Origin, Seq};
 use crate::limits;
 
+/// The origins that a lookup tests one by one.
+const SCANNED_MAX: usize = 8;
+
 /// A set of log entries, which also serves as the cursor of a timeline or a stream.
 ///
 /// It maps each origin to the highest sequence number that is included without a gap. Origins at zero are omitted.
@@ -30,7 +33,9 @@ impl VersionVector {
     /// The index of an origin, or else the index at which to insert it.
     #[inline]
     fn place(&self, origin: Origin) -> Result<usize, usize> {
-        self.0.binary_search_by_key(&origin, |(origin, _)| *origin)
+        // Most vectors have one origin per host, and testing those for equality is faster than a binary search.
+        let among_first = self.0.iter().take(SCANNED_MAX).position(|(own, _)| *own == origin);
+        among_first.map_or_else(|| self.0.binary_search_by_key(&origin, |(origin, _)| *origin), Ok)
     }
 
     /// Whether the vector includes this entry.
@@ -148,6 +153,16 @@ mod tests {
         let small: VersionVector = [(origin(1), Seq(3))].into_iter().collect();
         let large: VersionVector = [(origin(1), Seq(5)), (origin(2), Seq(1))].into_iter().collect();
         assert!(large.covers(&small) && !small.covers(&large));
+    }
+
+    #[test]
+    fn origins_are_found_beyond_the_scanned_ones() {
+        let mut vector = VersionVector::new();
+        (1..=20).rev().for_each(|number| vector.set(origin(2 * number), Seq(number.into())));
+        assert!(vector.len() > SCANNED_MAX && vector.0.is_sorted());
+        for number in 1..=20 {
+            assert_eq!([0, 1].map(|odd| vector.get(origin(2 * number + odd))), [Seq(number.into()), Seq::ZERO]);
+        }
     }
 
     #[test]

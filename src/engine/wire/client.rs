@@ -72,7 +72,6 @@ impl From<LiveList> for StreamRequest {
 
 /// Client to process.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "it is released, and nearly every frame is a request")]
 pub enum ClientFrame {
     /// The first frame of the request stream.
     Hello {
