@@ -191,14 +191,16 @@ impl ReplicaProgress {
     fn advance(&mut self) {
         let need = to_usize(self.copies_needed(self.level));
         for (origin, own) in self.own.iter() {
-            self.high_watermark.raise(origin, self.held_by(need, origin, own));
+            if own > self.high_watermark.get(origin) {
+                self.high_watermark.raise(origin, self.held_by(need, origin, own));
+            }
         }
     }
 
     /// The highest seq of an origin that this host and enough others hold.
     fn held_by(&self, need: usize, origin: Origin, own: Seq) -> Seq {
-        let mut held: Vec<Seq> = self.others.values().map(|vector| vector.get(origin).min(own)).collect();
-        held.push(own);
+        let others = self.others.values().map(|vector| vector.get(origin).min(own));
+        let mut held: Vec<Seq> = others.chain([own]).collect();
         held.sort_unstable_by(|a, b| b.cmp(a));
         held.get(need.saturating_sub(1)).copied().unwrap_or(Seq::ZERO)
     }

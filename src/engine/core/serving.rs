@@ -408,9 +408,8 @@ impl Serving {
 
     /// Hands everything back that clients wait for.
     pub(crate) fn step_down(&mut self, out: &mut Outputs) {
-        let refusal = self.no_longer();
         if let State::Leading(mut leadership) = std::mem::replace(&mut self.state, State::Idle) {
-            leadership.primary.hand_back(&refusal, out);
+            leadership.primary.hand_back(&self.no_longer(), out);
         }
     }
 

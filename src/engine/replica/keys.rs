@@ -49,17 +49,27 @@ pub fn timestamp(timestamp: Timestamp) -> [u8; TIMESTAMP] {
 
 /// A place of the log.
 pub fn log(entry: EntryId) -> Vec<u8> {
-    [&origin(entry.origin)[..], &entry.seq.0.to_be_bytes()].concat()
+    join([&origin(entry.origin), &entry.seq.0.to_be_bytes()])
 }
 
 /// An effect in a list that is sorted by timestamp. `list` is the prefix of the list's keys.
 pub(crate) fn listed(list: &[u8], at: Timestamp, user: UserId) -> Vec<u8> {
-    [list, &timestamp(at), &user.0].concat()
+    join([list, &timestamp(at), &user.0])
 }
 
 /// The prefix of all timestamps with this clock value.
 pub fn timestamp_of(hlc: Hlc) -> [u8; 8] {
     hlc.0.to_be_bytes()
+}
+
+/// Concatenates the parts of a key. Unlike `concat`, it copies those of a fixed width without calling `memcpy`.
+#[inline]
+pub(crate) fn join<const N: usize>(parts: [&[u8]; N]) -> Vec<u8> {
+    let mut key = Vec::with_capacity(parts.iter().map(|part| part.len()).sum());
+    for part in parts {
+        key.extend_from_slice(part);
+    }
+    key
 }
 
 /// A request of a user.
@@ -73,12 +83,12 @@ pub(crate) fn all_requests(request: &RequestId) -> Vec<u8> {
 }
 
 fn request_key(request: &RequestId, user: &[u8]) -> Vec<u8> {
-    [request.as_str().as_bytes(), &[0], user].concat()
+    join([request.as_str().as_bytes(), &[0], user])
 }
 
 /// The smallest key above this one.
 pub(crate) fn after(key: &[u8]) -> Vec<u8> {
-    [key, &[0]].concat()
+    join([key, &[0]])
 }
 
 /// The smallest key above all keys with this prefix; empty, which means the end of the table, if there is none.

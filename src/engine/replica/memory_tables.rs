@@ -26,9 +26,17 @@ impl Tables {
 
     /// Does what a transaction did that was undone.
     pub fn redo(&mut self, changes: Changes) {
-        for (table, key, value) in changes {
+        self.redo_with_keys(changes);
+    }
+
+    /// Like [`Self::redo`], and returns the changed keys.
+    #[doc(hidden)]
+    pub fn redo_with_keys(&mut self, changes: Changes) -> Vec<(Table, Vec<u8>)> {
+        let apply = |(table, key, value): (Table, Vec<u8>, _)| {
             self.replace(table, &key, value);
-        }
+            (table, key)
+        };
+        changes.into_iter().map(apply).collect()
     }
 
     /// Writes a row, or removes it, and returns its former value.
@@ -145,5 +153,25 @@ impl RowsMut for Transaction<'_> {
     fn delete(&mut self, table: Table, key: &[u8]) {
         let before = self.tables.replace(table, key, None);
         self.before.push((table, key.to_vec(), before));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_transaction_is_undone_and_redone() {
+        let mut tables = Tables::default();
+        tables.put(Table::Meta, b"old", b"1");
+        let before = tables.clone();
+        let mut rows = Transaction::new(&mut tables);
+        rows.delete(Table::Meta, b"old");
+        rows.put(Table::Meta, b"new", b"2");
+        rows.put(Table::Meta, b"new", b"3");
+        let changes = rows.undo();
+        assert_eq!(tables, before);
+        tables.redo(changes);
+        assert_eq!(Vec::from_iter(tables.range(Table::Meta, &[], &[])), [(&b"new"[..], &b"3"[..])]);
     }
 }

@@ -108,8 +108,7 @@ impl Disk {
 
     /// Shows the changes of a transaction to readers.
     fn apply(&mut self, changes: Changes) {
-        self.journal.record(changes.iter().map(|(table, key, _)| (*table, key.clone())).collect());
-        self.tables.redo(changes);
+        self.journal.record(self.tables.redo_with_keys(changes));
     }
 
     fn room(&self) -> StoreDisk {

@@ -65,7 +65,13 @@ impl World {
     }
 
     fn link(&mut self, from: usize, to: usize) -> &mut Link {
-        self.links.entry((from, to)).or_default()
+        &mut self.links[from][to]
+    }
+
+    /// Every link, with the processes at its ends.
+    fn all_links(&self) -> impl Iterator<Item = (usize, usize, &Link)> {
+        let by_process = self.links.iter().enumerate();
+        by_process.flat_map(|(from, links)| links.iter().enumerate().map(move |(to, link)| (from, to, link)))
     }
 
     /// The connection to use now; starts one where there is none.
@@ -258,10 +264,9 @@ impl World {
     /// Looks after the idle timeout at every connection of these that a change may have silenced.
     pub(crate) fn watch(&mut self, concerns: impl Fn(&Self, usize, usize) -> bool, after: (u64, u64)) {
         let links: Vec<(usize, usize, u64)> = self
-            .links
-            .iter()
-            .filter(|((from, to), link)| link.state == LinkState::Up && concerns(self, *from, *to))
-            .map(|((from, to), link)| (*from, *to, link.generation))
+            .all_links()
+            .filter(|(from, to, link)| link.state == LinkState::Up && concerns(self, *from, *to))
+            .map(|(from, to, link)| (from, to, link.generation))
             .collect();
         for (from, to, generation) in links {
             let micros = self.dice.between(after.0, after.1);
@@ -271,22 +276,19 @@ impl World {
 
     /// A process is gone: what it sent last is on its way, its connections are no more.
     pub(crate) fn forget_links(&mut self, proc: usize) {
-        for ((from, _), link) in &mut self.links {
-            if *from == proc {
-                link.state = LinkState::Down;
-                link.generation += 1;
-                link.held.clear();
-            }
+        for link in &mut self.links[proc] {
+            link.state = LinkState::Down;
+            link.generation += 1;
+            link.held.clear();
         }
     }
 
     /// A cut is mended: what it held back arrives.
     pub(crate) fn release_held(&mut self) {
         let links: Vec<(usize, usize, u64)> = self
-            .links
-            .iter()
-            .filter(|(_, link)| !link.held.is_empty())
-            .map(|((from, to), link)| (*from, *to, link.generation))
+            .all_links()
+            .filter(|(.., link)| !link.held.is_empty())
+            .map(|(from, to, link)| (from, to, link.generation))
             .collect();
         for (from, to, generation) in links {
             let after = self.dice.between(5_000, 200_000);

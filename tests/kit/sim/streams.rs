@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::journal::Journaled;
+use super::members::ReadFor;
 use super::world::World;
 use gaggle_base::id::Epoch;
-use gaggle_engine::core::io::{Input, Output, ReadId};
+use gaggle_engine::core::io::{Input, ReadId};
 use gaggle_engine::service::commit;
 use gaggle_engine::service::feed::{LiveRead, StreamIndex};
 
@@ -18,12 +19,12 @@ impl World {
         let mut index = self.stream_indexes.remove(&key).unwrap_or_default();
         let rows = Journaled(self.seen_rows(host), &self.disks[host].journal);
         let (epoch, mut result) = (commit::epoch(&rows), index.advance(&rows, step));
-        let (from, high_watermark) = (step.from.clone(), step.high_watermark.clone());
-        let streams: Vec<_> = index.streams().cloned().collect();
         if self.leak().is_some() {
-            result = self.advance_streams(&rows, &from, &high_watermark, &streams);
+            let streams: Vec<_> = index.streams().cloned().collect();
+            result = self.advance_streams(&rows, &step.from, &step.high_watermark, &streams);
         }
-        self.note_holding(host, &Output::ReadStreams { read, from, high_watermark, streams });
+        let reads = index.streams().map(|stream| ReadFor::Stream(stream.feed)).collect();
+        self.note_reads(host, &step.high_watermark, reads);
         self.stream_indexes.insert(key, index);
         Input::StreamsRead { read, epoch, result: Ok(result) }
     }

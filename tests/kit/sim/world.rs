@@ -209,7 +209,8 @@ pub(crate) struct World {
     pub(crate) disks: Vec<Disk>,
     /// The clocks of each host.
     pub(crate) clocks: Vec<Clocks>,
-    pub(crate) links: BTreeMap<(usize, usize), Link>,
+    /// By the process that connects, and then by the one that accepts.
+    pub(crate) links: Vec<Vec<Link>>,
     pub(crate) people: Vec<User>,
     pub(crate) conns: BTreeMap<u64, Conn>,
     pub(crate) feeds: BTreeMap<FeedId, (u64, usize)>,
@@ -254,6 +255,7 @@ impl World {
         let hosts = topology.hosts.iter().map(|_| Facts::default()).collect();
         let disks = topology.hosts.iter().map(|_| Disk::default()).collect();
         let clocks = topology.hosts.iter().map(|_| Clocks::default()).collect();
+        let links = procs.iter().map(|_| procs.iter().map(|_| Link::default()).collect()).collect();
         let mut world = Self {
             options,
             clock: 0,
@@ -264,7 +266,7 @@ impl World {
             procs,
             disks,
             clocks,
-            links: BTreeMap::new(),
+            links,
             people: Vec::new(),
             conns: BTreeMap::new(),
             feeds: BTreeMap::new(),

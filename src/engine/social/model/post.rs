@@ -13,6 +13,7 @@ use super::quote::QuotePolicy;
 use super::remote::Federated;
 use super::tagged::{self, positional};
 use super::text::Syntax;
+use crate::replica::keys;
 use gaggle_base::id::{Language, PostText, RequestId, UserId, is_word};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -33,7 +34,7 @@ impl PostId {
     /// The id as part of a table key. No such key is a prefix of another.
     #[doc(hidden)]
     pub fn key(&self) -> Vec<u8> {
-        [&self.author.0[..], self.request.as_str().as_bytes(), &[0]].concat()
+        keys::join([&self.author.0, self.request.as_str().as_bytes(), &[0]])
     }
 
     /// The id as one word for URLs: letters, digits, `-` and `_`.

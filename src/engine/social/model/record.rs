@@ -17,6 +17,7 @@ use super::post::PostId;
 use super::preview::LinkPreview;
 use super::tagged::{self, positional};
 use crate::replica::cutoff::Scope;
+use crate::replica::keys;
 use crate::replica::rows;
 use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};
 use gaggle_base::limits;
@@ -94,9 +95,9 @@ impl RecordKey {
         let collection = &[collection as u8][..];
         match self {
             Self::Own => collection.to_vec(),
-            Self::Account(id) | Self::Id(id) => [collection, &id.0].concat(),
-            Self::Post(post) => [collection, &post.key()].concat(),
-            Self::Tag(tag) => [collection, tag.as_str().as_bytes(), &[0]].concat(),
+            Self::Account(id) | Self::Id(id) => keys::join([collection, &id.0]),
+            Self::Post(post) => keys::join([collection, &post.key()]),
+            Self::Tag(tag) => keys::join([collection, tag.as_str().as_bytes(), &[0]]),
         }
     }
 }

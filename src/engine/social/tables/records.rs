@@ -90,14 +90,14 @@ pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) 
 /// Updates the inverse index, which lists the owners whose toggle is on for a key. It also lists votes, each with its value, so
 /// that one scan counts a poll, and the activities that wait for delivery.
 pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
-    let last = last_with_prefix(rows, &[&owner.0[..], subject].concat());
+    let last = last_with_prefix(rows, &keys::join([&owner.0, subject]));
     let listed = last.and_then(|(_, RecordRow { record, .. })| match record.value {
         Value::On => Some(Vec::new()),
         Value::Typed(bytes) if record.collection == Collection::Vote => Some(bytes),
         Value::Typed(_) if record.collection.is_outbox() => Some(Vec::new()),
         Value::Off | Value::Text(_) | Value::Typed(_) => None,
     });
-    let inverse = [subject, &owner.0].concat();
+    let inverse = keys::join([subject, &owner.0]);
     match (listed, rows.get(Table::SettingsBySubject, &inverse)) {
         (Some(new), None) => rows.put_new(Table::SettingsBySubject, &inverse, &new),
         (Some(new), Some(old)) if new != old => rows.put(Table::SettingsBySubject, &inverse, &new),
@@ -108,12 +108,12 @@ pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
 
 /// The prefix of all writes of one record.
 pub(super) fn prefix(owner: UserId, collection: Collection, key: &RecordKey) -> Vec<u8> {
-    [&owner.0[..], &key.subject(collection)].concat()
+    keys::join([&owner.0, &key.subject(collection)])
 }
 
 /// The prefix of all writes of an owner in a collection.
 pub(super) fn collection_prefix(owner: UserId, collection: Collection) -> Vec<u8> {
-    [&owner.0[..], &[collection as u8]].concat()
+    keys::join([&owner.0, &[collection as u8]])
 }
 
 /// The last write of a record.
@@ -148,7 +148,7 @@ pub(crate) fn newest_writes(
     subject: &[u8],
     limit: usize,
 ) -> Vec<(Timestamp, RecordRow)> {
-    let (prefix, mut writes) = ([&owner.0[..], subject].concat(), Vec::new());
+    let (prefix, mut writes) = (keys::join([&owner.0, subject]), Vec::new());
     rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
         writes.extend(RecordRow::parse(key, row));
         if writes.len() < limit { Walk::On } else { Walk::Stop }
@@ -220,5 +220,5 @@ pub fn is_in_use(rows: &dyn Rows, collection: Collection) -> bool {
 
 /// Whether an owner's toggle is on.
 pub(crate) fn is_on(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey) -> bool {
-    rows.get(Table::SettingsBySubject, &[&key.subject(collection)[..], &owner.0].concat()).is_some()
+    rows.get(Table::SettingsBySubject, &keys::join([&key.subject(collection), &owner.0])).is_some()
 }

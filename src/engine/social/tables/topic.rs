@@ -57,22 +57,22 @@ impl Topic {
     /// The prefix of its rows' keys. No topic's prefix starts with another's. Those from 0x80 on index files.
     pub fn key(&self) -> Vec<u8> {
         match self {
-            Self::By(user) => [&[BY][..], &user.0].concat(),
-            Self::Imported(user) => [&[IMPORTED][..], &user.0].concat(),
-            Self::Marked(user, collection) => [&[1][..], &user.0, &[*collection as u8]].concat(),
-            Self::Inbox(user) => [&[2][..], &user.0].concat(),
-            Self::RepliesTo(post) => [&[3][..], &post.key()].concat(),
-            Self::Hashtag(tag) => [&[4][..], tag.as_bytes(), &[0]].concat(),
-            Self::Mention(name) => [&[5][..], name.as_bytes(), &[0]].concat(),
-            Self::QuotesOf(post) => [&[50][..], &post.key()].concat(),
+            Self::By(user) => keys::join([&[BY], &user.0]),
+            Self::Imported(user) => keys::join([&[IMPORTED], &user.0]),
+            Self::Marked(user, collection) => keys::join([&[1], &user.0, &[*collection as u8]]),
+            Self::Inbox(user) => keys::join([&[2], &user.0]),
+            Self::RepliesTo(post) => keys::join([&[3], &post.key()]),
+            Self::Hashtag(tag) => keys::join([&[4], tag.as_bytes(), &[0]]),
+            Self::Mention(name) => keys::join([&[5], name.as_bytes(), &[0]]),
+            Self::QuotesOf(post) => keys::join([&[50], &post.key()]),
             Self::Boosts => vec![6],
             Self::Revisions => vec![7],
-            Self::Direct(user) => [&[8][..], &user.0].concat(),
-            Self::Conversation(id) => [&[9][..], &id.0.0].concat(),
+            Self::Direct(user) => keys::join([&[8], &user.0]),
+            Self::Conversation(id) => keys::join([&[9], &id.0.0]),
             Self::Locks => vec![10],
-            Self::DeletedReplies(post) => [&[11][..], &post.key()].concat(),
+            Self::DeletedReplies(post) => keys::join([&[11], &post.key()]),
             Self::Remote => vec![100],
-            Self::Uri(hash) => [&[101][..], &hash.0].concat(),
+            Self::Uri(hash) => keys::join([&[101], &hash.0]),
         }
     }
 }

@@ -7,6 +7,7 @@
 mod commands;
 mod draw;
 
+use std::borrow::Cow;
 use std::rc::Rc;
 
 use gaggle_base::error::{Advice, ErrorCode, Refusal};
@@ -180,7 +181,6 @@ impl World {
 
     /// Records what a host holds during a read, for the check of what the node then sends.
     pub(crate) fn note_holding(&mut self, host: usize, read: &Output) {
-        let Some(state) = self.disks[host].store_state.as_ref().filter(|_| self.has_members()) else { return };
         #[expect(clippy::wildcard_enum_match_arm, reason = "no other output reads for a user")]
         let (high_watermark, reads) = match read {
             Output::Query { client, number, high_watermark, .. } => {
@@ -197,6 +197,12 @@ impl World {
             }
             _ => return,
         };
+        self.note_reads(host, high_watermark, reads);
+    }
+
+    /// Notes what a host holds while it reads for these queries or streams.
+    pub(crate) fn note_reads(&mut self, host: usize, high_watermark: &VersionVector, reads: Vec<ReadFor>) {
+        let Some(state) = self.disks[host].store_state.as_ref().filter(|_| self.has_members()) else { return };
         let holding = Rc::new(HostState::at_read(state, high_watermark));
         self.holdings.extend(reads.into_iter().map(|read| (read, holding.clone())));
     }
@@ -219,10 +225,10 @@ impl World {
         };
         let (result, scope) = match result {
             _ if !self.has_members() => return,
-            Ok(Response::Answer(response)) => (Ok(response.clone().into()), Scope::Unrestricted),
-            Ok(Response::Queried(response)) => (Ok(response.clone()), asked_scope),
+            Ok(Response::Answer(response)) => (Ok(Cow::Owned(response.clone().into())), Scope::Unrestricted),
+            Ok(Response::Queried(response)) => (Ok(Cow::Borrowed(response)), asked_scope),
             Ok(Response::Performed(_, outcome)) if let Some(response) = &outcome.rendered => {
-                (Ok(response.clone()), Scope::All)
+                (Ok(Cow::Borrowed(response)), Scope::All)
             }
             Err(error) if holding.is_some() && error.code.advice() == Advice::Never => {
                 (Err(error.clone()), asked_scope)
@@ -231,16 +237,16 @@ impl World {
         };
         let Some(holding) = holding else { return self.fail(format!("no read was made for {frame:?}")) };
         let reader = Reader { user: self.user(person), scope };
-        let verdict = self.history.privacy.on_response(reader, &holding, query.as_ref(), &result);
+        let verdict = self.history.privacy.on_response(reader, &holding, query.as_ref(), result.as_deref());
         self.judge(verdict);
     }
 
     /// Checks a frame that a node sends on any user's stream.
     pub(crate) fn check_events(&mut self, person: usize, feed: FeedId, frame: &FeedFrame) {
-        let (events, scope): (Vec<StreamEvent>, _) = match frame {
+        let (events, scope): (Cow<'_, [StreamEvent]>, _) = match frame {
             _ if !self.has_members() => return,
             FeedFrame::Items { items, .. } => (items.iter().cloned().map(Into::into).collect(), Scope::Unrestricted),
-            FeedFrame::Events { events, .. } => (events.clone(), Scope::All),
+            FeedFrame::Events { events, .. } => (events.into(), Scope::All),
             FeedFrame::Ended(_) => return,
         };
         let reader = Reader { user: self.user(person), scope };

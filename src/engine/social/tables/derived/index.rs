@@ -1,5 +1,6 @@
 //! The layout of the derived keys. A change here or in the rules needs a new `state::FORMAT`, but no cluster version.
 
+use crate::replica::keys;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::record::{RecordKey, key_of};
@@ -107,11 +108,12 @@ pub(crate) enum Index<'a> {
 impl Index<'_> {
     /// The prefix, followed by `rest`.
     pub(super) fn key(self, rest: &[u8]) -> Vec<u8> {
-        let site = |tag: u8, part: &[u8]| [PREFIX, &[tag], part, rest].concat();
-        let account = |user: UserId, tag: u8, part: &[u8]| [PREFIX, &[ACCOUNT], &user.0, &[tag], part, rest].concat();
-        let post = |post: &PostId, tag: u8, part: &[u8]| [PREFIX, &[POST], &post.key(), &[tag], part, rest].concat();
+        let site = |tag: u8, part: &[u8]| keys::join([PREFIX, &[tag], part, rest]);
+        let account =
+            |user: UserId, tag: u8, part: &[u8]| keys::join([PREFIX, &[ACCOUNT], &user.0, &[tag], part, rest]);
+        let post = |post: &PostId, tag: u8, part: &[u8]| keys::join([PREFIX, &[POST], &post.key(), &[tag], part, rest]);
         let name = |kind: TrendKind, day: u16, hash: UserId, tag: u8| {
-            [PREFIX, &[NAME, kind as u8], &day.to_be_bytes(), &hash.0, &[tag], rest].concat()
+            keys::join([PREFIX, &[NAME, kind as u8], &day.to_be_bytes(), &hash.0, &[tag], rest])
         };
         match self {
             Self::Post(id) => post(id, 0, &[]),
@@ -153,12 +155,12 @@ impl Index<'_> {
 
     /// The key of an item in a ranking.
     pub(super) fn ranked(self, day: u16, number: u32, item: &[u8]) -> Vec<u8> {
-        self.key(&[&day.to_be_bytes()[..], &number.to_be_bytes(), item].concat())
+        self.key(&keys::join([&day.to_be_bytes(), &number.to_be_bytes(), item]))
     }
 
     /// The key of an item in a dated index.
     pub(super) fn dated(self, at: Hlc, id: UserId) -> Vec<u8> {
-        self.key(&[&at.0.to_be_bytes()[..], &id.0].concat())
+        self.key(&keys::join([&at.0.to_be_bytes(), &id.0]))
     }
 }
 

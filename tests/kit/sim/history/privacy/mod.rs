@@ -9,6 +9,7 @@ mod reads;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::AddAssign;
 
@@ -182,11 +183,11 @@ impl Privacy {
     }
 
     /// What is still certain about a host after the accidents so far.
-    fn discounted(&self, host: &HostState) -> HostState {
-        let Some(falsified) = self.falsified else { return host.clone() };
+    fn discounted<'a>(&self, host: &'a HostState) -> Cow<'a, HostState> {
+        let Some(falsified) = self.falsified else { return Cow::Borrowed(host) };
         let is_true = |maker| matches!(falsified, Falsified::OriginsOf(forked) if forked != maker);
         let sure = host.sure.iter().filter(|(origin, _)| is_true(origin.host)).collect();
-        HostState { sure, possible: self.made.clone(), visible: VersionVector::new(), trim: host.trim }
+        Cow::Owned(HostState { sure, possible: self.made.clone(), visible: VersionVector::new(), trim: host.trim })
     }
 
     /// A member asks for a post.

@@ -57,7 +57,7 @@ impl Privacy {
         reader: Reader,
         host: &HostState,
         query: Option<&Query>,
-        result: &Result<QueryResponse, Refusal>,
+        result: Result<&QueryResponse, &Refusal>,
     ) -> Verdict {
         let host = &self.discounted(host);
         // Gateways share these profiles among their users.
@@ -212,7 +212,7 @@ impl<'a> Check<'a> {
     }
 
     /// The rules that depend on what was asked.
-    fn outcome(&mut self, query: &Query, result: &Result<QueryResponse, Refusal>) -> Verdict {
+    fn outcome(&mut self, query: &Query, result: Result<&QueryResponse, &Refusal>) -> Verdict {
         if let Query::Related { accounts: Related::ToPost(id, _), .. } = query {
             return self.lookup(id, result);
         }
@@ -229,9 +229,9 @@ impl<'a> Check<'a> {
     }
 
     /// A query about a post outside the reader's audience has the result of one about a missing post.
-    fn lookup(&mut self, id: &PostId, result: &Result<QueryResponse, Refusal>) -> Verdict {
+    fn lookup(&mut self, id: &PostId, result: Result<&QueryResponse, &Refusal>) -> Verdict {
         let is_missing = |error: &Refusal| matches!(error.code, ErrorCode::UnknownPost | ErrorCode::NotRegistered);
-        if !result.as_ref().is_err_and(is_missing) {
+        if !result.is_err_and(is_missing) {
             return self.require(id, Need::Existence, "the result of a lookup");
         }
         if let Some(post) = self.history.posts.get(id).filter(|post| post.must_be_at(self.host)) {

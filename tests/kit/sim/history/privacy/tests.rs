@@ -107,7 +107,10 @@ fn a_lookup_outside_the_audience_must_fail_like_one_of_a_missing_post() {
     let query = Query::Posts(PostsQuery::newest(Timeline::One(id), 1));
     let mut broken = |result: Result<QueryResponse, Refusal>| {
         let reader = Reader { user: READER, scope: Scope::All };
-        history.on_response(reader, &HostState::default(), Some(&query), &result).err().map(|breach| breach.promise)
+        history
+            .on_response(reader, &HostState::default(), Some(&query), result.as_ref())
+            .err()
+            .map(|breach| breach.promise)
     };
     assert_eq!(broken(Err(Refusal::new(ErrorCode::UnknownPost, "missing"))), None);
     assert_eq!(broken(Err(Refusal::new(ErrorCode::Blocked, "blocked"))), Some(Guarantee::P12));
@@ -118,7 +121,7 @@ fn after_a_fork_only_the_writes_of_the_forked_host_are_in_doubt() {
     let reads = |forked: &str, changes| {
         let (mut history, id) = history(Visibility::Private, &[], changes);
         (history.falsified, history.made) = (Some(Falsified::OriginsOf(forked.parse().unwrap())), upto(2));
-        let host = history.discounted(&HostState { sure: upto(2), ..HostState::default() });
+        let host = history.discounted(&HostState { sure: upto(2), ..HostState::default() }).into_owned();
         let reader = Reader { user: READER, scope: Scope::All };
         Check::new(&history, reader, &host).require(&id, Need::Content, "a test").is_ok()
     };
