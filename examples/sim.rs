@@ -225,14 +225,20 @@ fn run_seeds<'scope>(
             order.send((seed, outcome)).ok().map(|()| (seed, sender))
         };
         scope.spawn(move || {
-            std::iter::from_fn(next).all(|(seed, sender)| {
-                SEED.set(seed);
-                sender.send(run(arguments.options(seed))).is_ok()
-            })
+            std::iter::from_fn(next).all(|(seed, sender)| sender.send(run_alone(arguments.options(seed))).is_ok())
         });
     }
     // A thread's panic ends the iterator, and the scope passes it on.
     pending.into_iter().map_while(|(seed, outcome)| Some((seed, outcome.recv().ok()?)))
+}
+
+/// Runs a seed on a new thread, which gets a new heap. On a used one, allocations are scattered and miss the CPU's cache.
+fn run_alone(options: Options) -> Outcome {
+    let work = || {
+        SEED.set(options.seed);
+        run(options)
+    };
+    thread::scope(|scope| scope.spawn(work).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 /// Prints the failures among so many seeds, and a summary.
