@@ -2,6 +2,7 @@
 
 use std::process::Stdio;
 
+use gaggle_base::limits::COMMAND_ITEMS_MAX;
 use gaggle_client::v2::{Client, Collection, Operation, Query, RecordKey, Value as Stored};
 use gaggle_client::{ClientOptions, Identity};
 use serde_json::{Value, json};
@@ -220,4 +221,24 @@ async fn only_an_operator_chooses_a_private_smtp_server() {
     single.gaggle(&["config", "set", "email.smtp", &server, "--json"], b"").await.json();
     ann.post(test, json!({"to": "ann@example.org"})).ok();
     smtp.next("ann@example.org").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_password_reset_revokes_more_devices_than_one_command_holds() {
+    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+    let single = start_with_mail(&port).await;
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    ann.send("PUT", "/api/gaggle/email", &json!({"email": "ann@example.org", "current_password": PASSWORD})).ok();
+    let code = parameter(&smtp.next("ann@example.org").await, "confirm");
+    ann.post("/api/gaggle/email/confirm", json!({"code": code})).ok();
+    let mut devices: Vec<_> = (0..COMMAND_ITEMS_MAX + 2).map(|_| new()).collect();
+    devices.iter_mut().for_each(|device| drop(device.log_in("ann", PASSWORD, "").ok()));
+    assert!(devices.iter_mut().all(Browser::is_logged_in));
+
+    new().post("/forgot", json!({"account": "ann"})).is(200, "on its way");
+    let code = parameter(&smtp.next("ann@example.org").await, "code");
+    new().post("/reset", json!({"username": "ann", "code": code, "password": "battery staple"})).is(200, "changed");
+    assert!(!devices.iter_mut().any(Browser::is_logged_in));
+    ann.log_in("ann", "battery staple", "").ok();
+    assert_eq!(ann.get("/api/gaggle/access").ok()["devices"].as_array().unwrap().len(), 1);
 }

@@ -3,7 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{Browser, admin, start};
+use crate::api_routes::wait_for_current_version;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, Status, Ups, skip};
 
 const REPORTS: &str = "/api/v1/admin/reports";
 
@@ -92,4 +94,35 @@ async fn moderation_works_when_the_quota_of_the_operators_is_used_up() {
     // Resolving a report needs quota, but must not keep the sanction from taking effect.
     ann.post(&action(&rude), json!({"type": "suspend", "report_id": filed}));
     assert!(!cat.is_logged_in());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn on_a_full_disk_a_suspension_takes_effect_and_its_report_stays_open() {
+    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let [gateway, ..] = cluster.gateways();
+    let process = format!("{{ id = 'W5', role = 'worker', addr = '{}', http = '{gateway}' }}", cluster.addr(5));
+    let topology = format!("cluster = 'lenss'\nhost = [{{ name = 'lenss3', process = [{process}] }}]");
+    std::fs::write(cluster.topology(), topology).unwrap();
+    if let Err(why) = cluster.give_small_disk("lenss3", "256m").await {
+        return skip(&format!("no disk can be filled, because this machine does not let us mount one: {why}"));
+    }
+    cluster.start_host("lenss3");
+    cluster.wait("healthy", Status::is_healthy).await;
+    let anonymous = App::at(vec![gateway.clone()], "");
+    tokio::task::block_in_place(|| wait_for_current_version(&anonymous));
+    let [mut ann, mut bob] = ["ann", "bob"].map(|name| {
+        let mut user = Browser { base: format!("http://{gateway}"), cookie: String::new() };
+        user.sign_up(name, json!({})).ok();
+        user
+    });
+    cluster.gaggle(&["admin", "grant", "ann", "--json"]).await.json();
+    let spam = post(&mut bob, json!({"status": "spam"}));
+    let filed = report(&mut ann, &spam);
+
+    cluster.fill_disk("lenss3", 48 << 20);
+    cluster.wait("a full disk", |status| status.alarms.iter().any(|alarm| alarm.contains("lenss3 is full"))).await;
+    let action = format!("/api/v1/admin/accounts/{}/action", text(&spam["account"]["id"]));
+    ann.post(&action, json!({"type": "suspend", "report_id": filed})).is(507, "full");
+    assert!(!bob.is_logged_in());
+    assert_eq!(ann.get(&format!("{REPORTS}/{filed}")).ok()["action_taken"], false);
 }
