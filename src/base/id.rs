@@ -107,6 +107,13 @@ mod tests {
     }
 
     #[test]
+    fn a_name_is_also_decoded_from_bytes() {
+        use serde::de::value::{BytesDeserializer, Error};
+        let decode = |bytes| UserName::deserialize(BytesDeserializer::<Error>::new(bytes)).ok().map(String::from);
+        assert_eq!([&b"ann"[..], b"a b", b"\xff"].map(decode), [Some("ann".to_owned()), None, None]);
+    }
+
+    #[test]
     fn posts_are_counted_in_characters() {
         assert!("é".repeat(1000).parse::<PostText>().is_ok());
         assert!("é".repeat(1001).parse::<PostText>().is_err());

@@ -53,6 +53,12 @@ impl<T> de::Visitor<'_> for Parser<T> {
     fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
         self.0(text).map_err(E::custom)
     }
+
+    /// Some formats hand a string over as bytes.
+    fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<T, E> {
+        let text = std::str::from_utf8(bytes).map_err(|_| E::invalid_value(de::Unexpected::Bytes(bytes), &self))?;
+        self.visit_str(text)
+    }
 }
 
 /// Up to 16 ASCII bytes, padded with zeros: `Copy`, fixed in width on disk, ordered as text.
