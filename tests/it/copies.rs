@@ -208,7 +208,9 @@ async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
     let file: Vec<String> = std::iter::once(person).chain((1..1_999).map(post)).map(|line| line.to_string()).collect();
     std::fs::write(cluster.path("long.jsonl"), file.join("\n")).unwrap();
     for _ in 0..2 {
-        assert_eq!(cluster.gaggle(&["import", "long.jsonl", "--json"]).await.json()["imported"], 1_999);
+        // On a busy machine the import would move to another host, and log its pending requests there again.
+        let imported = cluster.gaggle(&["import", "long.jsonl", "--json", "--via", "lenss3"]).await.json();
+        assert_eq!(imported["imported"], 1_999);
         let all = |status: &Status| status.is_converged() && status.hosts[0].entries == 1_999;
         cluster.wait("the same at all hosts", all).await;
     }
