@@ -304,7 +304,7 @@ export function Feed({ list, label, empty, render, noun = "post", isWanted = () 
     };
   }, [list]);
   useEffect(() => {
-    const observer = new IntersectionObserver(([entry]) => entry.isIntersecting && list.more(), { rootMargin: "900px" });
+    const observer = new IntersectionObserver((entries) => entries.at(-1).isIntersecting && list.more(), { rootMargin: "900px" });
     observer.observe(end.current);
     return () => observer.disconnect();
   }, [list, next]);

@@ -90,6 +90,12 @@ fn check_absence(ann: &Page, bob: &Page) {
     ann.ask("wake()");
     ann.wait_until("document.querySelector('[data-action=show-new]')?.innerText === '20+ new posts'");
     assert_eq!(ann.ask(&format!("return {FIRST}")), first);
+    // A busy browser reports several changes of visibility at once, the oldest first.
+    ann.ask(
+        "window.IntersectionObserver = class extends IntersectionObserver {
+            constructor(report, options) { super((entries) => report([{ isIntersecting: false }, ...entries]), options); }
+        }",
+    );
     ann.click("[data-action=show-new]");
     ann.wait_until(&format!("{FIRST} === 'new 24'"));
     ann.ask("scrollTo(0, document.body.scrollHeight)");
