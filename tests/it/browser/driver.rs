@@ -5,6 +5,7 @@ use std::num::NonZero;
 use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 
+use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::skip;
 use tokio::runtime::Builder;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -49,6 +50,7 @@ pub(super) struct Driver {
     pub(super) address: String,
     /// For the files that browsers leave behind.
     _folder: tempfile::TempDir,
+    _ports: Ports,
     _core: SemaphorePermit<'static>,
 }
 
@@ -59,17 +61,19 @@ impl Driver {
         let core = block_in_place(|| Builder::new_current_thread().build().unwrap().block_on(CORES.acquire())).unwrap();
         let (mut command, folder) = (Command::new("chromedriver"), browser_folder());
         command.env("TMPDIR", folder.path());
-        let Ok(mut child) = command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {
+        // With `--port=0` it picks a port that is free for IPv6, and exits if that port is taken for IPv4.
+        let ports = Ports::reserve();
+        command.arg(format!("--port={}", ports.get(1)));
+        let Ok(mut child) = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn() else {
             skip("chromedriver is not installed");
             return None;
         };
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let port = lines.filter_map(|line| {
-            let (_, port) = line.split_once("started successfully on port ")?;
-            port.trim_end_matches('.').parse::<u16>().ok()
-        });
-        let port = port.take(1).next().expect("a chromedriver that starts");
-        Some(Self { child, address: format!("http://127.0.0.1:{port}/session"), _folder: folder, _core: core })
+        let (output, mut printed) = (BufReader::new(child.stdout.take().unwrap()), Vec::new());
+        let address = format!("http://127.0.0.1:{}/session", ports.get(1));
+        let driver = Self { child, address, _folder: folder, _ports: ports, _core: core };
+        let mut lines = output.lines().map_while(Result::ok).inspect(|line| printed.push(line.clone()));
+        assert!(lines.any(|line| line.contains("started successfully")), "chromedriver has ended: {printed:#?}");
+        Some(driver)
     }
 }
 
