@@ -147,7 +147,7 @@ def wait_for(what: str, attempt: Callable[[], T]) -> T:
 
 def topology(hosts: list[Host]) -> str:
     """Hosts like those of topology/spread.toml, each with a gateway."""
-    text, ports = SETTINGS, iter(free_ports(len(hosts) * len(ROLES), socket.SOCK_DGRAM))
+    text, ports = SETTINGS, iter(free_ports(len(hosts) * len(ROLES)))
     for number, host in enumerate(hosts):
         text += f'[[host]]\nname = "h{number}"\n'
         for place, role in enumerate(ROLES):
@@ -160,7 +160,7 @@ def topology(hosts: list[Host]) -> str:
 def start_cluster(binary: Path, size: int) -> Iterator[Cluster]:
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        hosts = [Host(port) for port in free_ports(size, socket.SOCK_STREAM)]
+        hosts = [Host(port) for port in free_ports(size)]
         if parent := cgroup_parent():
             for host in hosts:
                 host.cgroup = Path(tempfile.mkdtemp(prefix="gaggle-scaling-", dir=parent))

@@ -11,14 +11,17 @@ import sys
 import time
 import urllib.parse
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from itertools import cycle, islice
 from pathlib import Path
 from typing import Any
 
 APP = {"client_name": "bench", "redirect_uris": "urn:ietf:wg:oauth:2.0:oob", "scopes": "read write"}
 # snac2 delivers to itself over HTTP, and stalls when all of its threads wait for that. This is the most that it allows.
 SNAC_THREADS = 256
+# Below the kernel's ephemeral range, where a client socket could take the port of a process that has yet to start.
+PORTS = cycle(random.sample(range(20_000, 30_000), 10_000))
 SETTINGS = """
 [web]
 behind_proxy = true
@@ -142,12 +145,19 @@ def cpu_seconds(pid: int) -> float:
     return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
 
 
-def free_ports(count: int, kind: socket.SocketKind = socket.SOCK_STREAM) -> list[int]:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket(type=kind)) for _ in range(count)]
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in sockets]
+def is_free(port: int) -> bool:
+    with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        try:
+            tcp.bind(("127.0.0.1", port))
+            udp.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+        return True
+
+
+def free_ports(count: int) -> list[int]:
+    """Ports that are free for TCP and UDP. Calls take them in turn, so they need not be bound at once."""
+    return list(islice(filter(is_free, PORTS), count))
 
 
 def wait_until(what: str, is_done: Callable[[], bool], seconds: float = 120) -> None:
@@ -172,10 +182,11 @@ def start_cluster(binary: Path, folder: Path, more_settings: str = "") -> Iterat
     (folder / "topology").mkdir()
     (folder / "topology/lenss.toml").write_text(text + SETTINGS + more_settings)
     command, env = [binary, "up", "--topology", "topology/lenss.toml"], environment(folder)
-    with subprocess.Popen(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as up:
+    log = folder / "up.log"
+    with log.open("w") as err, subprocess.Popen(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=err) as up:
         try:
             if not any(line.startswith(b"open") for line in up.stdout or []):
-                sys.exit("the cluster did not start")
+                sys.exit(f"the cluster did not start:\n{log.read_text()}")
             tasks = Path(f"/proc/{up.pid}/task").iterdir()
             pids = [int(pid) for task in tasks for pid in read_words(task / "children")]
             gateway = next(pid for pid in pids if "M1" in read_words(Path(f"/proc/{pid}/cmdline")))
