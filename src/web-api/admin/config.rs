@@ -110,7 +110,7 @@ async fn update(Admin(staff): Admin, Params(mut params): Params<BTreeMap<String,
         return Err(ApiError::invalid("Enter the password again to use it with this SMTP server"));
     }
     if !settings.is_empty() {
-        records::store(&staff.operator(), &settings, Some(staff.user)).await?;
+        records::store(&staff.delegate(), &settings, Some(staff.user)).await?;
     }
     render(&after)
 }

@@ -82,10 +82,9 @@ pub async fn reject(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
         let applicant = operator.on_behalf_of(sign_up.value.key);
         applicant.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::Password, Value::Off)).await?;
     }
-    // A primary does not let a moderator write sign-ups, so the gateway sends this as an operator.
     let event = Event { by: Some(staff.user), ..Event::new("reject_account").detail(sign_up.value.name.as_str()) };
     let action = Action::Moderate(vec![event], vec![removal(sign_up.key)]);
-    operator.perform_as(operator.new_request_id(), action, Some(AckLevel::All)).await?;
+    staff.delegate().perform_as(operator.new_request_id(), action, Some(AckLevel::All)).await?;
     Ok(())
 }
 

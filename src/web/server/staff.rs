@@ -13,6 +13,7 @@ use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 pub use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::{Client, Collection, Operation, Profile, Query, QueryResponse, Role, Value};
+use gaggle_engine::social::model::record::operator_key;
 
 /// A user with a role.
 pub struct Staff {
@@ -57,6 +58,11 @@ impl Staff {
     /// A client that acts as an operator.
     pub fn operator(&self) -> Client {
         self.caller.gateway.client()
+    }
+
+    /// A client for audited writes that only operators may send. The primary checks the role of the user whom the event names.
+    pub fn delegate(&self) -> Client {
+        self.operator().on_behalf_of(operator_key())
     }
 
     /// Performs a write as an operator, with an entry in the audit log. Returns whether it changed anything.

@@ -156,6 +156,36 @@ fn the_primary_checks_roles_and_logs_only_what_happens() {
 }
 
 #[test]
+fn the_primary_checks_the_role_of_whom_a_gateway_names_in_an_operators_write() {
+    let mut host = club();
+    let by = |who, op| Action::Moderate(vec![Event { by: Some(user(who)), ..Event::new("test") }], vec![op]);
+    let removal = |collection| Operation::set(collection, RecordKey::Id(user(9)), Value::Off);
+    let code = |host: &mut Host, who, collection| {
+        let before = host.rows.clone();
+        let code = perform(host, operator_key(), "try", by(who, removal(collection))).unwrap_err().code;
+        assert_eq!(host.rows, before);
+        code
+    };
+    host.write(Write::RaiseVersion(limits::VERSION_10));
+    for (id, who, role) in [("a", ANN, Role::Admin), ("b", BOB, Role::Moderator)] {
+        let (event, grant) = Role::change(user(who), Some(role));
+        perform(&mut host, operator_key(), id, Action::Moderate(vec![event], vec![grant])).unwrap();
+    }
+    // Neither record exists, so a permitted removal changes nothing.
+    assert!(code(&mut host, ANN, Collection::ClusterSetting).is_no_change());
+    assert!(code(&mut host, BOB, Collection::SignUp).is_no_change());
+    assert_eq!(code(&mut host, BOB, Collection::ClusterSetting), ErrorCode::NotAuthor);
+    assert_eq!(code(&mut host, CAT, Collection::SignUp), ErrorCode::NotAuthor);
+
+    let suspension = Operation::set_account(Collection::Suspend, "bob", Value::On);
+    perform(&mut host, operator_key(), "c", by(ANN, suspension)).unwrap();
+    assert_eq!(code(&mut host, BOB, Collection::SignUp), ErrorCode::Suspended);
+    // An operator's own program may name anybody.
+    host.rules.source = Source::Person;
+    assert!(code(&mut host, CAT, Collection::SignUp).is_no_change());
+}
+
+#[test]
 fn the_marker_of_notifications_moves_back_only_from_the_future() {
     let mut host = club();
     for (id, sent, stored) in [("a", 500, 500), ("b", 400, 500), ("c", u64::MAX, u64::MAX), ("d", 600, 600)] {

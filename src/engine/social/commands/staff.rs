@@ -5,9 +5,9 @@ use crate::social::model::admin::{Event, Role};
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{Record, RecordKey, Value, key_of};
-use crate::social::roles;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
+use crate::social::{moderation, roles};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 
@@ -38,6 +38,15 @@ pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Resu
         let key = key.try_map(|name| names::resolve(view.rows, &name))?;
         check(view, user, role, &Record { collection, key, value })
     })
+}
+
+/// Rejects operators' writes that a gateway sends for a user, unless the user may order them: moderators decide on sign-ups,
+/// and admins on everything else. The gateway validates the values, so staff cannot send these writes themselves.
+pub(super) fn authorize_delegated(view: View<'_>, user: UserId, ops: &[Operation]) -> Result<(), Refusal> {
+    moderation::check_active(view.rows, user)?;
+    let is_sign_up = |op: &Operation| matches!(op, Operation::Record(Record { collection: Collection::SignUp, .. }));
+    let least = if ops.iter().all(is_sign_up) { Role::Moderator } else { Role::Admin };
+    if roles::of(view, user) >= Some(least) { Ok(()) } else { Err(needs(least)) }
 }
 
 fn check(view: View<'_>, user: UserId, role: Role, record: &Record) -> Result<(), Refusal> {

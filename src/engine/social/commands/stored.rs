@@ -65,6 +65,12 @@ impl CommandRequest {
         if matches!(*self.command.0, Action::ExpireRemote(..)) && user != operator_id() {
             return Err(not_allowed());
         }
+        if let Action::Moderate(events, ops) = &*self.command.0
+            && (user, self.rules.source) == (operator_id(), Source::Door)
+        {
+            let mut staff = events.iter().filter_map(|event| event.by);
+            staff.try_for_each(|by| staff::authorize_delegated(View::new(rows, held), by, ops))?;
+        }
         // A gateway limits sign-ups per address.
         if user == operator_id() || (self.command.0.is_sign_up() && self.rules.source == Source::Door) {
             return Ok(user);
