@@ -1,15 +1,16 @@
 //! Tasks beside a verb, and the signals that interrupt it.
 
+use futures_util::FutureExt;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
 use crate::failure::Failure;
-use gaggle_net::tasks::{boxed, spawn_blocking};
+use gaggle_net::tasks::spawn_blocking;
 
 /// Runs something beside the verb.
 #[expect(clippy::disallowed_methods, reason = "what a verb starts ends with its runtime, when the verb is done")]
 pub(crate) fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
-    tokio::spawn(boxed(task))
+    tokio::spawn(task.boxed())
 }
 
 /// Prints on another thread. This one must go on while a reader is slow: posts under way would run out of time, and no signal be heard.

@@ -8,11 +8,6 @@ use std::pin::Pin;
 use tokio::task::JoinHandle;
 use tokio_util::task::TaskTracker;
 
-/// Boxes a future, for a runtime or a `JoinSet`.
-pub fn boxed<T>(task: impl Future<Output = T> + Send + 'static) -> Pin<Box<dyn Future<Output = T> + Send>> {
-    Box::pin(task)
-}
-
 /// Runs work on a thread where it may block.
 pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
     tokio::task::spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
@@ -30,12 +25,12 @@ impl Tracker {
 
     /// Starts a task on the current runtime.
     pub fn spawn<T: Send + 'static>(&self, task: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
-        self.0.spawn(boxed(task))
+        self.0.spawn(Box::pin(task) as Pin<Box<dyn Future<Output = T> + Send>>)
     }
 
     /// Like [`spawn_blocking`], for work that [`Self::wait`] waits for.
     pub fn spawn_blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
-        self.0.spawn_blocking(work)
+        self.0.spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
     }
 
     /// Lets [`Self::wait`] return. Tasks can still be started.

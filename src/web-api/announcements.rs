@@ -16,7 +16,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::response::{empty_if_denied, empty_list, empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post, put};
+use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::state::Routes;
 
 /// The most bytes of a Unicode emoji. The longest sequences have 35.
@@ -27,7 +27,7 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/announcements", get(list))
         .route_layer(map_response(empty_if_denied))
         .route("/api/v1/announcements/{id}/dismiss", post(dismiss))
-        .route("/api/v1/announcements/{id}/reactions/{name}", put(react).delete(unreact))
+        .route("/api/v1/announcements/{id}/reactions/{name}", put(react).merge(delete(unreact)))
 }
 
 /// The announcements, bypassing the cache: the user may have reacted through another gateway just now.

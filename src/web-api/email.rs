@@ -11,11 +11,13 @@ use gaggle_web::oauth::mail;
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::{post, put};
+use gaggle_web::server::routing::{delete, post, put};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/gaggle/email", put(set).delete(remove)).route("/api/gaggle/email/confirm", post(confirm))
+    Routes::new()
+        .route("/api/gaggle/email", put(set).merge(delete(remove)))
+        .route("/api/gaggle/email/confirm", post(confirm))
 }
 
 #[derive(Deserialize)]

@@ -22,12 +22,12 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_list, empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get};
+use gaggle_web::server::routing::{delete, get, post};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/api/v1/featured_tags", get(own_tags).post(add_tag))
+        .route("/api/v1/featured_tags", get(own_tags).merge(post(add_tag)))
         .route("/api/v1/featured_tags/suggestions", get(suggestions))
         .route("/api/v1/featured_tags/{id}", delete(remove_tag))
         .route("/api/v1/accounts/{id}/featured_tags", get(tags_of))

@@ -16,22 +16,23 @@ use gaggle_web::ids;
 use gaggle_web::params::{Params, Records, Verbatim, is_true};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
+use gaggle_web::server::routing::{delete, get, patch, post, put};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
-    let rule =
-        |kind: Kind| get(move |user, id| read_rule(user, id, kind)).delete(move |user, id| delete_rule(user, id, kind));
+    let rule = |kind: Kind| {
+        get(move |user, id| read_rule(user, id, kind)).merge(delete(move |user, id| delete_rule(user, id, kind)))
+    };
     let rules = |kind: Kind| get(move |user, id| list_rules(user, id, kind));
     Routes::new()
-        .route("/api/v2/filters", get(list).post(create))
-        .route("/api/v2/filters/{id}", get(read).put(update).patch(update).delete(delete))
-        .route("/api/v2/filters/{id}/keywords", rules(Kind::Keyword).post(add_keyword))
-        .route("/api/v2/filters/{id}/statuses", rules(Kind::Status).post(add_status))
-        .route("/api/v2/filters/keywords/{id}", rule(Kind::Keyword).put(update_keyword))
+        .route("/api/v2/filters", get(list).merge(post(create)))
+        .route("/api/v2/filters/{id}", get(read).merge(put(update)).merge(patch(update)).merge(delete(destroy)))
+        .route("/api/v2/filters/{id}/keywords", rules(Kind::Keyword).merge(post(add_keyword)))
+        .route("/api/v2/filters/{id}/statuses", rules(Kind::Status).merge(post(add_status)))
+        .route("/api/v2/filters/keywords/{id}", rule(Kind::Keyword).merge(put(update_keyword)))
         .route("/api/v2/filters/statuses/{id}", rule(Kind::Status))
-        .route("/api/v1/filters", get(list_v1).post(create_v1))
-        .route("/api/v1/filters/{id}", get(read_v1).put(update_v1).delete(delete_v1))
+        .route("/api/v1/filters", get(list_v1).merge(post(create_v1)))
+        .route("/api/v1/filters/{id}", get(read_v1).merge(put(update_v1)).merge(delete(delete_v1)))
 }
 
 /// The two kinds of rule.
@@ -243,7 +244,7 @@ async fn update(User(caller): User, Path(id): Path<String>, Params(params): Para
     change(&caller, Filter::find(&caller, &id).await?, params).await
 }
 
-async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+async fn destroy(User(caller): User, Path(id): Path<String>) -> ApiResult {
     Filter::find(&caller, &id).await?.delete(&caller).await
 }
 

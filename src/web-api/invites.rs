@@ -36,7 +36,7 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/gaggle/admin/accounts/{id}/reset_link", post(reset_link))
         .route("/api/gaggle/admin/approval", put(set_approval))
-        .route("/api/gaggle/admin/invites", get(list).post(create))
+        .route("/api/gaggle/admin/invites", get(list).merge(post(create)))
         .route("/api/gaggle/admin/invites/{id}", delete(revoke))
         .route("/api/v1/admin/accounts/{id}/approve", post(approve))
         .route("/api/v1/admin/accounts/{id}/reject", post(reject))

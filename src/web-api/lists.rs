@@ -20,15 +20,15 @@ use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
+use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     let set = |value: Value| move |user, id, params| set_members(user, id, params, value);
     Routes::new()
-        .route("/api/v1/lists", get(all).post(create))
-        .route("/api/v1/lists/{id}", get(read).put(update).delete(delete))
-        .route("/api/v1/lists/{id}/accounts", get(members).post(set(Value::On)).delete(set(Value::Off)))
+        .route("/api/v1/lists", get(all).merge(post(create)))
+        .route("/api/v1/lists/{id}", get(read).merge(put(update)).merge(delete(destroy)))
+        .route("/api/v1/lists/{id}/accounts", get(members).merge(post(set(Value::On))).merge(delete(set(Value::Off))))
         .route("/api/v1/accounts/{id}/lists", get(with_account))
         .route("/api/v1/timelines/list/{id}", get(timeline))
 }
@@ -82,7 +82,7 @@ async fn update(User(caller): User, Path(id): Path<String>, Params(changes): Par
     json(&entity(&(id, list)))
 }
 
-async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+async fn destroy(User(caller): User, Path(id): Path<String>) -> ApiResult {
     caller.client.delete_list(find(&caller, &id).await?.0).await?;
     Ok(empty_object())
 }

@@ -13,7 +13,7 @@ use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::get;
+use gaggle_web::server::routing::{get, post};
 use gaggle_web::server::state::Routes;
 
 /// Each marker's name, and the setting that stores it.
@@ -21,7 +21,7 @@ const MARKERS: [(&str, Collection); 2] =
     [("home", Collection::HomeRead), ("notifications", Collection::NotificationsRead)];
 
 pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/markers", get(read).post(save))
+    Routes::new().route("/api/v1/markers", get(read).merge(post(save)))
 }
 
 #[derive(Deserialize)]

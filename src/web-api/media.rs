@@ -17,7 +17,7 @@ use gaggle_web::media::form::{self, Received};
 use gaggle_web::media::uploads::{self, Clean};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post};
+use gaggle_web::server::routing::{delete, get, patch, post, put};
 use gaggle_web::server::state::Routes;
 
 /// How long version 2 waits for a video before it responds, so that most bad files get their error at once.
@@ -37,7 +37,7 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/media", post(create))
         .route("/api/v2/media", post(create_in_background))
-        .route("/api/v1/media/{id}", get(read).put(update).patch(update).delete(delete))
+        .route("/api/v1/media/{id}", get(read).merge(put(update)).merge(patch(update)).merge(delete(destroy)))
         .layer(DefaultBodyLimit::disable())
 }
 
@@ -194,7 +194,7 @@ async fn update(User(caller): User, Path(id): Path<String>, request: Request) ->
     if upload == before { respond(&caller, StatusCode::OK, &upload) } else { finish(&caller, &upload).await }
 }
 
-async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+async fn destroy(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let id = id.parse().map_err(|_| ApiError::not_found())?;
     let upload = uploads::find(&caller, id).await?.ok_or_else(ApiError::not_found)?;
     caller.client.end_upload(upload.files.id).await?;

@@ -17,7 +17,7 @@ use gaggle_web::federation::{moves, resolve};
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post};
+use gaggle_web::server::routing::{delete, get, post};
 use gaggle_web::server::state::Routes;
 
 /// The most aliases of an account. Each may cost a fetch.
@@ -25,7 +25,7 @@ const ALIASES_MAX: usize = 10;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/api/gaggle/migration", get(show).delete(cancel))
+        .route("/api/gaggle/migration", get(show).merge(delete(cancel)))
         .route("/api/v1/accounts/alias", post(set_aliases))
         .route("/api/v1/accounts/move", post(move_account))
 }

@@ -21,7 +21,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim, is_true};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post};
+use gaggle_web::server::routing::{get, patch, post, put};
 use gaggle_web::server::state::Routes;
 
 const ACCEPT: RequestDecision = RequestDecision { accepted: true };
@@ -30,7 +30,7 @@ const DISMISS: RequestDecision = RequestDecision { accepted: false };
 pub(super) fn routes() -> Routes {
     let one = |decision: RequestDecision| post(move |user, Path(id): Path<String>| decide(user, vec![id], decision));
     let many = |decision: RequestDecision| post(move |user, Params(ids): Params<Ids>| decide(user, ids.id, decision));
-    let policy = || get(read_policy).put(update_policy).patch(update_policy);
+    let policy = || get(read_policy).merge(put(update_policy)).merge(patch(update_policy));
     Routes::new()
         .route("/api/v1/notifications/policy", policy())
         .route("/api/v2/notifications/policy", policy())

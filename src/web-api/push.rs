@@ -16,7 +16,7 @@ use gaggle_web::params::Params;
 use gaggle_web::push::{Keys, is_valid_subscriber};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
+use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::state::Routes;
 use gaggle_web::token::Token;
 
@@ -38,7 +38,8 @@ const ALERTS: [&str; 12] = [
 const ENDPOINT_BYTES_MAX: usize = 2_048;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/push/subscription", get(read).post(create).put(update).delete(delete))
+    Routes::new()
+        .route("/api/v1/push/subscription", get(read).merge(post(create)).merge(put(update)).merge(delete(destroy)))
 }
 
 #[derive(Deserialize)]
@@ -171,7 +172,7 @@ async fn update(User(caller): User, Params(data): Params<DataParams>) -> ApiResu
     respond(&caller, &subscription, &keys)
 }
 
-async fn delete(User(caller): User) -> ApiResult {
+async fn destroy(User(caller): User) -> ApiResult {
     caller.client.write_unless(ErrorCode::NotJoined, set(&caller, Value::Off)?).await?;
     Ok(empty_object())
 }

@@ -21,13 +21,13 @@ use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
+use gaggle_web::server::routing::{delete, get, put};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/v1/scheduled_statuses", get(list))
-        .route("/api/v1/scheduled_statuses/{id}", get(read).put(update).delete(delete))
+        .route("/api/v1/scheduled_statuses/{id}", get(read).merge(put(update)).merge(delete(destroy)))
 }
 
 /// When to publish a post.
@@ -153,7 +153,7 @@ async fn update(User(caller): User, Path(id): Path<String>, Params(params): Para
     json(&entity(&caller, &stored).await?)
 }
 
-async fn delete(User(caller): User, Path(id): Path<String>) -> ApiResult {
+async fn destroy(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let stored = find(&caller, &id).await?;
     caller.client.remove_scheduled(stored.key, &stored.value).await?;
     Ok(empty_object())

@@ -27,7 +27,7 @@ use gaggle_web::media::uploads;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
+use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::state::Routes;
 use gaggle_web::{federation, ids};
 
@@ -36,8 +36,8 @@ const IDS_PER_REQUEST: usize = 40;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/api/v1/statuses", get(read_several).post(create))
-        .route("/api/v1/statuses/{id}", get(read).put(edit).delete(delete))
+        .route("/api/v1/statuses", get(read_several).merge(post(create)))
+        .route("/api/v1/statuses/{id}", get(read).merge(put(edit)).merge(delete(destroy)))
         .route("/api/v1/statuses/{id}/history", get(history))
         .route("/api/v1/statuses/{id}/source", get(source))
 }
@@ -235,7 +235,7 @@ struct DeleteParams {
 }
 
 /// Deletes a post or undoes a boost. The response includes the text, for "delete and redraft".
-async fn delete(User(caller): User, Path(id): Path<String>, Params(params): Params<DeleteParams>) -> ApiResult {
+async fn destroy(User(caller): User, Path(id): Path<String>, Params(params): Params<DeleteParams>) -> ApiResult {
     let me = caller.me()?;
     let mut post = match find(&caller.client, &id).await {
         Ok(post) => post,

@@ -17,7 +17,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::post;
+use gaggle_web::server::routing::{delete, post};
 use gaggle_web::server::state::Routes;
 
 /// The length of a secret that RFC 4226 recommends.
@@ -25,7 +25,7 @@ const SECRET_BYTES: usize = 20;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/api/gaggle/totp", post(turn_on).delete(turn_off))
+        .route("/api/gaggle/totp", post(turn_on).merge(delete(turn_off)))
         .route("/api/gaggle/totp/secret", post(propose))
 }
 

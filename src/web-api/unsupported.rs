@@ -30,7 +30,7 @@ pub(super) fn routes() -> Routes {
     for (path, feature) in USER_LISTS {
         let list = get(async |_: User| empty_list());
         let methods = match feature {
-            Some(feature) => list.post(ApiError::unsupported(feature)),
+            Some(feature) => list.merge(post(async move || ApiError::unsupported(feature))),
             None => list,
         };
         routes = routes.route(&format!("/api/{path}"), methods);

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use minicbor::{Decode, Encode};
 use tempfile::NamedTempFile;
 use tokio::io::AsyncReadExt;
@@ -24,7 +25,7 @@ use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::social::model::tagged;
 use gaggle_engine::wire::files::Content;
 use gaggle_engine::wire::frame;
-use gaggle_net::tasks::{boxed, spawn_blocking};
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_net::{RecvStream, SendStream};
 
 /// Bytes that are read or written at once.
@@ -43,7 +44,7 @@ static TRANSFERS: LazyLock<io::Result<Runtime>> =
 pub(super) async fn on_transfer_thread<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> io::Result<T> {
-    Ok(AbortOnDropHandle::new(transfers()?.spawn(boxed(work))).await?)
+    Ok(AbortOnDropHandle::new(transfers()?.spawn(work.boxed())).await?)
 }
 
 /// Runs work on the thread for transfers, and blocks until it is done.
@@ -51,7 +52,7 @@ pub(crate) fn block_on_transfer_thread<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> io::Result<T> {
     let (done, result) = std::sync::mpsc::sync_channel(1);
-    transfers()?.spawn(boxed(async move { drop(done.send(work.await)) }));
+    transfers()?.spawn(async move { drop(done.send(work.await)) }.boxed());
     result.recv().map_err(io::Error::other)
 }
 

@@ -16,7 +16,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::mail;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
-use gaggle_web::server::routing::{get, post};
+use gaggle_web::server::routing::{get, patch, post};
 use gaggle_web::server::staff::{Admin, Staff};
 use gaggle_web::server::state::Routes;
 
@@ -45,7 +45,7 @@ const EVERYDAY: [&str; 16] = [
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/api/gaggle/admin/config", get(show).patch(update))
+        .route("/api/gaggle/admin/config", get(show).merge(patch(update)))
         .route("/api/gaggle/admin/config/test_email", post(test_email))
 }
 

@@ -24,7 +24,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
-use gaggle_web::server::routing::{get, post};
+use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::staff::{Admin, Event, Staff};
 use gaggle_web::server::state::Routes;
 
@@ -54,14 +54,14 @@ impl Kind {
 }
 
 pub(super) fn routes() -> Routes {
-    let mut routes = Routes::new().route("/api/gaggle/admin/domain_blocks.csv", get(export).post(import));
+    let mut routes = Routes::new().route("/api/gaggle/admin/domain_blocks.csv", get(export).merge(post(import)));
     for kind in [Kind::Block, Kind::Allow] {
         let path = format!("/api/v1/admin/domain_{}s", kind.name());
         let all = if kind == Kind::Block { post(block) } else { post(allow) };
-        let one = get(move |admin, id| show(admin, id, kind)).delete(move |admin, id| delete(admin, id, kind));
+        let one = get(move |admin, id| show(admin, id, kind)).merge(delete(move |admin, id| destroy(admin, id, kind)));
         routes = routes
-            .route(&path, all.get(move |admin, uri, page| list(admin, uri, page, kind)))
-            .route(&format!("{path}/{{id}}"), if kind == Kind::Block { one.put(update) } else { one });
+            .route(&path, all.merge(get(move |admin, uri, page| list(admin, uri, page, kind))))
+            .route(&format!("{path}/{{id}}"), if kind == Kind::Block { one.merge(put(update)) } else { one });
     }
     routes
 }
@@ -237,7 +237,7 @@ async fn update(Admin(staff): Admin, Path(id): Path<String>, Params(params): Par
     if rule == known.value { json(&entity(&known)) } else { save(&staff, "update", &rule).await }
 }
 
-async fn delete(Admin(staff): Admin, Path(id): Path<String>, kind: Kind) -> ApiResult {
+async fn destroy(Admin(staff): Admin, Path(id): Path<String>, kind: Kind) -> ApiResult {
     write(&staff, "delete", &find(&staff, &id, kind).await?.value, Value::Off).await?;
     Ok(empty_object())
 }

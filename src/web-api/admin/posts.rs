@@ -11,14 +11,14 @@ use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
-use gaggle_web::server::routing::{get, put};
+use gaggle_web::server::routing::{delete, get, put};
 use gaggle_web::server::staff::{Event, Moderator, Staff};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/api/gaggle/admin/removed", get(list))
-        .route("/api/gaggle/admin/removed/{id}", put(remove).delete(restore))
+        .route("/api/gaggle/admin/removed/{id}", put(remove).merge(delete(restore)))
 }
 
 async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {

@@ -16,14 +16,14 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
-use gaggle_web::server::routing::{get, post};
+use gaggle_web::server::routing::{get, post, put};
 use gaggle_web::server::staff::{Event, Moderator, Staff};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     let mut routes = Routes::new()
         .route("/api/v1/admin/reports", get(list))
-        .route("/api/v1/admin/reports/{id}", get(show).put(classify));
+        .route("/api/v1/admin/reports/{id}", get(show).merge(put(classify)));
     let steps = [
         ("assign_to_self", Step::Assign),
         ("reopen", Step::Reopen),

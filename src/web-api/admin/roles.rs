@@ -10,14 +10,14 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::{post, put};
+use gaggle_web::server::routing::{delete, post, put};
 use gaggle_web::server::staff::{Admin, Staff};
 use gaggle_web::server::state::Routes;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/api/gaggle/admin/offer", post(accept).delete(decline))
-        .route("/api/gaggle/admin/roles/{id}", put(grant).delete(revoke))
+        .route("/api/gaggle/admin/offer", post(accept).merge(delete(decline)))
+        .route("/api/gaggle/admin/roles/{id}", put(grant).merge(delete(revoke)))
 }
 
 #[derive(Deserialize)]

@@ -19,7 +19,7 @@ use gaggle_web::ids;
 use gaggle_web::media::{form, uploads};
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
-use gaggle_web::server::routing::{get, post, put};
+use gaggle_web::server::routing::{delete, get, patch, post, put};
 use gaggle_web::server::staff::{Admin, Event, Staff};
 use gaggle_web::server::state::Routes;
 
@@ -41,11 +41,11 @@ const SETTINGS: [(&str, Option<usize>); 8] = [
 pub(super) fn routes() -> Routes {
     let unlimited = DefaultBodyLimit::disable;
     Routes::new()
-        .route("/api/gaggle/admin/site", get(show).patch(update))
-        .route("/api/gaggle/admin/pictures/icon", put(set_icon).delete(remove_icon).layer(unlimited()))
-        .route("/api/gaggle/admin/pictures/emoji/{name}", put(set_emoji).delete(remove_emoji).layer(unlimited()))
+        .route("/api/gaggle/admin/site", get(show).merge(patch(update)))
+        .route("/api/gaggle/admin/pictures/icon", put(set_icon).merge(delete(remove_icon)).layer(unlimited()))
+        .route("/api/gaggle/admin/pictures/emoji/{name}", put(set_emoji).merge(delete(remove_emoji)).layer(unlimited()))
         .route("/api/gaggle/admin/announcements", post(announce))
-        .route("/api/gaggle/admin/announcements/{id}", put(edit_announcement).delete(delete_announcement))
+        .route("/api/gaggle/admin/announcements/{id}", put(edit_announcement).merge(delete(delete_announcement)))
 }
 
 async fn current(staff: &Staff) -> ApiResult<SiteInfo> {

@@ -19,7 +19,7 @@ use crate::params::{Params, required};
 use crate::scopes::Scopes;
 use crate::server::browser::is_cross_origin;
 use crate::server::caller::Visitor;
-use crate::server::routing::get;
+use crate::server::routing::{get, post};
 use crate::server::state::{Gateway, Routes};
 use crate::token::Token;
 use gaggle_base::convert::is_unseen;
@@ -33,7 +33,7 @@ const CODE_LIFETIME: Duration = Duration::from_secs(600);
 const APP_NAME_CHARS_MAX: usize = 50;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().route("/oauth/authorize", get(show).post(grant))
+    Routes::new().route("/oauth/authorize", get(show).merge(post(grant)))
 }
 
 #[derive(Deserialize)]

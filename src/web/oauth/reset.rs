@@ -17,7 +17,7 @@ use crate::server::browser::is_cross_origin;
 use crate::server::caller::Visitor;
 use crate::server::passwords::check_length;
 use crate::server::rate_limits::Principal;
-use crate::server::routing::get;
+use crate::server::routing::{get, post};
 use crate::server::state::{Gateway, Routes};
 use crate::token::Token;
 use gaggle_base::id::UserId;
@@ -31,7 +31,7 @@ use gaggle_client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_ke
 const PERIOD: Duration = Duration::from_mins(15);
 
 pub(super) fn routes() -> Routes {
-    Routes::new().route("/forgot", get(ask).post(request)).route("/reset", get(show).post(reset))
+    Routes::new().route("/forgot", get(ask).merge(post(request))).route("/reset", get(show).merge(post(reset)))
 }
 
 /// `GET /forgot`

@@ -15,14 +15,14 @@ use crate::params::Params;
 use crate::response::empty_object;
 use crate::server::browser::{is_cross_origin, is_same_origin, older_cookie, set_cookie};
 use crate::server::caller::{Caller, Visitor};
-use crate::server::routing::post;
+use crate::server::routing::{get, post};
 use crate::server::state::Routes;
 use crate::token::Token;
 use gaggle_base::id::UserName;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/login", post(log_in).get(show_link))
+        .route("/login", post(log_in).merge(get(show_link)))
         .route("/signup", post(sign_up))
         .route("/login/resume", post(resume))
         .route("/logout", post(log_out))

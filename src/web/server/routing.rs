@@ -1,6 +1,7 @@
 //! axum's `get`, `post` and so on, for boxed handlers.
 //!
 //! axum compiles a dozen service types anew for each type of handler, and there are hundreds. Boxed handlers share one copy.
+//! Combine them with `merge`: the chained methods of a `MethodRouter` would not box.
 
 use std::sync::Arc;
 
