@@ -32,7 +32,11 @@ impl InvalidName {
 
 /// Whether a text has only the characters that the names of users, hosts and processes may have.
 pub fn is_word(text: &str) -> bool {
-    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-')
+    text.bytes().all(is_word_byte)
+}
+
+fn is_word_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-'
 }
 
 /// Unlike `all` it does not stop early, so it tests many bytes in one instruction.
@@ -100,7 +104,11 @@ macro_rules! short_name {
                 if bytes[end..].iter().any(|byte| *byte != 0) {
                     return Err(InvalidName::new($what, Self::RULE, "trailing bytes"));
                 }
-                std::str::from_utf8(&bytes[..end]).unwrap_or("").parse()
+                // Every scanned key has a host name, so a valid one is not converted to text and back.
+                if end > 0 && bytes[..end].iter().copied().all(is_word_byte) {
+                    return Ok(Self(bytes));
+                }
+                Err(InvalidName::new($what, Self::RULE, std::str::from_utf8(&bytes[..end]).unwrap_or("")))
             }
 
             const RULE: &str = "1 to 16 letters, digits, '_' or '-'";

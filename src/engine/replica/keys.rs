@@ -62,7 +62,7 @@ pub fn timestamp_of(hlc: Hlc) -> [u8; 8] {
     hlc.0.to_be_bytes()
 }
 
-/// Concatenates the parts of a key. Unlike `concat`, it copies those of a fixed width without calling `memcpy`.
+/// `concat` for the keys that most requests build. It is inlined, and copies parts of a fixed width without calling `memcpy`.
 #[inline]
 pub(crate) fn join<const N: usize>(parts: [&[u8]; N]) -> Vec<u8> {
     let mut key = Vec::with_capacity(parts.iter().map(|part| part.len()).sum());

@@ -181,6 +181,9 @@ impl World {
 
     /// Records what a host holds during a read, for the check of what the node then sends.
     pub(crate) fn note_holding(&mut self, host: usize, read: &Output) {
+        if !self.has_members() {
+            return;
+        }
         #[expect(clippy::wildcard_enum_match_arm, reason = "no other output reads for a user")]
         let (high_watermark, reads) = match read {
             Output::Query { client, number, high_watermark, .. } => {
