@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Browser, admin, start};
 use crate::api_routes::wait_for_current_version;
 use gaggle_testkit::processes::app::text;
-use gaggle_testkit::processes::{App, Cluster, Status, Ups, skip};
+use gaggle_testkit::processes::{App, Cluster, Status, skip};
 
 const REPORTS: &str = "/api/v1/admin/reports";
 
@@ -98,11 +98,8 @@ async fn moderation_works_when_the_quota_of_the_operators_is_used_up() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_a_full_disk_a_suspension_takes_effect_and_its_report_stays_open() {
-    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let mut cluster = Cluster::prepare_one_process();
     let [gateway, ..] = cluster.gateways();
-    let process = format!("{{ id = 'W5', role = 'worker', addr = '{}', http = '{gateway}' }}", cluster.addr(5));
-    let topology = format!("cluster = 'lenss'\nhost = [{{ name = 'lenss3', process = [{process}] }}]");
-    std::fs::write(cluster.topology(), topology).unwrap();
     if let Err(why) = cluster.give_small_disk("lenss3", "256m").await {
         return skip(&format!("no disk can be filled, because this machine does not let us mount one: {why}"));
     }

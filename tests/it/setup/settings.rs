@@ -14,7 +14,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::garage::Garage;
 use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::site::{Site, eventually};
-use gaggle_testkit::processes::{App, Cluster, PATIENCE, Status, Ups, store};
+use gaggle_testkit::processes::{App, Cluster, PATIENCE, Status, store};
 
 const MAIL: &str = "# Our relay.\n[email]\nfrom = 'club@example.org'\nsmtp = 'smtp://127.0.0.1:1'\nusername = 'club'\n\
                     password_file = 'smtp'\n";
@@ -214,10 +214,7 @@ async fn a_host_boots_after_another_machine_unsets_a_value_that_its_file_needs()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_limit_that_fills_the_store_is_confirmed_and_can_be_raised_again() {
-    let mut cluster = Cluster::prepare(Ups::ForEachHost);
-    let process = format!("{{ id = 'W5', role = 'worker', addr = '{}' }}", cluster.addr(5));
-    fs::write(cluster.topology(), format!("cluster = 'lenss'\nhost = [{{ name = 'lenss3', process = [{process}] }}]"))
-        .unwrap();
+    let mut cluster = Cluster::prepare_one_process();
     store::fill(&cluster, "lenss3", 18_000, |_| "🪿".repeat(1_000), None);
     cluster.start_host("lenss3");
     let gaggle = async |words: &str| cluster.gaggle(&words.split(' ').chain(["--json"]).collect::<Vec<_>>()).await;

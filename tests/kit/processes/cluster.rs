@@ -79,6 +79,16 @@ impl Cluster {
         cluster
     }
 
+    /// As `prepare`, with only W5 on lenss3. It runs the first of [`Self::gateways`].
+    pub fn prepare_one_process() -> Self {
+        let cluster = Self::prepare(Ups::ForEachHost);
+        let [gateway, ..] = cluster.gateways();
+        let process = format!("{{ id = 'W5', role = 'worker', addr = '{}', http = '{gateway}' }}", cluster.addr(5));
+        let topology = format!("cluster = 'lenss'\nhost = [{{ name = 'lenss3', process = [{process}] }}]");
+        std::fs::write(cluster.topology(), topology).unwrap();
+        cluster
+    }
+
     /// Adds words before the command that starts this host. They must become the command, and keep its pid.
     pub fn wrap(&mut self, host: &str, words: Vec<String>) {
         self.wrappers.entry(self.group_of(host)[0]).or_default().extend(words);
