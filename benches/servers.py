@@ -157,7 +157,10 @@ def is_free(port: int) -> bool:
 
 def free_ports(count: int) -> list[int]:
     """Ports that are free for TCP and UDP. Calls take them in turn, so they need not be bound at once."""
-    return list(islice(filter(is_free, PORTS), count))
+    ports = list(islice(filter(is_free, islice(PORTS, 10_000)), count))
+    if len(ports) < count:
+        sys.exit(f"127.0.0.1 does not have {count} free ports")
+    return ports
 
 
 def wait_until(what: str, is_done: Callable[[], bool], seconds: float = 120) -> None:

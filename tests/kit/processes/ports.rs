@@ -4,7 +4,7 @@
 //! not become some client's. A TCP listener on the first number of a block, which UDP does not see, reserves the block
 //! among all test programs of this machine, and the kernel gives it back however a test ends.
 
-use std::net::{Ipv4Addr, TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -22,14 +22,14 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// Reserves a block of which every UDP port is free.
+    /// Reserves a block of which every port is free.
     pub fn reserve() -> Self {
         let start = u16::try_from(std::process::id() % u32::from(BLOCKS)).unwrap();
         for number in 0..BLOCKS {
             let first = FIRST + (start + number) % BLOCKS * BLOCK;
             let Ok(reserved) = TcpListener::bind((Ipv4Addr::LOCALHOST, first)) else { continue };
             let ports = Self { reserved };
-            if ports.are_free() {
+            if ports.are_free() && !ports.has_listener() {
                 return ports;
             }
         }
@@ -44,6 +44,11 @@ impl Ports {
 
     fn are_free(&self) -> bool {
         (1..BLOCK).all(|number| UdpSocket::bind((Ipv4Addr::LOCALHOST, self.get(number))).is_ok())
+    }
+
+    /// A killed server may outlive the reservation of its block for a moment.
+    fn has_listener(&self) -> bool {
+        (1..BLOCK).any(|number| TcpStream::connect((Ipv4Addr::LOCALHOST, self.get(number))).is_ok())
     }
 
     /// Waits until no process has any of them: every process of a cluster holds one as long as it lives.
