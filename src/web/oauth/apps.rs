@@ -66,12 +66,12 @@ impl App {
 
 /// Stores a new registration, and returns its client secret.
 pub async fn add_app(gateway: &Gateway, text: PostText) -> ApiResult<String> {
-    let secret = Slots::APPS.draw(gateway, "").await?;
-    let key = token_key(&secret);
+    let claim = Slots::APPS.draw(gateway, "").await?;
+    let key = token_key(&claim.secret);
     if !Slots::APPS.put(gateway, key, text.as_str()).await? {
         store_permanently(gateway, key, text).await?;
     }
-    Ok(secret)
+    Ok(claim.secret.clone())
 }
 
 async fn store_permanently(gateway: &Gateway, key: PublicKey, text: PostText) -> ApiResult<()> {

@@ -3,8 +3,16 @@
 //! Each kind has a fixed number of slots, and an item's id selects one. A new item overwrites an old one, so nothing has
 //! to expire and no tombstones accumulate. The gateway draws several secrets for it, and takes the first whose slot is
 //! free, or else the one whose slot is oldest. A site with few apps therefore keeps them all.
+//!
+//! A gateway claims a slot from reading it until writing it. Gateways do not coordinate, so two items that different ones
+//! store at the same moment get the same slot once in [`SLOTS`] times.
 
-use crate::error::ApiResult;
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use axum::http::StatusCode;
+
+use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::token::secret;
 use gaggle_base::id::{PublicKey, UserId};
@@ -17,6 +25,31 @@ use gaggle_client::{AckLevel, token_key};
 const SLOTS: u16 = 1 << 14;
 /// The most secrets that are drawn for one item.
 const DRAWS_MAX: usize = 8;
+
+/// The slots that requests at this gateway may be about to write, by owner.
+#[derive(Debug, Default)]
+pub(crate) struct Claims(Mutex<BTreeSet<PublicKey>>);
+
+impl Claims {
+    /// Returns `None` if another request has claimed the slot.
+    fn claim(&self, owner: PublicKey, secret: String) -> Option<Claim<'_>> {
+        let is_new = self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(owner);
+        is_new.then(|| Claim { claims: self, owner, secret })
+    }
+}
+
+/// A new secret. No other request at this gateway gets its slot until this is dropped.
+pub(crate) struct Claim<'a> {
+    claims: &'a Claims,
+    owner: PublicKey,
+    pub(crate) secret: String,
+}
+
+impl Drop for Claim<'_> {
+    fn drop(&mut self) {
+        self.claims.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.owner);
+    }
+}
 
 /// The slots of one kind of item.
 #[derive(Debug, Clone, Copy)]
@@ -42,15 +75,18 @@ impl Slots {
         Ok(item.filter(|item| UserId::of(&item.key) == id))
     }
 
-    /// A new secret with this prefix, whose slot is free or old.
-    pub(crate) async fn draw(self, gateway: &Gateway, prefix: &str) -> ApiResult<String> {
-        let mut oldest = (Hlc(u64::MAX), String::new());
+    /// A new secret with this prefix, whose slot is free or old. Keep the claim until the item is stored.
+    pub(crate) async fn draw<'a>(self, gateway: &'a Gateway, prefix: &str) -> ApiResult<Claim<'a>> {
+        let mut taken = Vec::new();
         for _ in 0..DRAWS_MAX {
             let text = format!("{prefix}{}", secret()?);
-            let Some((written, _)) = self.read(gateway, UserId::of(&token_key(&text))).await? else { return Ok(text) };
-            oldest = oldest.min((written, text));
+            let id = UserId::of(&token_key(&text));
+            let Some(claim) = gateway.slot_claims.claim(self.owner(id), text) else { continue };
+            let Some((written, _)) = self.read(gateway, id).await? else { return Ok(claim) };
+            taken.push((written, claim));
         }
-        Ok(oldest.1)
+        let oldest = taken.into_iter().min_by_key(|(written, _)| *written).map(|(_, claim)| claim);
+        oldest.ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "Too many apps are registering. Try again"))
     }
 
     /// Stores an item at every reachable host. Returns `false` before cluster version 10.

@@ -67,8 +67,9 @@ impl<'a> AppToken<'a> {
 
 /// Issues a token to an app that has proved its client secret.
 pub(crate) async fn issue(gateway: &Gateway, storage: Storage, app: &str, client_secret: &str) -> ApiResult<String> {
-    let token = Slots::TOKENS.draw(gateway, &format!("app.{app}.")).await?;
-    Ok(if store(gateway, storage, &token, VALID).await? { token } else { format!("app.{app}.{client_secret}") })
+    let claim = Slots::TOKENS.draw(gateway, &format!("app.{app}.")).await?;
+    let is_stored = store(gateway, storage, &claim.secret, VALID).await?;
+    Ok(if is_stored { claim.secret.clone() } else { format!("app.{app}.{client_secret}") })
 }
 
 /// Writes the state of a token to every reachable host. Returns `false` if the cluster is too old for that.

@@ -17,6 +17,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;
 use crate::push::KeyCache;
 use crate::server::account_cache::AccountCache;
+use crate::server::app_slots::Claims;
 use crate::server::federation::Federation;
 use crate::server::file_cache::{FileCache, SharedLookups};
 use crate::server::local_gateways::LocalGateways;
@@ -77,6 +78,7 @@ pub struct Gateway {
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub passwords: PasswordHasher,
     pub upload_slots: UploadSlots,
+    pub(super) slot_claims: Claims,
     pub(crate) file_cache: FileCache,
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
     site: SiteCache<SitePictures>,
@@ -106,6 +108,7 @@ impl Gateway {
             topology_file,
             settings: settings.clone(),
             upload_slots: UploadSlots::new(files.config()),
+            slot_claims: Claims::default(),
             files,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },

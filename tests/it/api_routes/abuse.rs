@@ -7,7 +7,7 @@ use gaggle_client::token_key;
 use gaggle_client::v2::access::AppSlot;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
 
-use super::{act, authorize, cookie_of, log_in, register_app, send, start, with_token};
+use super::{act, authorize, cookie_of, log_in, register_app, send, start, wait_for_current_version, with_token};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::{Site, eventually};
@@ -43,6 +43,27 @@ async fn only_apps_that_a_user_has_authorized_are_stored_permanently() {
     }
     let long = format!("client_name={}&redirect_uris=urn:x", "x".repeat(1_000));
     assert_eq!(send(&anonymous, "POST", "/api/v1/apps", &[], long).status, 422, "it could never become permanent");
+}
+
+/// With 64 requests under way, about four of these tokens would draw a slot that is still free but about to be written.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn app_tokens_that_are_issued_at_the_same_time_are_all_valid() {
+    let settings = "behind_proxy = true\n[people]\nregistrations_per_hour = 10000";
+    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
+    site.start(&["A1"]).await;
+    let anonymous = App::at(vec![site.gateway("A1").to_string()], "");
+    wait_for_current_version(&anonymous);
+    let grant = format!("{}&grant_type=client_credentials", register_app(&anonymous, "urn:x", "read"));
+    let issue_and_use = |number: u8| {
+        let address = format!("192.0.2.{number}");
+        let from = [("x-forwarded-for", address.as_str())];
+        let tokens = [(); 16].map(|()| send(&anonymous, "POST", "/oauth/token", &from, grant.clone()));
+        for token in tokens {
+            let app = with_token(&anonymous, &text(&token.json["access_token"]));
+            assert_eq!(send(&app, "GET", "/api/v1/apps/verify_credentials", &from, "").status, 200);
+        }
+    };
+    std::thread::scope(|scope| (1..=64).for_each(|number| drop(scope.spawn(move || issue_and_use(number)))));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
