@@ -7,12 +7,10 @@
 //! A gateway claims a slot from reading it until writing it. Gateways do not coordinate, so two items that different ones
 //! store at the same moment get the same slot once in [`SLOTS`] times.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
-
 use axum::http::StatusCode;
 
 use crate::error::{ApiError, ApiResult};
+use crate::server::slot_claims::Claim;
 use crate::server::state::Gateway;
 use crate::token::secret;
 use gaggle_base::id::{PublicKey, UserId};
@@ -25,31 +23,6 @@ use gaggle_client::{AckLevel, token_key};
 const SLOTS: u16 = 1 << 14;
 /// The most secrets that are drawn for one item.
 const DRAWS_MAX: usize = 8;
-
-/// The slots that requests at this gateway may be about to write, by owner.
-#[derive(Debug, Default)]
-pub(crate) struct Claims(Mutex<BTreeSet<PublicKey>>);
-
-impl Claims {
-    /// Returns `None` if another request has claimed the slot.
-    fn claim(&self, owner: PublicKey, secret: String) -> Option<Claim<'_>> {
-        let is_new = self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(owner);
-        is_new.then(|| Claim { claims: self, owner, secret })
-    }
-}
-
-/// A new secret. No other request at this gateway gets its slot until this is dropped.
-pub(crate) struct Claim<'a> {
-    claims: &'a Claims,
-    owner: PublicKey,
-    pub(crate) secret: String,
-}
-
-impl Drop for Claim<'_> {
-    fn drop(&mut self) {
-        self.claims.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.owner);
-    }
-}
 
 /// The slots of one kind of item.
 #[derive(Debug, Clone, Copy)]
