@@ -10,7 +10,6 @@
 use axum::http::StatusCode;
 
 use crate::error::{ApiError, ApiResult};
-use crate::server::slot_claims::Claim;
 use crate::server::state::Gateway;
 use crate::token::secret;
 use gaggle_base::id::{PublicKey, UserId};
@@ -18,11 +17,18 @@ use gaggle_base::time::Hlc;
 use gaggle_client::v2::access::AppSlot;
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
 use gaggle_client::{AckLevel, token_key};
+use gaggle_net::places::Place;
 
 /// The slots of each kind. Stored items cannot be found if this changes.
 const SLOTS: u16 = 1 << 14;
 /// The most secrets that are drawn for one item.
 const DRAWS_MAX: usize = 8;
+
+/// A new secret. No other request at this gateway gets its slot until this is dropped.
+pub(crate) struct Claim {
+    pub(crate) secret: String,
+    _slot: Place<PublicKey>,
+}
 
 /// The slots of one kind of item.
 #[derive(Debug, Clone, Copy)]
@@ -49,12 +55,13 @@ impl Slots {
     }
 
     /// A new secret with this prefix, whose slot is free or old. Keep the claim until the item is stored.
-    pub(crate) async fn draw<'a>(self, gateway: &'a Gateway, prefix: &str) -> ApiResult<Claim<'a>> {
+    pub(crate) async fn draw(self, gateway: &Gateway, prefix: &str) -> ApiResult<Claim> {
         let mut taken = Vec::new();
         for _ in 0..DRAWS_MAX {
             let text = format!("{prefix}{}", secret()?);
             let id = UserId::of(&token_key(&text));
-            let Some(claim) = gateway.slot_claims.claim(self.owner(id), text) else { continue };
+            let Some(slot) = gateway.slot_claims.take(self.owner(id)) else { continue };
+            let claim = Claim { secret: text, _slot: slot };
             let Some((written, _)) = self.read(gateway, id).await? else { return Ok(claim) };
             taken.push((written, claim));
         }

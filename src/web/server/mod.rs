@@ -18,7 +18,6 @@ pub mod restart;
 pub mod routing;
 pub mod samples;
 mod site_cache;
-pub(crate) mod slot_claims;
 pub mod staff;
 pub mod state;
 mod status_cache;

@@ -24,7 +24,6 @@ use crate::server::passwords::PasswordHasher;
 use crate::server::rate_limits::{Principal, RateLimits};
 use crate::server::samples::Samples;
 use crate::server::site_cache::SiteCache;
-use crate::server::slot_claims::Claims;
 use crate::server::status_cache::StatusCache;
 use crate::server::upload_slots::UploadSlots;
 use crate::token::Token;
@@ -33,6 +32,7 @@ use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::admin_model::{AdminQuery, SiteInfo};
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use gaggle_client::{ClientError, ErrorCode, HostStatus, Refusal};
+use gaggle_net::places::Places;
 use gaggle_net::tasks::Tracker;
 use gaggle_node::files::Files;
 use gaggle_node::runtime::demo::DemoFolder;
@@ -78,7 +78,8 @@ pub struct Gateway {
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
     pub passwords: PasswordHasher,
     pub upload_slots: UploadSlots,
-    pub(super) slot_claims: Claims,
+    /// The slots for apps and their tokens that requests may be about to write, by owner.
+    pub(super) slot_claims: Arc<Places<PublicKey>>,
     pub(crate) file_cache: FileCache,
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
     site: SiteCache<SitePictures>,
@@ -108,7 +109,7 @@ impl Gateway {
             topology_file,
             settings: settings.clone(),
             upload_slots: UploadSlots::new(files.config()),
-            slot_claims: Claims::default(),
+            slot_claims: Places::new(usize::MAX, 1),
             files,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
