@@ -104,11 +104,17 @@ macro_rules! short_name {
                 if bytes[end..].iter().any(|byte| *byte != 0) {
                     return Err(InvalidName::new($what, Self::RULE, "trailing bytes"));
                 }
-                // Every scanned key has a host name, so a valid one is not converted to text and back.
-                if end > 0 && bytes[..end].iter().copied().all(is_word_byte) {
-                    return Ok(Self(bytes));
+                Self::checked(&bytes[..end])
+            }
+
+            /// Takes bytes, because every scanned key has a host name, and need not be checked for UTF-8 as well.
+            fn checked(name: &[u8]) -> Result<Self, InvalidName> {
+                if name.is_empty() || name.len() > 16 || !name.iter().copied().all(is_word_byte) {
+                    return Err(InvalidName::new($what, Self::RULE, std::str::from_utf8(name).unwrap_or("")));
                 }
-                Err(InvalidName::new($what, Self::RULE, std::str::from_utf8(&bytes[..end]).unwrap_or("")))
+                let mut bytes = [0; 16];
+                bytes[..name.len()].copy_from_slice(name);
+                Ok(Self(bytes))
             }
 
             const RULE: &str = "1 to 16 letters, digits, '_' or '-'";
@@ -117,12 +123,7 @@ macro_rules! short_name {
         impl FromStr for $name {
             type Err = InvalidName;
             fn from_str(text: &str) -> Result<Self, InvalidName> {
-                if text.is_empty() || text.len() > 16 || !is_word(text) {
-                    return Err(InvalidName::new($what, Self::RULE, text));
-                }
-                let mut bytes = [0; 16];
-                bytes[..text.len()].copy_from_slice(text.as_bytes());
-                Ok(Self(bytes))
+                Self::checked(text.as_bytes())
             }
         }
 
