@@ -11,7 +11,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::server::app_slots::Slots;
 use crate::server::rate_limits::Principal;
 use crate::server::state::Gateway;
-use crate::token::app_of_secret;
+use crate::token::{app_of_secret, secret};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, Value, if_upgraded};
 use gaggle_client::{AckLevel, token_key};
@@ -67,9 +67,16 @@ impl<'a> AppToken<'a> {
 
 /// Issues a token to an app that has proved its client secret.
 pub(crate) async fn issue(gateway: &Gateway, storage: Storage, app: &str, client_secret: &str) -> ApiResult<String> {
-    let claim = Slots::TOKENS.draw(gateway, &format!("app.{app}.")).await?;
-    let is_stored = store(gateway, storage, &claim.secret, VALID).await?;
-    Ok(if is_stored { claim.secret.clone() } else { format!("app.{app}.{client_secret}") })
+    let prefix = format!("app.{app}.");
+    let (token, _claim) = match storage {
+        Storage::Provisional => {
+            let claim = Slots::TOKENS.draw(gateway, &prefix).await?;
+            (claim.secret.clone(), Some(claim))
+        }
+        Storage::Permanent => (format!("{prefix}{}", secret()?), None),
+    };
+    let is_stored = store(gateway, storage, &token, VALID).await?;
+    Ok(if is_stored { token } else { format!("{prefix}{client_secret}") })
 }
 
 /// Writes the state of a token to every reachable host. Returns `false` if the cluster is too old for that.
