@@ -12,6 +12,14 @@ use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::{Site, eventually};
 
+/// A site that trusts `X-Forwarded-For`, with these settings under `[people]`, and an app without a token.
+async fn start_behind_proxy(people: &str) -> (Site, App) {
+    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], &format!("behind_proxy = true\n[people]\n{people}"));
+    site.start(&["A1"]).await;
+    let anonymous = App::at(vec![site.gateway("A1").to_string()], "");
+    (site, anonymous)
+}
+
 /// Overwrites the slot of a secret, as one of many thousand later items would.
 async fn displace(operator: &Client, kind: &str, secret: &str) {
     let UserId([first, second, ..]) = UserId::of(&token_key(secret));
@@ -48,10 +56,7 @@ async fn only_apps_that_a_user_has_authorized_are_stored_permanently() {
 /// With 64 requests under way, about four of these tokens would draw a slot that is still free but about to be written.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn app_tokens_that_are_issued_at_the_same_time_are_all_valid() {
-    let settings = "behind_proxy = true\n[people]\nregistrations_per_hour = 10000";
-    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
-    site.start(&["A1"]).await;
-    let anonymous = App::at(vec![site.gateway("A1").to_string()], "");
+    let (_site, anonymous) = start_behind_proxy("registrations_per_hour = 10000").await;
     wait_for_current_version(&anonymous);
     let grant = format!("{}&grant_type=client_credentials", register_app(&anonymous, "urn:x", "read"));
     let issue_and_use = |number: u8| {
@@ -100,10 +105,7 @@ async fn the_later_of_two_accounts_with_one_api_id_is_suspended() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn other_addresses_cannot_crowd_out_an_invited_user() {
-    let settings = "behind_proxy = true\n[people]\nregistration = \"invite\"\nregistrations_per_hour = 1";
-    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
-    site.start(&["A1"]).await;
-    let anonymous = App::at(vec![site.gateway("A1").to_string()], "");
+    let (site, anonymous) = start_behind_proxy("registration = \"invite\"\nregistrations_per_hour = 1").await;
     anonymous.get("/api/v2/instance");
     let invite = text(&site.gaggle("A1", &["invite", "--json"]).await.json()["invite"]);
     let sign_up = |number: u8, invite: &str| {
