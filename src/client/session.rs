@@ -29,7 +29,7 @@ mod directors;
 mod feeds;
 mod home;
 mod io;
-mod moving;
+mod returning;
 mod search;
 mod seen;
 mod server;
@@ -134,7 +134,8 @@ impl Session {
             Input::FeedDropped { feed } => self.feeds.end(feed, &mut self.cx.out),
         }
         let changed = self.cx.connections.take_changed() | self.cx.cluster.take_changed() | self.calls.end_recall();
-        if changed || self.may_move() || self.directors.next_timeout().is_some_and(|due| due <= self.cx.at) {
+        let may_move = self.may_return() || self.calls.may_release();
+        if changed || may_move || self.directors.next_timeout().is_some_and(|due| due <= self.cx.at) {
             self.settle();
         }
         self.close_unused();
@@ -197,7 +198,9 @@ impl Session {
             return;
         }
         if self.login == Login::Person {
-            let left = self.choose_server();
+            let may_return = self.may_return();
+            let left =
+                if may_return { self.server.return_home(&mut self.cx) } else { self.server.settle(&mut self.cx) };
             self.server.settle_home(&mut self.cx, self.seen.token());
             if let Some(left) = left {
                 self.calls.on_server_left(left);

@@ -73,7 +73,7 @@ impl AppLoad {
                 let status = poster.post(&format!("number {}", count.load(Ordering::Relaxed)));
                 let first = poster.get("/api/v1/timelines/home?limit=1")[0].clone();
                 if first["id"] != status["id"] {
-                    // A release may have retried the post at a second host. Then both ids must lead to the same post.
+                    // The gateway may have retried the post at a second host. Then both ids must lead to the same post.
                     let found = poster.get(&format!("/api/v1/statuses/{}", text(&status["id"])));
                     assert_eq!((&found["id"], &first["content"]), (&first["id"], &status["content"]));
                     println!("{}: post {} became {}", poster.name, status["id"], first["id"]);

@@ -252,11 +252,6 @@ impl Cluster {
         (self.addrs.contains_key(&process) && !self.is_avoided(process)).then_some(process)
     }
 
-    /// Whether a host had a primary at the last assignment, and has another process to take over.
-    pub(super) fn may_have_successor(&self, host: HostId) -> bool {
-        self.hosts().any(|one| one.host == host && one.serving.is_some() && one.processes.len() > 1)
-    }
-
     /// The primary of the first host that is ready, this one left out.
     pub(super) fn primary_elsewhere(&self, host: Option<HostId>) -> Option<ProcessId> {
         let hosts = self.assignment.iter().flat_map(|assignment| &assignment.hosts);

@@ -8,7 +8,6 @@ use crate::session::context::Context;
 use crate::session::home::Home;
 use crate::session::io::{ConnId, Notice, Output};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
-use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
 /// Connections that race to become the server.
@@ -24,22 +23,6 @@ enum LossNotice {
     Unneeded,
 }
 
-/// Whether the last server may have stored a write that it has not acknowledged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Writes {
-    Answered,
-    UnderWay,
-}
-
-/// The wait for a successor on the last server's host. That has the same store, so it finds a write under way. Another host
-/// may not have received the write yet and would store it again, and the merge would change the acknowledged timestamp.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stay {
-    NotBegun,
-    Until(Instant),
-    Over,
-}
-
 /// The choice of the server.
 #[derive(Debug)]
 pub(super) struct Server {
@@ -49,7 +32,6 @@ pub(super) struct Server {
     pub(super) home: Home,
     candidates: BTreeSet<ConnId>,
     loss: LossNotice,
-    stay: Stay,
     keep_standby: Standby,
     standby_after: Duration,
     standby: Option<ConnId>,
@@ -67,7 +49,6 @@ impl Server {
             home: Home::new(near),
             candidates: BTreeSet::new(),
             loss: LossNotice::Untold,
-            stay: Stay::NotBegun,
             keep_standby,
             standby_after,
             standby: None,
@@ -107,18 +88,12 @@ impl Server {
 
     pub(super) fn next_timeout(&self, cx: &Context) -> Option<Instant> {
         let late = self.candidates.iter().filter_map(|id| cx.connections.get(*id)?.late_at());
-        late.chain(self.standby_at).chain(self.staying_until()).chain(self.home.next_timeout()).min()
-    }
-
-    /// Until when only the last server's host is tried.
-    pub(super) fn staying_until(&self) -> Option<Instant> {
-        if let Stay::Until(until) = self.stay { Some(until) } else { None }
+        late.chain(self.standby_at).chain(self.home.next_timeout()).min()
     }
 
     /// Finds a good server if the present one is not. Returns the one that was left.
-    pub(super) fn settle(&mut self, cx: &mut Context, writes: Writes) -> Option<ConnId> {
+    pub(super) fn settle(&mut self, cx: &mut Context) -> Option<ConnId> {
         if self.good(cx).is_some() {
-            self.stay = Stay::NotBegun;
             self.candidates.clear();
             self.tell_found(cx);
             return None;
@@ -128,13 +103,7 @@ impl Server {
             return self.switch_to(cx, id);
         }
         let silent = self.current.and_then(|id| cx.connections.get(id)).filter(|conn| !conn.is_trusted());
-        let silent = silent.map(|conn| conn.process());
-        // A silent server has had as long already, and its whole host may be dead.
-        let host = self.last_host().filter(|host| silent.is_none() && cx.cluster.may_have_successor(*host));
-        let process = match self.stay_at(cx.at, host.filter(|_| writes == Writes::UnderWay)) {
-            Some(host) => cx.cluster.primary_of(host)?,
-            None => cx.cluster.choose(self.last_host().or(self.home.host()), silent)?,
-        };
+        let process = cx.cluster.choose(self.last_host().or(self.home.host()), silent.map(|conn| conn.process()))?;
         if self.candidates.len() >= CANDIDATES_MAX {
             // Whoever has greeted is out of the race: another process serves in its place by now, or it would have won.
             self.candidates.retain(|id| cx.host(*id).is_none());
@@ -145,16 +114,6 @@ impl Server {
             Some(_) | None => self.candidates.extend(cx.connect(process)),
         }
         None
-    }
-
-    /// Returns the host that is worth waiting for, unless the wait has ended since the server was lost.
-    fn stay_at(&mut self, at: Instant, host: Option<HostId>) -> Option<HostId> {
-        self.stay = match self.stay {
-            Stay::NotBegun if host.is_some() => Stay::Until(at + limits::SERVER_TIMEOUT),
-            Stay::Until(until) if host.is_some() => Stay::Until(until),
-            Stay::NotBegun | Stay::Until(_) | Stay::Over => Stay::Over,
-        };
-        host.filter(|_| self.stay != Stay::Over)
     }
 
     /// Moves to the preferred host. Returns the server that was left.
@@ -176,7 +135,7 @@ impl Server {
         let (process, host) = (cx.process(id)?, cx.host(id)?);
         let left = self.current.replace(id).filter(|left| *left != id);
         let waits = self.keep_standby == Standby::Next && !self.standby_after.is_zero();
-        (self.former_standby, self.stay) = (None, Stay::NotBegun);
+        self.former_standby = None;
         self.standby_at = waits.then(|| cx.at + self.standby_after);
         self.candidates.clear();
         let before = self.last.replace((host, process));
@@ -226,9 +185,6 @@ impl Server {
     /// Attempts that take long are not waited for alone. Says whether there are any.
     pub(super) fn end_patience(&mut self, cx: &mut Context) -> bool {
         self.standby_at.take_if(|at| *at <= cx.at);
-        if self.staying_until().is_some_and(|until| until <= cx.at) {
-            self.stay = Stay::Over;
-        }
         self.home.on_timeout(cx.at);
         let is_late =
             |id: &ConnId| cx.connections.get(*id).and_then(|conn| conn.late_at()).is_some_and(|at| at <= cx.at);

@@ -7,7 +7,6 @@ mod feeds;
 mod home;
 mod opinion;
 mod seen;
-mod stay;
 mod versions;
 
 use std::net::SocketAddr;
@@ -370,7 +369,6 @@ fn a_director_that_does_not_reach_the_server_is_not_followed_while_the_server_an
     let mut rig = Rig::served(|_| {});
     assert_eq!(rig.frame(1, ServerFrame::Assigned(cut_off())), []);
     assert_eq!(rig.call(1, post_body("a")), [ask(2, 1, SessionToken::default(), post_body("a"))]);
-    rig.respond(2, 1, token("h3", 1), Ok(written("h3", 1, 2)));
     // One that it does reach, and finds behind, is left.
     let mut behind = assignment(("W5", 1));
     behind.hosts[0].ready = false;
@@ -398,7 +396,7 @@ fn a_server_that_is_silent_is_left_for_whom_the_director_reaches() {
 #[test]
 fn a_server_that_does_not_serve_is_left_and_the_caller_is_not_told() {
     let mut rig = Rig::served(|_| {});
-    rig.call(1, RequestBody::PROBE);
+    rig.call(1, post_body("a"));
     let out = rig.respond(2, 1, SessionToken::default(), refused(ErrorCode::NotServing));
     assert_eq!(out, [ask(1, 2, SessionToken::default(), RequestBody::Assign), dial(3, "W8")]);
 }
