@@ -71,13 +71,7 @@ impl AppLoad {
         let task = spawn_blocking(move || {
             while !stopped.is_cancelled() {
                 let status = poster.post(&format!("number {}", count.load(Ordering::Relaxed)));
-                let first = poster.get("/api/v1/timelines/home?limit=1")[0].clone();
-                if first["id"] != status["id"] {
-                    // The gateway may have retried the post at a second host. Then both ids must lead to the same post.
-                    let found = poster.get(&format!("/api/v1/statuses/{}", text(&status["id"])));
-                    assert_eq!((&found["id"], &first["content"]), (&first["id"], &status["content"]));
-                    println!("{}: post {} became {}", poster.name, status["id"], first["id"]);
-                }
+                assert_eq!(poster.get("/api/v1/timelines/home?limit=1")[0]["id"], status["id"]);
                 count.fetch_add(1, Ordering::Relaxed);
                 std::thread::sleep(LOOK);
             }
