@@ -412,3 +412,41 @@ async fn data_folders_of_versions_11_and_12_open_whole() {
         check_club(&cluster).await;
     }
 }
+
+/// Checks what the scenario `version-12-federation` wrote. This cluster does not federate, so the outbox stays.
+async fn check_federation(cluster: &Cluster) {
+    check_club(cluster).await;
+    let home = read(cluster, "timeline --as bob", &["text"]).await;
+    assert_eq!(home, json!([["from afar"], ["undelivered"]]));
+    assert_eq!(read(cluster, "profile --as bob", &["joined", "joined_by"]).await, json!([[2, 1]]));
+    let status = cluster.gaggle(&["federation", "status", "--json"]).await.json();
+    assert_eq!(json!([status["delayed"], status["rules"][0]["domain"]]), json!([1, "spam.example"]));
+    assert!(text(&status["url"]).starts_with("http://127.0.0.1:"), "{status}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_4bb57866_keeps_its_federation_data() {
+    let mut cluster = unpack("host-4bb57866.txt");
+    cluster.gaggle(&["backup", "verify", "backup", "--json"]).await.json();
+    start(&mut cluster).await;
+    check_federation(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_automatic_backup_of_4bb57866_keeps_its_federation_data() {
+    let mut cluster = without_store(unpack("host-4bb57866.txt"));
+    let checked = cluster.gaggle(&["backup", "check", "destination", "--json"]).await.json();
+    let rows = format!("destination/backups/{}/{}.rows", text(&checked["series"]), text(&checked["id"]));
+    cluster.gaggle(&["backup", "restore", &rows, "--host", "lenss4", "--json"]).await.json();
+    start(&mut cluster).await;
+    check_federation(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_of_4bb57866_keeps_its_polls_and_lists() {
+    let mut cluster = without_store(unpack("host-4bb57866.txt"));
+    start(&mut cluster).await;
+    once_upgraded(&cluster, &["import", "export.jsonl"]).await;
+    cluster.wait("converged", Status::is_converged).await;
+    check_club(&cluster).await;
+}

@@ -47,6 +47,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-12.txt", "0d0a7649e1bf1ed68f3c54ebe4f9f32cdd848c40821a824dc54e8d3dbd973de5"),
     ("disk-12.txt", "42fc7352e4f9d165ff0474c8d174544c74a1e59f8e51012dfbeb33f6cd25340e"),
     ("host-version-12.txt", "2f9b62cf96960db867f0460ed36feb71f82d6604edbb072cfc48e6de6a1334e9"),
+    ("host-4bb57866.txt", "a0bb45e212ac0fb40fa5fdd302b4de9168cb772727246135afc07840aaff0492"),
 ];
 
 #[test]
