@@ -281,6 +281,9 @@ fn survive(frame: ClientFrame) -> Vec<Output> {
     for ms in [600, 2_000, 5_000] {
         match frame.clone() {
             ClientFrame::Hello { .. } | ClientFrame::Multiplex => {}
+            ClientFrame::Act(request, terms) => {
+                node.handle_input(at(ms), Input::Act { client, request, terms }, &mut out)
+            }
             ClientFrame::Request(request) => node.handle_input(at(ms), Input::Client { client, request }, &mut out),
             ClientFrame::Follow { list, token, since } => {
                 let feed = FeedId(ms);

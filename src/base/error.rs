@@ -206,6 +206,7 @@ reasons! {
     RestrictedPost: BadRequest, "this request may refer only to public and unlisted posts";
     UnknownOption: BadRequest, "The chosen vote option does not exist";
     SeveralChoices: BadRequest, "You have already voted on this poll in the same request, and it allows only one choice. No vote was stored";
+    LeaseExpired: TooOld, "this request waited too long to be ordered among later ones, and this attempt stored nothing";
 }
 
 impl Reason {

@@ -3,6 +3,7 @@
 //! At a limit the caller gets a typed refusal ([`crate::error::ErrorCode`]), a connection is closed, or, where only
 //! this process can exceed it, an assertion fails. The compiler checks how limits depend on each other, at the end.
 
+mod acts;
 mod archives;
 mod backups;
 mod commands;
@@ -18,6 +19,7 @@ mod versions;
 
 use std::time::Duration;
 
+pub use acts::*;
 pub use archives::*;
 pub use backups::*;
 pub use commands::*;

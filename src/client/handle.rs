@@ -9,17 +9,18 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use crate::act::Act;
 use crate::driver;
 use crate::error::ClientError;
 use crate::messages::{Command, Shared};
 use crate::options::{ClientOptions, ServerAddr};
 use crate::session::{Ask, CallId};
 use gaggle_base::convert;
-use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_engine::wire::client::{RequestBody, Response};
+use gaggle_engine::wire::client::{ActTerms, Attempt, RequestBody, Response};
 use gaggle_net::tasks::Tracker;
 
 /// The limit of concurrent calls; further ones wait. It is below a server's limit per connection, so that the session's own
@@ -40,6 +41,8 @@ pub struct Client {
     key: Option<PublicKey>,
     /// Whether the session's own key is that of a process of the cluster.
     is_process: bool,
+    /// The HTTP request that its writes belong to.
+    pub(super) act: Option<Arc<Act>>,
 }
 
 /// What the clones of a client share.
@@ -66,7 +69,7 @@ impl Client {
         let (permits, next_id, _stop) =
             (Arc::new(Semaphore::new(CALLS_MAX)), AtomicU64::new(0), cancel.clone().drop_guard());
         let session = Handle { commands, shared, permits, next_id, timeout, cancel, _stop, tasks };
-        let client = Self { session: Arc::new(session), key: None, is_process: false };
+        let client = Self { session: Arc::new(session), key: None, is_process: false, act: None };
         client.call(RequestBody::Assign, client.deadline(), |_| Some(())).await?;
         Ok(client)
     }
@@ -164,10 +167,39 @@ impl Client {
         body: RequestBody,
         deadline: Instant,
     ) -> Pin<Box<dyn Future<Output = Result<Response, ClientError>> + Send + Sync + '_>> {
-        Box::pin(self.exchange(body, deadline))
+        match self.act.as_deref().filter(|_| body.write_id().is_some()) {
+            Some(act) => Box::pin(self.exchange_leased(act, body, deadline)),
+            None => Box::pin(self.exchange(body, None, deadline)),
+        }
     }
 
-    async fn exchange(&self, body: RequestBody, deadline: Instant) -> Result<Response, ClientError> {
+    /// Sends a write of an act, again with a longer lease whenever one has expired.
+    async fn exchange_leased(&self, act: &Act, body: RequestBody, deadline: Instant) -> Result<Response, ClientError> {
+        let (mut length, mut attempt) = (limits::ACT_LEASE, Attempt::First);
+        loop {
+            // The time is read first, so that a pause between the two cannot extend the lease.
+            let now = self.session.shared.host_time();
+            let Some(lease) = act.lease(length).filter(|_| Instant::now() < deadline) else {
+                let why = "the request waited so long that a later one may have overtaken it. Send it again".to_owned();
+                return Err(ClientError::Unreachable { why });
+            };
+            let mut terms = ActTerms::new(Some(Wall(now.0.saturating_add(micros(lease)))), attempt);
+            terms.is_keyed = body.write_id().is_some_and(|id| act.has_made(id));
+            match self.exchange(body.clone(), Some(terms), deadline).await {
+                Err(ClientError::Refused(error)) if error.reason() == Some(Reason::LeaseExpired) => {}
+                result => return result.inspect(|_| act.on_written()),
+            }
+            // The session may have sent it to another host before.
+            (length, attempt) = ((length * 2).min(limits::ACT_LEASE_MAX), Attempt::Resend);
+        }
+    }
+
+    async fn exchange(
+        &self,
+        body: RequestBody,
+        terms: Option<ActTerms>,
+        deadline: Instant,
+    ) -> Result<Response, ClientError> {
         let bytes = convert::encode(&body).len();
         let has_long_cursors = || self.token().vector.len() > limits::TOKEN_ORIGINS_MAX;
         if bytes > limits::LONG_BODY_BYTES_MAX || (bytes > limits::CLIENT_BODY_BYTES_MAX && !has_long_cursors()) {
@@ -180,7 +212,7 @@ impl Client {
         let write = body.write_id().cloned();
         tracing::trace!(for_user = self.key.is_some(), "call");
         let unknown = |id| ClientError::OutcomeUnknown { id, why: "the client was closed".to_owned() };
-        let ask = Ask { key: self.key, body };
+        let ask = Ask { key: self.key, body, terms };
         let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
         match answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))? {

@@ -117,6 +117,7 @@
 //!
 //! Items that this documentation hides belong to the server, and may change in any release.
 
+mod act;
 mod code;
 mod driver;
 mod error;
@@ -135,6 +136,8 @@ mod tests;
 pub mod v2;
 mod write;
 
+#[doc(hidden)]
+pub use act::{Act, Presence, Sender};
 pub use code::read_code;
 pub use error::ClientError;
 pub use feed::{Feed, Notices};

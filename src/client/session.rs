@@ -232,7 +232,7 @@ impl Session {
             self.feeds.open_waiting(&mut self.cx, server, self.seen.token());
             // A feed goes on without a word if nobody has what was seen. Only a request finds that out, so there must be one.
             if self.feeds.move_to(server) && !self.calls.asks().any(|ask| Route::of(&ask.body) == Route::Server) {
-                self.begin_own(Ask { key: None, body: RequestBody::PROBE });
+                self.begin_own(RequestBody::PROBE.into());
             }
         }
     }
@@ -430,14 +430,13 @@ impl Session {
         self.calls.send(&mut self.cx, key, &targets);
     }
 
-    /// An answer to a call. From a server that was left, an answer is as good as any, but a refusal is not.
+    /// Handles the response to a call. A server that was left may still complete it, but its errors are ignored.
     fn on_answer(&mut self, id: ConnId, key: CallKey, token: SessionToken, result: Result<Response, Refusal>) {
-        let (Some(Ask { key: asker, body }), Some(process)) = (self.calls.ask(key), self.cx.process(id)) else {
-            return;
-        };
+        let (Some(ask), Some(process)) = (self.calls.ask(key), self.cx.process(id)) else { return };
         let asked_here = self.calls.is_sent_to(key, id);
         match result {
             Ok(Response::Missing { .. }) if !asked_here => {}
+            Ok(_) if self.calls.is_superseded(key, id) => {}
             Ok(Response::Missing { .. }) if self.calls.is_recalled(id) => self.calls.wait(key),
             Ok(Response::Missing { gaps }) => {
                 match self.on_missing(id, gaps) {
@@ -447,10 +446,8 @@ impl Session {
                 }
                 self.calls.recall(id);
             }
-            Ok(response) if is_answer(body, &response) => {
-                if let Some(id) = body.write_id().filter(|_| !body.is_import()) {
-                    self.seen.note_written((*asker, id, body), &response, &token.vector);
-                }
+            Ok(response) if is_answer(&ask.body, &response) => {
+                self.seen.note_written(ask, &response, &token.vector);
                 self.seen.merge(&token);
                 self.seen.on_satisfied();
                 self.cx.cluster.forgive(process);
@@ -533,7 +530,7 @@ impl Session {
         for lost in self.seen.doubtful_in(&gaps) {
             let is_same = |ask: &Ask| ask.key == lost.key && ask.body.write_id() == Some(&lost.id);
             if !self.calls.asks().any(is_same) {
-                self.begin_own(Ask { key: lost.key, body: lost.body });
+                self.begin_own(Ask { key: lost.key, body: lost.body, terms: lost.terms });
             }
         }
         if news == Gaps::New {

@@ -163,7 +163,7 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
                     ClientFrame::Hello { .. } => {
                         ServerFrame::Hello { versions: Versions::OURS, process: id, host: host("h") }
                     }
-                    ClientFrame::Subscribe { .. } | ClientFrame::Multiplex => {
+                    ClientFrame::Subscribe { .. } | ClientFrame::Multiplex | ClientFrame::Act(..) => {
                         panic!("the version 1 client sent {frame:?}")
                     }
                     ClientFrame::Request(request) => {

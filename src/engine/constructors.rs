@@ -6,6 +6,7 @@
 use crate::replica::keys::Timestamp;
 use crate::social::admission::OperationRequest;
 use crate::social::context::AdmissionRules;
+use crate::social::context::Intent;
 use crate::social::model::account::Profile;
 use crate::social::model::collection::Collection;
 use crate::social::model::dated::Dated;
@@ -130,7 +131,7 @@ impl FileRef {
 #[doc(hidden)]
 impl OperationRequest {
     pub fn from_parts(key: PublicKey, id: RequestId, op: Operation, rules: AdmissionRules, scope: Scope) -> Self {
-        Self { key, id, op, rules, scope, readers: Readers::Everybody }
+        Self { key, id, op, rules, scope, readers: Readers::Everybody, terms: None, intent: Intent::Change }
     }
 }
 

@@ -16,3 +16,5 @@ pub const VERSION_10: u16 = 10;
 pub const VERSION_11: u16 = 11;
 /// The wire and cluster version that adds the erasure of expired remote posts.
 pub const VERSION_12: u16 = 12;
+/// The wire and cluster version that adds the acts of apps, and notices of late notifications.
+pub const VERSION_13: u16 = 13;

@@ -9,12 +9,14 @@ use crate::session::context::Context;
 use crate::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
+use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_engine::social::admission::needs_upgrade;
+use gaggle_engine::social::model::command::Action;
 use gaggle_engine::social::model::query::Query;
 use gaggle_engine::social::model::record::{RecordKey, Value};
 use gaggle_engine::social::model::response::QueryResponse;
-use gaggle_engine::wire::client::{Assignment, RequestBody, Response};
+use gaggle_engine::wire::client::{Assignment, Attempt, RequestBody, Response};
 
 /// The pause before a request is repeated at the same server; it doubles.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
@@ -155,6 +157,15 @@ impl Calls {
         self.all.get(&key).is_some_and(|call| call.state == CallState::Sent(id))
     }
 
+    /// Whether an app's post has been sent again on another connection. That attempt decides the post's id, so the app must
+    /// not be given the id from a late response on this one.
+    pub(super) fn is_superseded(&self, key: CallKey, id: ConnId) -> bool {
+        self.all.get(&key).is_some_and(|Call { ask, state, .. }| {
+            let is_post = ask.terms.is_some() && matches!(ask.body.action(), Some(Action::Publish(_)));
+            is_post && matches!(state, CallState::Sent(to) if *to != id)
+        })
+    }
+
     /// Whether a call needs this connection, to this process.
     pub(super) fn uses(&self, cx: &Context, id: ConnId, process: ProcessId) -> bool {
         self.all.values().any(|call| match (call.state, call.route) {
@@ -193,14 +204,20 @@ impl Calls {
             Route::Server => targets.server.filter(|id| self.recalled != Some(*id) || matches!(key, CallKey::Own(_))),
         };
         let Some(id) = to else { return };
-        let Ask { key: asker, body } = call.ask.clone();
+        let Ask { key: asker, body, terms } = call.ask.clone();
+        let mut terms = terms.filter(|_| cx.connections.knows(id, limits::VERSION_13));
+        if let Some(terms) =
+            terms.as_mut().filter(|terms| terms.attempt == Attempt::First && call.outcome == Outcome::Unknown)
+        {
+            terms.attempt = Attempt::Resend;
+        }
         let Some(body) = (if cx.connections.knows(id, body.since()) { Some(body) } else { body.into_v1() }) else {
             let result = without_version_2(&call.ask.body, targets.token);
             return self.finish(cx, key, result);
         };
         call.state = CallState::Sent(id);
         let token = if call.route == Route::Server { targets.token.clone() } else { SessionToken::default() };
-        cx.send(id, Purpose::Call(key), token, Ask { key: asker, body });
+        cx.send(id, Purpose::Call(key), token, Ask { key: asker, body, terms });
     }
 
     /// Sends all that wait.

@@ -273,9 +273,13 @@ impl Connections {
         }
         conn.last_number += 1;
         conn.pending.insert(conn.last_number, Pending { purpose, from: at });
-        let Ask { key, body } = ask;
+        let Ask { key, body, terms } = ask;
         let request = Request { number: conn.last_number, token, key, body };
-        out.push(Output::Send { conn: id, frame: ClientFrame::Request(request) });
+        let frame = match terms {
+            Some(terms) => ClientFrame::Act(request, terms),
+            None => ClientFrame::Request(request),
+        };
+        out.push(Output::Send { conn: id, frame });
     }
 
     /// The request stream is open: greets. Requests need not wait for the server's greeting.

@@ -8,7 +8,9 @@ use crate::options::Standby;
 use gaggle_base::id::{EntryId, HostId, ProcessId, PublicKey, SessionToken, VersionVector};
 use gaggle_base::time::Instant;
 use gaggle_engine::social::model::response::StreamEvent;
-use gaggle_engine::wire::client::{ClientFrame, FeedFrame, RequestBody, Response, ServerFrame, StreamRequest};
+use gaggle_engine::wire::client::{
+    ActTerms, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame, StreamRequest,
+};
 
 /// A connection, numbered by the session. No number is used again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,11 +55,13 @@ pub(crate) struct Ask {
     /// Who asks, if not the session's own key.
     pub(crate) key: Option<PublicKey>,
     pub(crate) body: RequestBody,
+    /// Set if it is an app's act.
+    pub(crate) terms: Option<ActTerms>,
 }
 
 impl From<RequestBody> for Ask {
     fn from(body: RequestBody) -> Self {
-        Self { key: None, body }
+        Self { key: None, body, terms: None }
     }
 }
 

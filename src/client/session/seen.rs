@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::session::io::Ask;
 use gaggle_base::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::topology::AckLevel;
+use gaggle_engine::social::model::command::Action;
 use gaggle_engine::social::model::response::StreamEvent;
-use gaggle_engine::wire::client::{RequestBody, Response};
+use gaggle_engine::wire::client::{ActTerms, Attempt, RequestBody, Response};
 
 /// Own writes with too few copies that are remembered; beyond, the oldest is forgotten.
 const DOUBTFUL_MAX: usize = 256;
@@ -19,6 +21,7 @@ pub(super) struct Doubtful {
     pub(super) id: RequestId,
     /// The request that repeats it.
     pub(super) body: RequestBody,
+    pub(super) terms: Option<ActTerms>,
     entry: EntryId,
     user: UserId,
 }
@@ -90,13 +93,11 @@ impl Seen {
     }
 
     /// Remembers a write that too few hosts hold, and forgets those that enough do. `held` is what the host that answers has.
-    pub(super) fn note_written(
-        &mut self,
-        (key, id, body): (Option<PublicKey>, &RequestId, &RequestBody),
-        response: &Response,
-        held: &VersionVector,
-    ) {
-        let Some(written) = response.written() else { return };
+    pub(super) fn note_written(&mut self, Ask { key, body, terms }: &Ask, response: &Response, held: &VersionVector) {
+        // A checkpoint describes its own host, and would crowd out the writes of users.
+        let is_repeatable = !body.is_import() && !matches!(body.action(), Some(Action::CheckpointInbox(_)));
+        let (key, id) = (*key, body.write_id().filter(|_| is_repeatable));
+        let Some((id, written)) = id.zip(response.written()) else { return };
         self.doubtful.retain(|doubtful| (doubtful.key, &doubtful.id) != (key, id));
         if written.copies >= COPIES_SAFE {
             // Or a restore would bring back a post that had one copy, without its delete that had two.
@@ -123,7 +124,12 @@ impl Seen {
             *ack = Some(written.ack);
             command.0.pin(outcome);
         }
-        self.doubtful.push_back(Doubtful { key, id: id.clone(), body, entry, user });
+        // It was acknowledged, so it needs no lease.
+        let terms = terms.map(|mut terms| {
+            (terms.not_after, terms.attempt) = (None, Attempt::Recovery);
+            terms
+        });
+        self.doubtful.push_back(Doubtful { key, id: id.clone(), body, terms, entry, user });
     }
 
     /// Forgets posts that a feed tells to be deleted. Another device may have done that, and would not repeat it.

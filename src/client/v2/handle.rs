@@ -1,9 +1,11 @@
 //! [`Client`]: a session, and the protocol in which it sends requests.
 
 use std::ops::Deref;
+use std::sync::Arc;
 
 use tokio::time::Instant;
 
+use crate::act::Act;
 use crate::error::ClientError;
 use crate::handle;
 use crate::options::ClientOptions;
@@ -70,6 +72,27 @@ impl Client {
     #[must_use]
     pub fn on_behalf_of(&self, key: PublicKey) -> Self {
         Self { base: self.base.on_behalf_of(key), scope: self.scope }
+    }
+
+    /// The same client, whose writes belong to this HTTP request, or to none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn acting(mut self, act: Option<Arc<Act>>) -> Self {
+        self.base.act = act;
+        self
+    }
+
+    /// The same session with its own key, outside any HTTP request.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_process(&self) -> Self {
+        Self { base: self.base.as_itself(), scope: self.scope }.acting(None)
+    }
+
+    /// The HTTP request that its writes belong to.
+    #[doc(hidden)]
+    pub fn act(&self) -> Option<&Arc<Act>> {
+        self.base.act.as_ref()
     }
 
     /// Ends the session. Reads in progress fail with [`ClientError::Closed`], and writes with [`ClientError::OutcomeUnknown`].

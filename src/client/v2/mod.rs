@@ -30,6 +30,7 @@
 
 mod access_calls;
 mod admin;
+mod apps;
 mod cluster;
 mod commands;
 mod dates;
@@ -98,9 +99,13 @@ pub use gaggle_engine::social::model::access;
 #[doc(hidden)]
 pub use gaggle_engine::social::model::acme;
 #[doc(hidden)]
+pub use gaggle_engine::social::model::act::KEYED_PREFIX;
+#[doc(hidden)]
 pub use gaggle_engine::social::model::admin::Role;
 #[doc(hidden)]
 pub use gaggle_engine::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
+#[doc(hidden)]
+pub use gaggle_engine::social::model::inbox::InboxState;
 #[doc(hidden)]
 pub use gaggle_engine::social::model::preferences::Preferences;
 #[doc(hidden)]

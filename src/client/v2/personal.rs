@@ -20,7 +20,7 @@ use gaggle_engine::social::model::record::{RecordKey, Value};
 use gaggle_engine::social::model::response::QueryResponse;
 
 /// A new id for a list, a filter or a rule: the time in milliseconds and 20 random bits. Those of one process increase.
-pub fn new_id() -> u64 {
+fn new_id() -> u64 {
     static LAST: AtomicU64 = AtomicU64::new(0);
     let (high, low) = uuid::Uuid::now_v7().as_u64_pair();
     LAST.fetch_max(((high >> 16) << 20) | (low & 0xf_ffff), Ordering::Relaxed);
@@ -28,6 +28,12 @@ pub fn new_id() -> u64 {
 }
 
 impl Client {
+    /// The id of a new list, filter or rule. It is the same in every retry of a request with an `Idempotency-Key`.
+    #[doc(hidden)]
+    pub fn new_number(&self) -> u64 {
+        self.act().and_then(|act| act.draw_number()).unwrap_or_else(new_id)
+    }
+
     /// The value that a query returns. A server from before these settings has the default.
     #[doc(hidden)]
     pub async fn personal<T>(&self, query: PersonalQuery) -> Result<T, ClientError>
@@ -65,7 +71,7 @@ impl Client {
     /// Creates a list, and returns its id.
     #[doc(hidden)]
     pub async fn create_list(&self, list: &ListSettings) -> Result<u64, ClientError> {
-        let id = new_id();
+        let id = self.new_number();
         self.put(Collection::List, key(id, 0), Value::of(list)).await.map(|()| id)
     }
 

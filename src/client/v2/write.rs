@@ -68,7 +68,8 @@ pub(crate) fn take_written(response: Response) -> Option<Written> {
 impl handle::Client {
     /// A new idempotency key, which is valid even if this machine's clock is wrong.
     pub fn new_request_id(&self) -> RequestId {
-        not_behind(uuid::Uuid::now_v7(), self.time()).into()
+        let keyed = self.act.as_ref().and_then(|act| act.next_id());
+        keyed.unwrap_or_else(|| not_behind(uuid::Uuid::now_v7(), self.time()).into())
     }
 
     /// A write whose arguments may have been invalid.

@@ -149,7 +149,7 @@ impl Feeds {
     pub(crate) fn open(
         &mut self,
         now: Instant,
-        (feed, StreamRequest { kind, scope, .. }): (FeedId, StreamRequest),
+        (feed, StreamRequest { key, kind, scope }): (FeedId, StreamRequest),
         (client, user, share): (ClientId, UserId, Share),
         token: VersionVector,
         since: VersionVector,
@@ -158,7 +158,7 @@ impl Feeds {
         seen.merge(&since);
         let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
         let account = if let Share::Person(person) = share { Some(person) } else { None };
-        let subscription = StreamSubscription { feed, user, account, kind, readers, scope };
+        let subscription = StreamSubscription { feed, user, account, kind, readers, scope, is_for_app: key.is_some() };
         self.feeds.insert(feed, Feed { client, share, subscription, unwritten: 0 });
         self.counts.add(share);
         self.detached

@@ -13,7 +13,7 @@ use crate::service::repair::{Finding, RepairRequest};
 use crate::service::snapshot::Chunk;
 use crate::social::model::query::StreamKind;
 use crate::social::model::response::QueryResponse;
-use crate::wire::client::{FeedFrame, Followed, Request, ServerFrame};
+use crate::wire::client::{ActTerms, FeedFrame, Followed, Request, ServerFrame};
 use crate::wire::events::Event;
 use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Heartbeat, Life, Pulse};
@@ -314,6 +314,15 @@ pub enum Input {
     },
     /// News from the upkeep of the store.
     Upkeep(Upkeep),
+    /// A gateway sent a write of an app.
+    Act {
+        /// The gateway.
+        client: ClientId,
+        /// The write.
+        request: Request,
+        /// Its lease, and how it relates to earlier attempts.
+        terms: ActTerms,
+    },
 }
 
 /// What a node wants done, in order.

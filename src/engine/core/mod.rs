@@ -37,6 +37,7 @@ mod retention;
 mod serving;
 mod sessions;
 pub mod share;
+mod stability;
 mod status;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]

@@ -17,6 +17,7 @@
 
 use std::time::Duration;
 
+use self::leaving::Phase;
 use crate::core::blockers::StoppedReaders;
 use crate::core::clock_correction::{self, CorrectionChecks};
 use crate::core::clock_error::ClockError;
@@ -51,6 +52,7 @@ mod clients;
 mod clocks;
 mod health;
 mod heartbeats;
+mod leaving;
 mod peers;
 mod repairs;
 mod schedule;
@@ -92,20 +94,6 @@ pub struct NodeStatus {
     /// Its epoch if it serves, else the newest that it knows.
     pub epoch: Epoch,
 }
-
-/// Whether the node is on its way out.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Phase {
-    /// No.
-    Running,
-    /// It has said goodbye, and waits for its successors until then.
-    Leaving { until: Instant },
-    /// `Exit` was given out.
-    Gone,
-}
-
-/// How long a leaving process waits for its successors.
-const HANDOVER_WAIT: Duration = Duration::from_millis(400);
 
 /// One process's decisions.
 #[derive(Debug)]
@@ -182,6 +170,7 @@ impl Node {
         let first = out.len();
         self.notice_own_pause(now);
         self.dispatch(now, input, out);
+        self.leave_if_drained(now, out);
         self.finish(now, first, out);
     }
 
@@ -205,6 +194,7 @@ impl Node {
             self.on_host_changed(now, host, out);
         }
         self.decide(now, out);
+        self.leave_if_drained(now, out);
         self.finish(now, first, out);
     }
 
@@ -220,7 +210,7 @@ impl Node {
     pub fn poll_timeout(&self) -> Option<Instant> {
         let leaving = match self.phase {
             Phase::Running => None,
-            Phase::Leaving { until } => Some(until),
+            Phase::Draining { until } | Phase::Leaving { until } => Some(until),
             Phase::Gone => return None,
         };
         let parts = [
@@ -271,7 +261,8 @@ impl Node {
             }
             Input::ClientOpened { client, key, rank, addr } => self.sessions.open(client, key, rank, addr),
             Input::ClientIdentified { client, share } => self.sessions.on_identified(client, share),
-            Input::Client { client, request } => self.on_request(now, client, request, out),
+            Input::Client { client, request } => self.on_request(now, client, request, None, out),
+            Input::Act { client, request, terms } => self.on_request(now, client, request, Some(terms), out),
             Input::FeedOpened { client, feed, list, token, since } => {
                 self.on_feed(now, client, (feed, list.into()), (token, since), out)
             }
@@ -321,7 +312,7 @@ impl Node {
             Input::Upkeep(upkeep) => self.on_upkeep(now, upkeep, out),
             Input::Damaged => self.reports.on_damaged(),
             Input::Reported(report) => self.on_own_report(report, out),
-            Input::Terminate => self.on_terminate(now, out),
+            Input::Terminate => self.on_terminate(now),
         }
     }
 
@@ -541,42 +532,6 @@ impl Node {
         let are_all = self.members.views().count() + 1 == self.config.topology.hosts.len();
         let are_well = are_all && !self.monitor.has_hung(now.mono);
         if are_well && self.members.views().all(agrees) { Agreement::All } else { Agreement::NotAll }
-    }
-
-    /// SIGTERM: hand the duties over and leave.
-    fn on_terminate(&mut self, now: Now, out: &mut Outputs) {
-        if self.phase == Phase::Running {
-            self.phase = Phase::Leaving { until: now.mono + HANDOVER_WAIT };
-            self.members.leave(self.config.me);
-            self.tell_candidates(&PeerMessage::Goodbye, out);
-            self.decide(now, out);
-        }
-    }
-
-    /// An operator moves this process's duties and clients away.
-    fn on_drain(&mut self, out: &mut Outputs) {
-        if !self.members.is_drained(self.config.me) {
-            self.members.drain(self.config.me);
-            self.tell_candidates(&PeerMessage::Drained, out);
-        }
-    }
-
-    /// Tells everybody who may take this process's duties. A sibling that starts may have its link before the kernel has
-    /// shown it, so all siblings are told, not only the living.
-    fn tell_candidates(&self, message: &PeerMessage, out: &mut Outputs) {
-        let siblings = self.members.siblings().map(|(process, _)| process);
-        let all = siblings.chain(self.remote_masters.iter().copied());
-        out.extend(all.map(|to| Output::Send { to, message: message.clone() }));
-    }
-
-    /// Leaves once the successors are there, or none can come.
-    fn leave_if_done(&mut self, now: Now, out: &mut Outputs) {
-        let Phase::Leaving { until } = self.phase else { return };
-        if now.mono >= until || self.serving.is_idle() || !self.members.has_successor(now.mono) {
-            self.serving.step_down(out);
-            self.phase = Phase::Gone;
-            out.push(Output::Exit { failure: None });
-        }
     }
 }
 

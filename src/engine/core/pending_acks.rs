@@ -17,6 +17,8 @@ pub(crate) struct PendingAck {
     pub(crate) number: u64,
     pub(crate) accepted: Accepted,
     pub(crate) level: AckLevel,
+    /// Whether it is an app's act.
+    pub(crate) is_act: bool,
     /// The rest of the response, if the write is a command.
     pub(crate) result: Option<PendingResult>,
 }
@@ -76,9 +78,8 @@ impl PendingAcks {
         taken
     }
 
-    /// The clients and numbers of all requests.
-    pub(crate) fn requests(&self) -> impl Iterator<Item = (ClientId, u64)> + '_ {
-        self.acks.values().flatten().map(|ack| (ack.client, ack.number))
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &PendingAck> {
+        self.acks.values().flatten()
     }
 
     pub(crate) fn check_invariants(&self) {

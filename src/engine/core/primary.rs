@@ -28,6 +28,7 @@ use crate::core::replica_progress::{Availability, ReplicaProgress};
 use crate::core::replication_receiver::ReplicationReceiver;
 use crate::core::retention::{Agreement, Trimming};
 use crate::core::share::Share;
+use crate::core::stability::Stability;
 use crate::core::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::service::commit::{Committed, StoreState, Write, WriteId, WriteOutcome};
 use crate::wire::client::{Outcome, Response, ServerFrame, Written};
@@ -51,6 +52,7 @@ struct AtStore {
     share: Share,
     /// Its size, if it counts against its account's quota.
     bytes: Option<u64>,
+    is_act: bool,
 }
 
 /// What the disk has room for.
@@ -71,6 +73,7 @@ pub(crate) struct Primary {
     writer: WriteSequencer,
     store_state: StoreState,
     progress: ReplicaProgress,
+    stability: Stability,
     receiver: ReplicationReceiver,
     repairs: Repairs,
     forks: ForkChecks,
@@ -84,6 +87,8 @@ pub(crate) struct Primary {
     /// When the entries up to this vector should have their copies.
     copies_due: VecDeque<(Instant, VersionVector)>,
     waiting: WaitingRequests,
+    /// Whether new writes wait for the next primary, because this process stops.
+    is_holding_writes: bool,
     /// What the host held when this epoch began, until readers are shown all of it.
     unshown: VersionVector,
     reads: PersonReads,
@@ -109,6 +114,7 @@ impl Primary {
         let mut primary = Self {
             writer: WriteSequencer::new(epoch),
             progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, vector),
+            stability: Stability::default(),
             receiver: ReplicationReceiver::new(&store_state),
             repairs: Repairs::new(now.mono, epoch, settings.host, &settings.hosts),
             forks: ForkChecks::new(epoch),
@@ -120,6 +126,7 @@ impl Primary {
             budget: PersonBudget::new(settings.bytes_per_day),
             copies_due: VecDeque::new(),
             waiting: WaitingRequests::default(),
+            is_holding_writes: false,
             unshown: store_state.vector.clone(),
             reads: PersonReads::default(),
             rendering: BTreeMap::new(),
@@ -352,7 +359,7 @@ impl Primary {
         if self.progress.high_watermark().covers(&self.unshown) {
             self.unshown = VersionVector::new();
         }
-        if self.has_begun() {
+        if self.has_begun() && !self.is_holding_writes {
             for request in self.waiting.take_ready(self.progress.high_watermark()) {
                 self.perform(request, out);
             }
@@ -494,18 +501,30 @@ impl Primary {
         self.feeds.on_client_closed(client);
     }
 
-    /// This process serves nobody for now: everybody is sent to who does. What is at the store goes on.
+    /// Starts no further write. Those wait until they are handed back.
+    pub(crate) fn hold_writes(&mut self) {
+        self.is_holding_writes = true;
+    }
+
+    /// Whether a write has gone to the store, and has no response yet.
+    pub(crate) fn has_writes_in_progress(&self) -> bool {
+        !self.at_store.is_empty() || !self.pending.is_empty() || !self.rendering.is_empty()
+    }
+
+    /// Rejects all open requests, so that their clients go to another primary. Writes at the store may still be committed.
     pub(crate) fn hand_back(&mut self, refusal: &Refusal, out: &mut Outputs) {
         self.receiver.close_all(out);
         self.feeds.end_all(refusal, out);
         let (at_store, pending) = (std::mem::take(&mut self.at_store), std::mem::take(&mut self.pending));
         self.writers = Counts::default();
         let waiting = self.waiting.take_all();
-        let unanswered = at_store.values().map(|request| (request.client, request.number)).chain(pending.requests());
-        let unanswered = unanswered.chain(waiting.iter().map(|request| (request.client, request.request.number)));
-        for (client, number) in unanswered {
-            let result = Err(refusal.clone());
-            let frame = ServerFrame::Response { number, token: SessionToken::default(), result };
+        // The token makes the next primary wait for an act's entry, so that it does not store the act a second time.
+        let stored = pending.iter().map(|ack| (ack.client, ack.number, ack.is_act.then_some(ack.accepted.entry)));
+        let open = at_store.values().map(|request| (request.client, request.number, None)).chain(stored);
+        for (client, number, entry) in open.chain(waiting.iter().map(|one| (one.client, one.request.number, None))) {
+            let vector = entry.into_iter().map(|EntryId { origin, seq }| (origin, seq)).collect();
+            let token = SessionToken { vector, ..SessionToken::default() };
+            let frame = ServerFrame::Response { number, token, result: Err(refusal.clone()) };
             out.push(Output::Reply { client, frame });
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use crate::core::share::Share;
-use crate::wire::client::Request;
+use crate::wire::client::{ActTerms, Request};
 use gaggle_base::budget::Counts;
 use gaggle_base::id::{ClientId, PublicKey, VersionVector};
 use gaggle_base::limits;
@@ -18,6 +18,8 @@ pub(crate) struct ClientRequest {
     /// Whether another host was not heard when it came.
     pub(crate) is_cut_off: bool,
     pub(crate) request: Request,
+    /// Set if it is an app's act.
+    pub(crate) terms: Option<ActTerms>,
 }
 
 /// The requests that wait, in order of arrival.
@@ -128,7 +130,14 @@ mod tests {
         let request = |client| {
             let request = Request { number: 0, token: SessionToken::default(), key: None, body: RequestBody::Status };
             let share = Share::Person(UserId::NOBODY);
-            ClientRequest { client: ClientId(client), key: PublicKey([0; 32]), share, is_cut_off: false, request }
+            ClientRequest {
+                client: ClientId(client),
+                key: PublicKey([0; 32]),
+                share,
+                is_cut_off: false,
+                request,
+                terms: None,
+            }
         };
         let (mut waiting, begun) = (WaitingRequests::default(), Instant::from_micros(1));
         let later = begun + limits::TOKEN_WAIT / 2;

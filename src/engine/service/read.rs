@@ -82,7 +82,7 @@ pub struct Subscription {
 
 impl From<Subscription> for StreamSubscription {
     fn from(Subscription { feed, user, person, list, readers }: Subscription) -> Self {
-        Self { feed, user, account: person, kind: list.into(), readers, scope: Scope::Unrestricted }
+        Self { feed, user, account: person, kind: list.into(), readers, scope: Scope::Unrestricted, is_for_app: false }
     }
 }
 

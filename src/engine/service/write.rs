@@ -2,6 +2,7 @@
 
 mod command;
 mod dates;
+mod inbox;
 mod remote_expiry;
 
 use std::collections::BTreeMap;

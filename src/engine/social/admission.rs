@@ -12,12 +12,13 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::replica::{entry, request_age};
 use crate::social::accounts::register;
-use crate::social::auth::devices;
+use crate::social::auth::{credentials, devices};
 use crate::social::compaction::removed;
-use crate::social::context::{AdmissionRules, Context, Source};
+use crate::social::context::{AdmissionRules, Context, Intent, Source};
 use crate::social::hosts::enrolment;
 use crate::social::implied::{self, Implied};
 use crate::social::model::account::Register;
+use crate::social::model::act::ActTerms;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::NewPost;
@@ -49,6 +50,9 @@ pub struct OperationRequest {
     pub scope: Scope,
     /// Who may read the site, and so learn from an error that a name exists.
     pub(crate) readers: Readers,
+    /// Set if it is an app's act.
+    pub(crate) terms: Option<ActTerms>,
+    pub(crate) intent: Intent,
 }
 
 /// A write that is stored.
@@ -106,11 +110,14 @@ pub(crate) fn admit(
         let OperationRequest { key, id, op, .. } = request.to_mut();
         imported_ids::localize(rows, UserId::of(key), id, op)?;
     }
-    let OperationRequest { key, id, op, rules, scope, readers } = request.as_ref();
+    let OperationRequest { key, id, op, rules, scope, readers, terms, intent } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
     let AdmissionContext { held, wall, version, .. } = *host;
-    let cx = Context { rows, held, user, key: *key, id, wall, rules, scope: *scope, readers: *readers, version };
+    // Older processes would notify of a repeated like again.
+    let intent = if *intent == Intent::Act && version < limits::VERSION_13 { Intent::Change } else { *intent };
+    let cx =
+        Context { rows, held, user, key: *key, id, wall, rules, scope: *scope, readers: *readers, version, intent };
     let caller = caller(cx, op);
     let (owner, entry_id) = match op {
         Operation::RemoveFollower(name) => (follower(cx, name)?, graph::removal_id(user, id)),
@@ -122,13 +129,19 @@ pub(crate) fn admit(
     if let Some(accepted) = done_before(cx, op) {
         return Ok(Admitted::Known(accepted));
     }
+    // The content of a login is its proof, so it is always compared.
+    let is_keyed = terms.is_some_and(|terms| terms.is_keyed) && op.fixed_id().is_none();
     if let Some(row) = RequestRow::get(rows, owner, &entry_id).filter(|row| row.first_in(host.held).is_some()) {
-        return earlier(Context { user: caller, ..cx }, owner, &row, op).map(Admitted::Known);
+        let cx = Context { user: caller, ..cx };
+        return match (earlier(cx, owner, &row, op), op) {
+            (Err(_), Operation::Record(record)) if is_keyed => keyed_retry(cx, host, &request, record, &row),
+            (found, _) => found.map(Admitted::Known),
+        };
     }
     if !is_import {
-        check_age(host, id)?;
+        check_age(host, id, *terms)?;
     }
-    if let Some(id) = removed::check_id(cx, op)? {
+    if let Some(id) = removed::check_id(cx, op)?.or_else(|| removed::erasable_id(cx, op).filter(|_| is_keyed)) {
         return admit(rows, host, &OperationRequest { id, ..request.as_ref().clone() });
     }
     if needs_account(op, rules.source) {
@@ -147,6 +160,7 @@ pub(crate) fn admit(
     }
     let mut implied = implied::records(cx, host.next, op, &payload);
     implied.extend(implied::exclusions(cx, &mut payload));
+    implied.extend(terms.and_then(|terms| implied::attempt(cx, host.next, &payload, terms.attempt)));
     if payload.since() > host.version || implied.iter().any(|one| one.payload.since() > host.version) {
         return Err(needs_upgrade());
     }
@@ -269,8 +283,31 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
     })
 }
 
-/// Rejects an id that may have been forgotten.
-fn check_age(host: &AdmissionContext<'_>, id: &RequestId) -> Result<(), Refusal> {
+/// Admits the retry of an HTTP request whose earlier attempt stored something else under this id, because its gateway read
+/// another time or state. A write of the same record is done. That of another record gets an id of its own.
+fn keyed_retry(
+    cx: Context<'_>,
+    host: &AdmissionContext<'_>,
+    request: &OperationRequest,
+    record: &Record<String>,
+    row: &RequestRow<Payload>,
+) -> Result<Admitted, Refusal> {
+    let subject = records::resolve(cx, record)?.key.subject(record.collection);
+    match row.entries.iter().find(|entry| cx.held.holds(entry.id())).filter(|_| row.subject == subject) {
+        Some(first) => {
+            Ok(Admitted::Known(Accepted { entry: first.id(), hlc: first.hlc, user: cx.user, name: cx.id.to_string() }))
+        }
+        None => {
+            admit(cx.rows, host, &OperationRequest { id: credentials::step_id(cx.id, &subject), ..request.clone() })
+        }
+    }
+}
+
+/// Rejects an act whose lease has ended, and an id that may have been forgotten.
+fn check_age(host: &AdmissionContext<'_>, id: &RequestId, terms: Option<ActTerms>) -> Result<(), Refusal> {
+    if terms.and_then(|terms| terms.not_after).is_some_and(|end| host.wall > end) {
+        return Err(Reason::LeaseExpired.into());
+    }
     let is_old = |made: Wall| made.0.saturating_add(micros(limits::REQUEST_MEMORY)) < host.wall.0;
     if !request_age::made_at(id).is_some_and(is_old) && !request_age::forgotten(id, host.trim) {
         return Ok(());

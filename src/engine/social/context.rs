@@ -1,6 +1,7 @@
 //! What the admission of a write may look at.
 
 use crate::replica::rows::Rows;
+use crate::social::model::act::ActTerms;
 use crate::social::model::job::job_account;
 use crate::social::model::query::Scope;
 use crate::social::model::remote::is_remote_key;
@@ -44,6 +45,25 @@ pub enum Source {
     Import,
 }
 
+/// What a write means if it changes nothing on this host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Intent {
+    /// The caller is told so, as the command line reports it.
+    #[default]
+    Change,
+    /// It is stored: it is an [act](crate::social::model::act), and another host may hold the opposite.
+    Act,
+    /// It is skipped: an app sends every field of a form, and this one must not undo a change on another host.
+    FormField,
+}
+
+impl Intent {
+    /// The intent of a write that has these terms, if it is not part of a form.
+    pub(crate) fn of(terms: Option<ActTerms>) -> Self {
+        if terms.is_some() { Self::Act } else { Self::Change }
+    }
+}
+
 /// The circumstances of one write request.
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
@@ -66,6 +86,7 @@ pub struct Context<'a> {
     pub readers: Readers,
     /// The version that every process of the cluster understands.
     pub version: u16,
+    pub intent: Intent,
 }
 
 impl<'a> Context<'a> {

@@ -1,6 +1,6 @@
 //! The writes that an admitted request implies: the evidence of a report, the uploads that a delete keeps, the
-//! withdrawal of a scheduled post, the exclusions that a restricted post names, the activities for other servers, and
-//! the holds on remote accounts.
+//! withdrawal of a scheduled post, the exclusions that a restricted post names, the mark of a post that is sent again, the
+//! activities for other servers, and the holds on remote accounts.
 //!
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
 //! them, and no host sees a file released before it sees the new reference.
@@ -8,10 +8,11 @@
 use crate::replica::{request_age, rows};
 use crate::social::context::Context;
 use crate::social::federation::{accounts, outbox};
+use crate::social::model::act::Attempt;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::{Entry, Payload};
-use crate::social::model::post::{Change, Revision};
+use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::posts::exclusion_tree;
 use crate::social::tables::{names, remote};
@@ -79,4 +80,15 @@ pub(super) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
 pub(super) fn exclusions(cx: Context<'_>, payload: &mut Payload) -> Vec<Implied> {
     let implied = |(request, node)| Implied { owner: operator_id(), request, payload: Payload::Record(node) };
     exclusion_tree::attach(cx, payload).into_iter().map(implied).collect()
+}
+
+/// The record that marks a post's entry as a further attempt. It decides which [id](super::tables::given_id) the post keeps.
+pub(super) fn attempt(cx: Context<'_>, next: EntryId, payload: &Payload, attempt: Attempt) -> Option<Implied> {
+    let applies = attempt != Attempt::First && matches!(payload, Payload::Post(_)) && cx.version >= limits::VERSION_13;
+    applies.then(|| {
+        let key = RecordKey::Post(PostId { author: cx.user, request: cx.id.clone() });
+        let record = Record { collection: Collection::PostAttempt, key, value: Value::of(&attempt) };
+        let request = request_age::timed(cx.wall, key_of(rows::encode(&(next, Collection::PostAttempt))));
+        Implied { owner: cx.user, request, payload: Payload::Record(record) }
+    })
 }

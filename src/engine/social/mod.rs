@@ -33,7 +33,7 @@ mod imported_ids;
 pub mod jobs;
 pub mod model;
 mod moderation;
-mod notifications;
+pub(crate) mod notifications;
 mod personal;
 mod posts;
 pub mod query;

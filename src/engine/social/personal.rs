@@ -1,17 +1,23 @@
 //! The admission and the queries of an account's lists, filters and other personal settings.
 
-use crate::social::auth::issuers;
+use crate::replica::meta;
+use crate::replica::requests::RequestRow;
+use crate::social::auth::{devices, issuers};
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
 use crate::social::model::numbered::{ids_in, key, member_key};
+use crate::social::model::payload::Payload;
 use crate::social::model::personal::{
     AccountOptions, FilterRule, FilterSettings, FollowOptions, ListMember, ListSettings, Note, PersonalQuery,
 };
+use crate::social::model::record::operator_id;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
+use crate::social::posts::deleted;
 use crate::social::tables::names;
 use crate::social::viewer::{Viewer, mutes};
 use crate::social::{accounts, counts, notifications};
+use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
@@ -96,6 +102,9 @@ fn check_member(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 /// Evaluates a query.
 pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryResponse, Refusal> {
     let (view, preferences) = (viewer.view, &viewer.preferences);
+    if query.is_for_apps() && meta::version(view.rows) < limits::VERSION_13 {
+        return Err(Reason::OldCluster.into());
+    }
     Ok(QueryResponse::Value(match query {
         PersonalQuery::ListMembers(list) => {
             let members = preferences.members(*list).into_iter();
@@ -121,6 +130,17 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryRe
         PersonalQuery::Inviter => {
             Value::of(&issuers::inviter(view, viewer.user).map(|user| names::shown_or_id(view.rows, user)))
         }
+        PersonalQuery::Inbox(stable) => Value::of(&notifications::late::state(viewer, *stable)),
+        PersonalQuery::HasRequest(id) => {
+            let is_stored =
+                |owner| RequestRow::<Payload>::get(view.rows, owner, id).and_then(|row| row.first_in(view.upto));
+            Value::of(&[viewer.user, operator_id()].into_iter().find_map(is_stored).is_some())
+        }
+        PersonalQuery::DeletedBy(id) => {
+            let posts = Vec::from_iter(deleted::by_request(viewer, id));
+            return Ok(QueryResponse::Posts { posts, more: false, cursor: view.upto.clone() });
+        }
+        PersonalQuery::IsRevoked(device) => Value::of(&devices::is_revoked(view.rows, *device)),
         PersonalQuery::FilteredNotifications => return Ok(notifications::read_filtered(viewer)),
     }))
 }

@@ -127,8 +127,8 @@ fn later_posts(rows: &dyn Rows, arrivals: &Arrivals) -> BTreeSet<PostId> {
 
 /// The held writes that streams withhold with a restricted post: itself, its last edit or its delete, and its author's boost.
 fn writes_of(rows: &dyn Rows, held: &VersionVector, post: &PostId) -> Vec<Missed> {
-    let boost = View::new(rows, held).record(post.author, Collection::Boost, &RecordKey::Post(post.clone()));
-    let boost = boost.filter(|(_, row)| row.is_on()).map(|(_, row)| row.cause.request);
+    let boost = View::new(rows, held).turned_on(post.author, Collection::Boost, &RecordKey::Post(post.clone()));
+    let boost = boost.map(|(_, row)| row.cause.request);
     let of_request = |request: RequestId| {
         let row = RequestRow::<Payload>::get(rows, post.author, &request)?;
         let is_held = |entry: &Carrier| held.holds(entry.id());

@@ -14,6 +14,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::social::admission::Accepted;
+pub use crate::social::model::act::{ActTerms, Attempt};
 use crate::social::model::command::Action;
 pub use crate::social::model::command::{Command, Outcome};
 use crate::social::model::operation::Operation;
@@ -104,6 +105,8 @@ pub enum ClientFrame {
     /// The first and only frame of a stream that then carries the events of the connection's later version 2 streams, each
     /// event once. Only for processes of the cluster. Since version 10.
     Multiplex,
+    /// A write that a gateway sends for an app. Since version 13.
+    Act(Request, #[serde(with = "tagged::lenient")] ActTerms),
 }
 
 impl ClientFrame {
@@ -112,8 +115,9 @@ impl ClientFrame {
     #[doc(hidden)]
     pub fn decode(bytes: &[u8]) -> Result<Self, FrameError> {
         const REQUEST: u32 = 1;
+        const ACT: u32 = 5;
         frame::decode_body(bytes).or_else(|error| match postcard::take_from_bytes(bytes) {
-            Ok(((REQUEST, number, token, key), [_, ..])) => {
+            Ok(((REQUEST | ACT, number, token, key), [_, ..])) => {
                 Ok(Self::Request(Request { number, token, key, body: RequestBody::Unsupported }))
             }
             Ok(_) | Err(_) => Err(error),

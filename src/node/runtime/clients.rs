@@ -65,6 +65,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         Ok(ClientFrame::Hello { versions }) => shared.hello.versions.common(versions),
         Ok(
             ClientFrame::Request(_)
+            | ClientFrame::Act(..)
             | ClientFrame::Follow { .. }
             | ClientFrame::Subscribe { .. }
             | ClientFrame::Multiplex,
@@ -117,18 +118,12 @@ async fn read_requests(
 ) -> Ended {
     let permits = Arc::new(Semaphore::new(limits::CLIENT_INPUTS_WAITING_MAX));
     loop {
-        match reader.read_with(ClientFrame::decode, || ()).await {
-            Ok(Some(ClientFrame::Request(mut request))) => {
-                if version < request.body.since() {
-                    request.body = RequestBody::Unsupported;
-                }
-                let Ok(permit) = Arc::clone(&permits).acquire_owned().await else { return end(CloseCode::Goodbye) };
-                if shared.client_events.send(Event::Request { client, request, permit }).await.is_err() {
-                    return end(CloseCode::Goodbye);
-                }
-            }
+        let (mut request, terms) = match reader.read_with(ClientFrame::decode, || ()).await {
+            Ok(Some(ClientFrame::Request(request))) => (request, None),
+            Ok(Some(ClientFrame::Act(request, terms))) if version >= limits::VERSION_13 => (request, Some(terms)),
             Ok(Some(
                 ClientFrame::Hello { .. }
+                | ClientFrame::Act(..)
                 | ClientFrame::Follow { .. }
                 | ClientFrame::Subscribe { .. }
                 | ClientFrame::Multiplex,
@@ -139,6 +134,13 @@ async fn read_requests(
             // The client has no more requests, but may still wait for answers.
             Ok(None) => std::future::pending().await,
             Err(ReadError::Truncated | ReadError::Closed(_) | ReadError::Timeout(_)) => return end(CloseCode::Goodbye),
+        };
+        if version < request.body.since() {
+            request.body = RequestBody::Unsupported;
+        }
+        let Ok(permit) = Arc::clone(&permits).acquire_owned().await else { return end(CloseCode::Goodbye) };
+        if shared.client_events.send(Event::Request { client, request, terms, permit }).await.is_err() {
+            return end(CloseCode::Goodbye);
         }
     }
 }

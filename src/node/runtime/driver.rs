@@ -260,7 +260,7 @@ impl Driver {
                     .insert(client, Client { frames, usage, unanswered: 0, key, rank, addr, version, person: None });
                 self.next.push_back(Input::ClientOpened { client, key, rank, addr });
             }
-            Event::Request { client, request, permit } => {
+            Event::Request { client, request, terms, permit } => {
                 drop(permit);
                 if matches!(
                     request.body,
@@ -272,7 +272,10 @@ impl Driver {
                 ) {
                     self.identify(client);
                 }
-                self.on_input(Input::Client { client, request });
+                self.on_input(match terms {
+                    Some(terms) => Input::Act { client, request, terms },
+                    None => Input::Client { client, request },
+                });
             }
             Event::FeedOpened { client, feed, opened, frames } => {
                 if self.clients.contains_key(&client) {

@@ -9,6 +9,7 @@ use super::lanes::Lanes;
 use super::multiplex::FeedSink;
 use gaggle_base::id::{ClientId, FeedId, ProcessId, PublicKey};
 use gaggle_engine::core::io::{Input, Rank};
+use gaggle_engine::wire::client::ActTerms;
 use gaggle_engine::wire::client::{ClusterStatus, Request};
 use gaggle_engine::wire::health::ClusterHealth;
 use gaggle_engine::wire::peer::PeerHello;
@@ -65,6 +66,8 @@ pub(super) enum Event {
         client: ClientId,
         /// The request.
         request: Request,
+        /// Set if it is an app's act.
+        terms: Option<ActTerms>,
         /// Its place in the queue. Each connection has a few, and gets them back when the driver drops them.
         permit: OwnedSemaphorePermit,
     },

@@ -10,7 +10,7 @@ use crate::social::model::operation::Operation;
 use crate::social::model::query::{PostsQuery, Query};
 use crate::social::model::record::{operator_id, operator_key};
 use crate::social::model::response::QueryResponse;
-use crate::wire::client::{FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
+use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -24,8 +24,15 @@ fn respond(client: ClientId, number: u64, result: Result<Response, Refusal>, out
 }
 
 impl Node {
-    /// A client asks. Its token's clock never moves ours: one client could set the whole cluster's to the end of time.
-    pub(super) fn on_request(&mut self, now: Now, client: ClientId, request: Request, out: &mut Outputs) {
+    /// Handles a client's request. The timestamp in its token is ignored, or one client could advance the cluster's clock.
+    pub(super) fn on_request(
+        &mut self,
+        now: Now,
+        client: ClientId,
+        request: Request,
+        terms: Option<ActTerms>,
+        out: &mut Outputs,
+    ) {
         let number = request.number;
         let result = match &request.body {
             RequestBody::Assign => {
@@ -53,7 +60,7 @@ impl Node {
             | RequestBody::Execute { .. }
             | RequestBody::Replay { .. }
             | RequestBody::Perform { .. }
-            | RequestBody::Query(_) => match self.on_person(now, client, request, out) {
+            | RequestBody::Query(_) => match self.on_person(now, client, request, terms, out) {
                 Ok(()) => return,
                 Err(refusal) => Err(refusal),
             },
@@ -66,6 +73,7 @@ impl Node {
         now: Now,
         client: ClientId,
         mut request: Request,
+        terms: Option<ActTerms>,
         out: &mut Outputs,
     ) -> Result<(), Refusal> {
         self.check_refilled()?;
@@ -113,7 +121,7 @@ impl Node {
             self.sessions.show_code(now.mono, client)?;
         }
         guess.map_or(Ok(()), |password| self.sessions.show_second_factor(now.mono, password))?;
-        primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request }, out);
+        primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request, terms }, out);
         Ok(())
     }
 

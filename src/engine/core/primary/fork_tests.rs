@@ -171,7 +171,15 @@ impl Branch {
     /// Bob's home stream after a cursor.
     fn stream(&self, since: &VersionVector) -> Vec<String> {
         let (user, kind, readers) = (UserId::of(&BOB), StreamKind::Home, Readers::Everybody);
-        let stream = StreamSubscription { feed: FeedId(1), user, account: None, kind, readers, scope: Scope::All };
+        let stream = StreamSubscription {
+            is_for_app: false,
+            feed: FeedId(1),
+            user,
+            account: None,
+            kind,
+            readers,
+            scope: Scope::All,
+        };
         let (steps, _) = advance_streams(&self.rows, since, &self.held(), &[stream]);
         let text = |event| {
             if let StreamEvent::Post(post) = event {

@@ -7,7 +7,9 @@ use crate::service::admission::{AdmissionRules, CommandRequest, OperationRequest
 use crate::service::answer::QueryRequest;
 use crate::service::commit::Write;
 use crate::service::query::Query;
+use crate::social::context::Intent;
 use crate::social::model::command::Action;
+use crate::social::model::personal::PersonalQuery;
 use crate::social::model::query::Scope;
 use crate::social::model::record::operator_key;
 use crate::social::model::remote::is_remote_key;
@@ -63,7 +65,11 @@ impl Primary {
             // `DiskFull` would move the gateway's session, which local users share.
             let message = "this site is short of disk space, and stores nothing more from other servers for now";
             self.refuse(client, number, Refusal::new(ErrorCode::OverBudget, message), out);
-        } else if is_shown && self.has_begun() && (is_probe || !self.waiting.has_any_of(client)) {
+        } else if is_shown
+            && self.has_begun()
+            && !(is_write && self.is_holding_writes)
+            && (is_probe || !self.waiting.has_any_of(client))
+        {
             self.perform(request, out);
         } else if !self.waiting.has_room(request.share) {
             let refusal =
@@ -107,13 +113,20 @@ impl Primary {
                 query: Query { user, question },
                 length,
             });
-        } else if let RequestBody::Query(query) = body {
+        } else if let RequestBody::Query(mut query) = body {
+            if let crate::social::model::query::Query::Personal(PersonalQuery::Inbox(stable)) = &mut query {
+                *stable = self.stability.advance(self.store_state.hlc, &self.progress);
+            }
             let request = QueryRequest { key: user, query, scope: Scope::All, readers, high_watermark };
             out.push(Output::Evaluate { client, number, request, length });
         }
     }
 
-    fn write(&mut self, ClientRequest { client, key, share, is_cut_off, request }: ClientRequest, out: &mut Outputs) {
+    fn write(
+        &mut self,
+        ClientRequest { client, key, share, is_cut_off, request, terms }: ClientRequest,
+        out: &mut Outputs,
+    ) {
         let Request { number, key: named, body, .. } = request;
         let is_full = self.at_store.len() + self.pending.len() >= limits::WRITES_WAITING_MAX;
         if is_full || (self.writers.of(&share) >= limits::PERSON_REQUESTS_MAX && !body.is_import()) {
@@ -144,11 +157,20 @@ impl Primary {
                 Write::Operation(OperationRequest { readers, ..WriteRequest { key, id, op, rules }.into() }),
             ),
             RequestBody::Perform { id, command, .. } => {
-                (tagged::encode(&command).len(), Write::Command(CommandRequest { key, id, command, rules }))
+                (tagged::encode(&command).len(), Write::Command(CommandRequest { key, id, command, rules, terms }))
             }
             RequestBody::Execute { id, op, .. } | RequestBody::Replay { id, op } => (
                 tagged::encode(&op).len(),
-                Write::Operation(OperationRequest { key, id, op, rules, scope: Scope::All, readers }),
+                Write::Operation(OperationRequest {
+                    key,
+                    id,
+                    op,
+                    rules,
+                    scope: Scope::All,
+                    readers,
+                    terms,
+                    intent: Intent::of(terms),
+                }),
             ),
             RequestBody::Assign
             | RequestBody::Status
@@ -160,8 +182,8 @@ impl Primary {
         };
         let bytes = is_counted.then_some(size as u64);
         let level = if let Write::Operation(request) = &write { request.op.ack_level(level) } else { level };
-        self.at_store
-            .insert(self.writer.persist(write, out), AtStore { client, number, level, key: charged, share, bytes });
+        let request = AtStore { client, number, level, key: charged, share, bytes, is_act: terms.is_some() };
+        self.at_store.insert(self.writer.persist(write, out), request);
         self.writers.add(share);
     }
 }

@@ -23,7 +23,7 @@ impl Primary {
         before: &VersionVector,
         out: &mut Outputs,
     ) {
-        let AtStore { client, number, level, key, share, bytes } = request;
+        let AtStore { client, number, level, key, share, bytes, is_act } = request;
         let (accepted, created, result) = match outcome.clone() {
             WriteOutcome::Request(Ok(accepted)) => {
                 let created = u64::from(!before.holds(accepted.entry));
@@ -51,12 +51,12 @@ impl Primary {
             self.budget.charge(now, (accepted.user, key), bytes + created * limits::ENTRY_COST);
         }
         let is_acknowledged = self.progress.is_acknowledged(accepted.entry, level);
-        let ack = PendingAck { client, number, accepted, level, result };
+        let ack = PendingAck { client, number, accepted, level, is_act, result };
         if is_acknowledged { self.acknowledge(ack, out) } else { self.pending.insert(ack) }
     }
 
     pub(super) fn acknowledge(&mut self, ack: PendingAck, out: &mut Outputs) {
-        let PendingAck { client, number, accepted, level, result } = ack;
+        let PendingAck { client, number, accepted, level, result, .. } = ack;
         let copies = self.progress.count(accepted.entry);
         let written = Written { accepted, copies, ack: level, host: self.settings.host };
         match result {

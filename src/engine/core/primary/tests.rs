@@ -46,6 +46,7 @@ fn share_of(client: u64) -> Share {
 fn ask(client: u64, number: u64, seen: u64, body: RequestBody) -> ClientRequest {
     let token = SessionToken { vector: upto(seen), ..SessionToken::default() };
     ClientRequest {
+        terms: None,
         client: ClientId(client),
         key: PublicKey([1; 32]),
         share: share_of(client),

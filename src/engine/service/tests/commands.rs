@@ -1,5 +1,7 @@
 //! Commands: whole or not at all, and completed by a retry at a host that holds a part.
 
+mod acts;
+
 use super::{Host, key, user};
 use crate::replica::digest::digest_of;
 use crate::service::write::{Write, WriteOutcome};
@@ -41,7 +43,13 @@ fn club() -> Host {
 }
 
 fn command(host: &Host, key: PublicKey, id: &str, action: Action) -> Write {
-    Write::Command(CommandRequest { key, id: id.parse().unwrap(), command: action.into(), rules: host.rules.clone() })
+    Write::Command(CommandRequest {
+        terms: None,
+        key,
+        id: id.parse().unwrap(),
+        command: action.into(),
+        rules: host.rules.clone(),
+    })
 }
 
 fn perform(host: &mut Host, key: PublicKey, id: &str, action: Action) -> Result<Performed, Refusal> {

@@ -107,6 +107,7 @@ fn who_has_thousands_of_devices_is_answered_quickly() {
     let rows = Limited::new(&host.rows, 20);
     let (held, id) = (host.store_state().vector, "i".parse().unwrap());
     let asker = Context {
+        intent: Default::default(),
         readers: gaggle_base::topology::Readers::Everybody,
         rows: &rows,
         held: &held,

@@ -28,6 +28,8 @@ impl Writer<'_> {
             inbox::plan(Sender { view, user, now, is_cut_off: request.rules.is_cut_off }, &request.id, received)?
         } else if let Action::ExpireRemote(_, before) = *request.command.0 {
             return self.expire_remote(before, &request.rules);
+        } else if let Action::CheckpointInbox(stable) = *request.command.0 {
+            return self.checkpoint_inbox(user, stable);
         } else {
             commands::plan(&mut self.facts(user), &request.id, &request.command.0)?
         };

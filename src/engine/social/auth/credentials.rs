@@ -201,3 +201,13 @@ impl Operation {
         matches!(self, Self::Record(Record { collection: Collection::Device, value: Value::Off, .. }))
     }
 }
+
+/// An id that follows from another. That of a UUIDv7 keeps its time, so that both are forgotten together.
+pub(crate) fn step_id(id: &RequestId, label: &[u8]) -> RequestId {
+    let hash = blake3::derive_key("gaggle command step", &[id.as_str().as_bytes(), &[0], label].concat());
+    let UserId(mut bytes) = UserId::of(&PublicKey(hash));
+    let Some(uuid) = id.uuid() else { return derived_id("step", UserId(bytes)) };
+    bytes[..6].copy_from_slice(&uuid.as_bytes()[..6]);
+    let builder = uuid::Builder::from_bytes(bytes).with_variant(uuid::Variant::RFC4122);
+    builder.with_version(uuid::Version::SortRand).into_uuid().into()
+}

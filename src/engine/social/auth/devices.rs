@@ -93,6 +93,12 @@ fn account_of(rows: &dyn Rows, key: UserId) -> Option<UserId> {
     (lockout == Hlc::ZERO || is_newer()).then_some(user)
 }
 
+/// Whether this host holds the revocation of a key. A key that is merely unknown here may be valid on another host.
+pub(crate) fn is_revoked(rows: &dyn Rows, key: UserId) -> bool {
+    let has_tombstone = || Derived::open(rows).is_some_and(|derived| derived.number(Index::Revoked, &key.0) > 0);
+    account_of(rows, key).is_none_or(|user| user == key && has_tombstone())
+}
+
 /// The keys of an account's devices that are not revoked, each with when it was added, the oldest first.
 fn all(rows: &dyn Rows, user: UserId) -> impl Iterator<Item = (Hlc, UserId)> {
     let lockout = last_lockout(rows, user);

@@ -55,7 +55,9 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
         }
         Action::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
         // Only a primary plans these, on its rows.
-        Action::Receive(_) | Action::ExpireRemote(..) => return Err(Reason::OldCluster.into()),
+        Action::Receive(_) | Action::ExpireRemote(..) | Action::CheckpointInbox(_) => {
+            return Err(Reason::OldCluster.into());
+        }
     }
     Ok(plan)
 }

@@ -3,7 +3,7 @@
 //! Entries replicate one by one, so another host may hold only the first steps of a command. A step's id derives from the
 //! command's id and from what the step writes, not from its position. A retry there finds those steps, and adds the rest.
 
-use crate::social::auth::credentials::derived_id;
+use crate::social::auth::credentials::step_id;
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::Collection;
@@ -15,7 +15,7 @@ use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::model::response::PostView;
 use crate::social::model::tagged;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{PublicKey, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 
 /// What planning may read, all of it as the caller.
@@ -159,20 +159,10 @@ impl Plan {
         } else {
             tagged::encode(op)
         };
-        let mut id = derive(&self.id, &label);
+        let mut id = step_id(&self.id, &label);
         while self.has(&id) {
-            id = derive(&id, &label);
+            id = step_id(&id, &label);
         }
         id
     }
-}
-
-/// An id that follows from another. That of a UUIDv7 keeps its time, so that both are forgotten together.
-pub(crate) fn derive(id: &RequestId, label: &[u8]) -> RequestId {
-    let hash = blake3::derive_key("gaggle command step", &[id.as_str().as_bytes(), &[0], label].concat());
-    let UserId(mut bytes) = UserId::of(&PublicKey(hash));
-    let Some(uuid) = id.uuid() else { return derived_id("step", UserId(bytes)) };
-    bytes[..6].copy_from_slice(&uuid.as_bytes()[..6]);
-    let builder = uuid::Builder::from_bytes(bytes).with_variant(uuid::Variant::RFC4122);
-    builder.with_version(uuid::Version::SortRand).into_uuid().into()
 }

@@ -1,6 +1,7 @@
 //! Audited actions, and which role may take them.
 
-use super::plan::{Condition, Plan, derive};
+use super::plan::{Condition, Plan};
+use crate::social::auth::credentials::step_id;
 use crate::social::model::admin::{Event, Role};
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
@@ -11,13 +12,14 @@ use crate::social::{moderation, roles};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 
-/// The events come first, so that no host holds an action without them. An action that changes nothing is rejected with them.
+/// The events come first, so that no host holds an action without them. An action that changes nothing is stored with them
+/// if it is explicit, because it may overrule another moderator's. Otherwise both are rejected.
 pub(super) fn moderate(plan: &mut Plan, events: &[Event], ops: &[Operation]) {
     let mut name = plan.id.clone();
     for event in events {
         let op = Operation::set(Collection::AuditLog, RecordKey::Id(key_of(name.as_str())), Value::of(event));
         plan.push_derived(op, Condition::Always);
-        name = derive(&name, b"event");
+        name = step_id(&name, b"event");
     }
     ops.iter().for_each(|op| plan.push(op.clone(), Condition::Always));
 }

@@ -6,8 +6,9 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::social::admission::{Accepted, OperationRequest};
 use crate::social::auth::devices;
-use crate::social::context::{AdmissionRules, Source};
+use crate::social::context::{AdmissionRules, Intent, Source};
 use crate::social::dates;
+use crate::social::model::act::ActTerms;
 use crate::social::model::collection::Collection;
 use crate::social::model::command::{Action, Command, Outcome, PostRef};
 use crate::social::model::job::{Job, Task};
@@ -41,6 +42,9 @@ pub struct CommandRequest {
     pub command: Command,
     /// What the topology and the primary say.
     pub rules: AdmissionRules,
+    /// Set if it is an app's act.
+    #[doc(hidden)]
+    pub terms: Option<ActTerms>,
 }
 
 /// A command that is stored.
@@ -65,6 +69,9 @@ impl CommandRequest {
         if matches!(*self.command.0, Action::ExpireRemote(..)) && user != operator_id() {
             return Err(not_allowed());
         }
+        if matches!(*self.command.0, Action::CheckpointInbox(_)) && self.rules.source != Source::Door {
+            return Err(not_allowed());
+        }
         if let Action::Moderate(events, ops) = &*self.command.0
             && (user, self.rules.source) == (operator_id(), Source::Door)
         {
@@ -86,18 +93,13 @@ impl CommandRequest {
 
     /// A step as a request of its own.
     pub(crate) fn of_step(&self, Step { id, op, .. }: &Step) -> OperationRequest {
-        let (id, op) = (id.clone(), op.clone());
+        let is_form = self.terms.is_some() && matches!(*self.command.0, Action::UpdateProfile(_));
+        let intent = if is_form { Intent::FormField } else { Intent::of(self.terms) };
+        let request = OperationRequest { terms: self.terms, intent, ..self.of_operators(id.clone(), op.clone()) };
         if matches!(*self.command.0, Action::Moderate(..)) {
-            return self.of_operators(id, op);
+            return request;
         }
-        OperationRequest {
-            key: self.key,
-            id,
-            op,
-            rules: self.rules.clone(),
-            scope: Scope::All,
-            readers: Readers::People,
-        }
+        OperationRequest { key: self.key, rules: self.rules.clone(), ..request }
     }
 
     /// The request that stores the job that finishes the deletion of an account.
@@ -112,7 +114,10 @@ impl CommandRequest {
 
     fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
         let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
-        OperationRequest { key: operator_key(), id, op, rules, scope: Scope::All, readers: Readers::People }
+        OperationRequest {
+            readers: Readers::People,
+            ..OperationRequest::from_parts(operator_key(), id, op, rules, Scope::All)
+        }
     }
 }
 

@@ -20,6 +20,7 @@ pub(super) fn keeps_history(collection: Collection) -> bool {
     use Collection::{AuditLog, Device, Evidence, Locked, NotificationPolicy, Report, ReportTriage, Upload};
     matches!(collection, AuditLog | Device | Evidence | Locked | NotificationPolicy | Report | ReportTriage | Upload)
         || matches!(collection, Collection::Cutoff | Collection::RemotePart | Collection::RemoteTally)
+        || collection == Collection::PostAttempt
 }
 
 /// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.
@@ -105,8 +106,11 @@ impl History {
             // A toggle is on since the first of several such writes.
             State::On => self.through(self.writes[..current].iter().rposition(|write| write.state != State::On)?),
             State::Off if drops_tombstones(collection) => self.through(current),
-            // A stream that resumes must name the boost that is gone.
-            State::Off if collection == Collection::Boost => self.before(current.checked_sub(1)?),
+            // A stream that resumes must name the boost that is gone, by the write that turned it on.
+            State::Off if collection == Collection::Boost => {
+                let run = self.writes[..current].iter().rev().take_while(|write| write.state == State::On).count();
+                self.before(current.checked_sub(run.max(1))?)
+            }
             State::Off | State::Value => self.before(current),
         };
         plan.filter(|plan| plan.removed > 1 || plan.removed == self.len() || is_erased(collection))

@@ -11,7 +11,7 @@ use crate::social::context::Context;
 use crate::social::model::collection::{Collection, KeyType};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
-use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::record::{Record, RecordKey, Value, key_of};
 use crate::social::records::resolve;
 use crate::social::tables::records;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -42,6 +42,12 @@ pub(crate) fn check_id(cx: Context<'_>, op: &Operation) -> Result<Option<Request
     }
     let message = format!("the id {id} is older than the kept history of this record: check the clock of your machine");
     Err(Refusal::new(ErrorCode::TooOld, message))
+}
+
+/// The id for a secret whose own id has no time. Compaction could never remove that write, and the old secret with it.
+pub(crate) fn erasable_id(cx: Context<'_>, op: &Operation) -> Option<RequestId> {
+    let is_secret = matches!(op, Operation::Record(record) if plan::is_erased(record.collection));
+    (is_secret && cx.id.uuid().is_none()).then(|| request_age::timed(cx.wall, key_of(cx.id.as_str())))
 }
 
 /// The last tombstone of a record, with its time and owner, if this entry is the cutoff that removed it. Both have the same

@@ -1,12 +1,14 @@
 //! Conversations: the direct messages among one set of accounts.
 //!
-//! A conversation has no row. It is derived from the lists of its messages, and from two markers of each participant.
+//! A conversation has no row. It is derived from the lists of its messages, from two markers of each participant, and from
+//! the notice that moves it to the top after a message has [arrived late](super::notifications::late).
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::replica::keys::Timestamp;
+use crate::replica::keys::{self, Timestamp};
 use crate::social::model::collection::{Collection, Marker};
+use crate::social::model::payload::Kind;
 use crate::social::model::post::{Audience, ConversationId, Post};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{Conversation, QueryResponse};
@@ -21,12 +23,12 @@ use gaggle_base::time::Hlc;
 /// About how many rows it takes to load a conversation.
 const ROWS_PER_CONVERSATION: usize = 16;
 
-/// The viewer's conversations whose last message is before a timestamp, the most recent first.
+/// The viewer's conversations whose position is before a timestamp, the most recent first.
 pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
     let mut reader = Reader::new(viewer, Filter::Muted);
     let (limit, mut seen, mut found) =
         (to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)), BTreeSet::new(), Vec::new());
-    let is_on_page = |one: &Conversation| before.is_none_or(|before| one.last.details.created < before);
+    let is_on_page = |one: &Conversation| before.is_none_or(|before| one.position() < before);
     let derived = Derived::open(viewer.view.rows);
     let (mut all, mut ids) = (derived.map(|derived| derived.ids(Index::Conversations(viewer.user))), Vec::new());
     let messages =
@@ -36,8 +38,12 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
             break;
         }
         // The order is that of the last messages that the viewer sees.
-        let id = Post::audience_in(&item.subject).and_then(|audience| audience.conversation(item.user));
-        let id = id.filter(|id| !seen.contains(id) && reader.has(&item) && seen.insert(*id));
+        let is_notice = item.kind == Kind::Record;
+        let id = match is_notice {
+            true => item.subject.get(1..).and_then(keys::parse_user).map(ConversationId),
+            false => Post::audience_in(&item.subject).and_then(|audience| audience.conversation(item.user)),
+        };
+        let id = id.filter(|id| !seen.contains(id) && (is_notice || reader.has(&item)) && seen.insert(*id));
         found.extend(id.and_then(|id| load(&mut reader, id)).filter(is_on_page));
         if scanned == limits::ANSWER_EFFECTS_MAX {
             return QueryResponse::Conversations { found, next: Some(item.timestamp.hlc) };
@@ -48,7 +54,7 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
             Some(None) => {
                 let others = ids.into_iter().filter(|id| !seen.contains(id));
                 found.extend(others.filter_map(|id| load(&mut reader, id)).filter(is_on_page));
-                found.sort_by_key(|one| Reverse(one.last.timestamp));
+                found.sort_by_key(|one| Reverse(one.position()));
                 found.truncate(limit);
                 break;
             }
@@ -73,14 +79,15 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
         .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).map(participants).as_ref()));
     let last = messages.find_map(|item| reader.read(&item))?;
-    let is_after = |collection| {
-        let marker = view.value(user, collection, &RecordKey::Id(id.0)).get::<Marker>();
-        marker.is_none_or(|marker| last.details.created > marker.upto)
-    };
+    let record = |collection| view.record(user, collection, &RecordKey::Id(id.0));
+    let marker =
+        |collection| record(collection).and_then(|(at, row)| Some((at.hlc, row.record.value.get::<Marker>()?.upto)));
+    let (read, removed) = (marker(Collection::ConversationRead), marker(Collection::ConversationRemoved));
+    let (moved, sent) = (record(Collection::LateConversation).map(|(at, _)| at.hlc), last.timestamp.hlc);
+    let lacks_last = |marker: Option<(Hlc, Hlc)>| marker.is_none_or(|(_, upto)| sent > upto);
+    let lacks_late = |marker: Option<(Hlc, Hlc)>| moved > marker.map(|(at, _)| at);
     // A marker at zero marks the conversation as unread, even if its last message is the viewer's own.
-    let is_marked = view.record(user, Collection::ConversationRead, &RecordKey::Id(id.0)).is_some_and(|(at, row)| {
-        at.hlc > last.details.created && row.record.value.get::<Marker>() == Some(Marker::default())
-    });
-    let unread = is_marked || (last.details.user != user && is_after(Collection::ConversationRead));
-    is_after(Collection::ConversationRemoved).then(|| Conversation { id, last: last.clone(), unread })
+    let is_marked = read.is_some_and(|(at, upto)| at > sent && upto == Hlc::ZERO);
+    let unread = is_marked || lacks_late(read) || (last.details.user != user && lacks_last(read));
+    (lacks_last(removed) || lacks_late(removed)).then_some(Conversation { id, last, unread, moved })
 }

@@ -51,7 +51,7 @@ impl Annotate for PostView {
 
 impl Annotate for Notification {
     fn annotate(&mut self, calendar: &Calendar) {
-        self.date = calendar.corrected(self.timestamp.hlc);
+        self.date = self.date.or_else(|| calendar.corrected(self.timestamp.hlc));
         each(&mut self.post, calendar);
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::replica::request_age;
 use crate::replica::rows::{self, Rows};
-use crate::social::context::Context;
+use crate::social::context::{Context, Intent};
 use crate::social::model::admin::Report;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Activity, Outgoing, Toggle};
@@ -158,6 +158,11 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
         |id: &PostId, activity: fn(PostId) -> Activity| about(cx, id.author, &stored(rows, id)?, activity(id.clone()));
     let to = |activity, user| addressed(new(cx, owner, activity, [user]));
     let to_followers = |activity| broadcast(cx, new(cx, owner, activity, []));
+    // Other servers have this value already, unless an unreachable host has sent them another.
+    let is_repeat = matches!(value, Value::On | Value::Off) && *value == cx.view().value(owner, *collection, key);
+    if is_repeat && cx.intent == Intent::Act && !cx.rules.is_cut_off && *collection != Collection::FollowApproval {
+        return Vec::new();
+    }
     Vec::from_iter(match (collection, key, value) {
         // A removal is written in the follower's name.
         (Collection::Follow, RecordKey::Account(followee), Value::Off) if owner != cx.user => {
@@ -205,9 +210,12 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
 
 /// A toggle or its undoing. Both have the id of the write that turned it on, so that other servers can match them.
 fn toggle(cx: Context<'_>, record: &Record, toggle: Toggle) -> Activity {
+    let first = cx.view().turned_on(cx.user, record.collection, &record.key).map(|(_, row)| row.cause.request);
     if record.value == Value::On {
-        return Activity::Toggle(key_of(cx.id.as_str()), toggle);
+        // A follow that is repeated under its old id would not outlast an undo from the other side of a partition.
+        let first = first.filter(|_| record.collection != Collection::Follow);
+        return Activity::Toggle(key_of(first.as_ref().unwrap_or(cx.id).as_str()), toggle);
     }
-    let last = records::last(cx.rows, cx.user, record.collection, &record.key);
-    Activity::Undo(key_of(last.as_ref().map_or(cx.id, |(_, row)| &row.cause.request).as_str()), toggle)
+    let last = || records::last(cx.rows, cx.user, record.collection, &record.key).map(|(_, row)| row.cause.request);
+    Activity::Undo(key_of(first.or_else(last).as_ref().unwrap_or(cx.id).as_str()), toggle)
 }

@@ -5,13 +5,13 @@
 pub(crate) mod lists;
 
 use crate::social::auth::credentials::derived_id;
-use crate::social::context::{Context, bad_request};
+use crate::social::context::{Context, Intent, bad_request};
 use crate::social::model::account::FollowState;
 use crate::social::model::collection::Collection;
 use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::moderation;
 use crate::social::tables::names;
 use crate::social::viewer::Follows;
+use crate::social::{moderation, records};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
 
@@ -27,7 +27,7 @@ pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refu
         (ErrorCode::Blocked, format!("you have blocked {0}: unblock {0} first", name()))
     } else if moderation::is_suspended(cx.rows, followee) {
         (ErrorCode::UnknownUser, format!("the account {} is deleted or suspended", name()))
-    } else if Follows::new(cx.view()).is_pending(cx.user, followee) && !cx.is_remote() {
+    } else if Follows::new(cx.view()).is_pending(cx.user, followee) && !cx.is_remote() && cx.intent != Intent::Act {
         (ErrorCode::AlreadyJoined, format!("you have already requested to follow {}", name()))
     } else {
         return Ok(());
@@ -63,8 +63,9 @@ pub(crate) fn removal_id(followee: UserId, id: &RequestId) -> RequestId {
 
 /// Admits the removal of a follower, or the rejection of a follow request.
 pub(crate) fn admit_removal(cx: Context<'_>, name: &str) -> Result<Record, Refusal> {
-    let record = removal(cx.user);
-    if !cx.view().is_on(names::resolve(cx.rows, name)?, Collection::Follow, &record.key) {
+    let (record, follower) = (removal(cx.user), names::resolve(cx.rows, name)?);
+    let follows = cx.view().is_on(follower, Collection::Follow, &record.key);
+    if !follows && (follower == cx.user || !records::is_repeat_stored(cx, follower, &record)) {
         return Err(Refusal::new(ErrorCode::NotJoined, format!("{name} neither follows you nor has requested to")));
     }
     Ok(record)

@@ -398,6 +398,14 @@ collections! {
     RemoteTally: OwnPost, typed::<remote::RemoteTally>(), Owner(ANY), Local, ("count", "counted"), limits::VERSION_11;
     /// The URI of a remote account's latest request to follow a local one. Under its own id, it has markers of activities.
     FollowActivity: Account, typed::<String>(), Owner(ANY), Local, ("follow", "followed"), limits::VERSION_11;
+    /// Why a gateway has sent a post again. It precedes that attempt's entry. Only the primary writes this and the next three.
+    PostAttempt: OwnPost, typed::<super::act::Attempt>(), Owner(ANY), Local, ("store", "stored"), limits::VERSION_13;
+    /// How far a host has shown the owner's inbox to apps, by the hash of the host's name.
+    InboxCheckpoint: Id, large::<super::inbox::InboxCheckpoint>(), Owner(ANY), Local, ("store", "stored"), limits::VERSION_13;
+    /// Moves the notification with this timestamp to the position of the record's last write.
+    LateNotification: Id, Toggle, Owner(ANY), Local, ("store", "stored"), limits::VERSION_13;
+    /// Does the same for the conversation with this id.
+    LateConversation: Id, Toggle, Owner(ANY), Local, ("store", "stored"), limits::VERSION_13;
 }
 
 // A key holds the number as a byte and a row holds it as a varint. Below 128 both are the same.

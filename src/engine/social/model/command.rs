@@ -75,6 +75,10 @@ pub enum Action {
     /// The first timestamp is the last outcome's `next`. Only primaries of version 11 read it: later ones store their position.
     #[n(241)]
     ExpireRemote(#[n(0)] Hlc, #[n(1)] Hlc),
+    /// Moves the late items of the caller's inbox to its top, and records how far it is shown. It has the stable timestamp of
+    /// the inbox's state. Only for gateways, since cluster version 13.
+    #[n(250)]
+    CheckpointInbox(#[n(0)] Hlc),
 }
 
 /// The changes of a profile. Apps send every setting with each update, so only those that differ are stored.
@@ -187,7 +191,7 @@ pub struct Outcome {
     #[n(5)]
     #[doc(hidden)]
     pub has_more: bool,
-    /// Where the expiry of remote posts continues.
+    /// Where the expiry of remote posts continues, or up to where an inbox may be shown.
     #[n(240)]
     #[doc(hidden)]
     pub next: Option<Hlc>,
@@ -222,7 +226,7 @@ impl Action {
             Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
             Self::Write(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount => Vec::new(),
-            Self::Receive(_) | Self::ExpireRemote(..) => Vec::new(),
+            Self::Receive(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_) => Vec::new(),
         }
     }
 
@@ -247,9 +251,10 @@ impl Action {
         matches!(self, Self::Publish(Draft { post, quote: None, media, .. }) if media.is_empty() && post.tolerates_lag())
     }
 
-    /// Whether it counts against no quota. A deletion is bounded by what the account has written.
+    /// Whether it counts against no quota. A deletion is bounded by what the account has written, and checkpoints by what it
+    /// receives.
     pub(crate) fn is_exempt_from_quota(&self) -> bool {
-        matches!(self, Self::DeleteAccount | Self::ExpireRemote(..))
+        matches!(self, Self::DeleteAccount | Self::ExpireRemote(..) | Self::CheckpointInbox(_))
             || matches!(self, Self::Write(ops) if !ops.is_empty() && ops.iter().all(Operation::records_delivery))
             || matches!(self, Self::Moderate(_, ops) if ops.iter().all(Operation::is_exempt_from_quota))
     }

@@ -6,6 +6,7 @@
 pub mod access;
 pub mod account;
 pub mod acme;
+pub mod act;
 pub(crate) mod activity_id;
 pub mod admin;
 pub mod admin_views;
@@ -24,6 +25,7 @@ pub mod export;
 pub mod federation;
 pub mod files;
 pub(crate) mod host;
+pub mod inbox;
 pub mod job;
 mod key;
 pub mod numbered;

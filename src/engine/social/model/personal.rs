@@ -5,7 +5,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::post::PostId;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 
 /// Which replies of its members a list shows, besides those to the owner and to themselves.
@@ -263,4 +263,24 @@ pub enum PersonalQuery {
     /// The name of the account whose invite the caller registered with, if any, as a value. Since cluster version 10.
     #[n(230)]
     Inviter,
+    /// The state of the caller's inbox, as a value. The primary fills in its stable timestamp. This query and the next
+    /// three are only for gateways, since cluster version 13.
+    #[n(250)]
+    Inbox(#[n(0)] Hlc),
+    /// Whether a request with this id is stored for the caller or the operators, as a value.
+    #[n(251)]
+    HasRequest(#[n(0)] RequestId),
+    /// The caller's post that this request has deleted, as a page of at most one.
+    #[n(252)]
+    DeletedBy(#[n(0)] RequestId),
+    /// Whether the device with this id is known to be revoked, as a value.
+    #[n(253)]
+    IsRevoked(#[n(0)] UserId),
+}
+
+impl PersonalQuery {
+    /// Whether it serves the guarantees for apps. Only gateways send those, and they need cluster version 13.
+    pub(crate) fn is_for_apps(&self) -> bool {
+        matches!(self, Self::Inbox(_) | Self::HasRequest(_) | Self::DeletedBy(_) | Self::IsRevoked(_))
+    }
 }

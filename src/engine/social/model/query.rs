@@ -519,7 +519,10 @@ impl Query {
             Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => true,
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
             Self::Personal(query) => {
-                matches!(query, PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications)
+                matches!(
+                    query,
+                    PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications | PersonalQuery::DeletedBy(_)
+                )
             }
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
@@ -537,6 +540,7 @@ impl Query {
     pub(crate) fn is_for_operators(&self) -> bool {
         matches!(self, Self::Export(..) | Self::MediaFiles(..) | Self::RelatedByTime(..) | Self::SitePictures)
             || matches!(self, Self::Admin(_))
+            || matches!(self, Self::Personal(query) if query.is_for_apps())
             || self.reads_secrets()
     }
 

@@ -58,7 +58,7 @@ pub struct PostDetails {
     /// The author.
     #[n(0)]
     pub user: UserId,
-    /// When the post was created.
+    /// When the post was created. If several hosts accepted it, this is the timestamp that its author was given.
     #[n(1)]
     pub created: Hlc,
     /// When it was last edited.
@@ -348,6 +348,17 @@ pub struct Conversation {
     /// Whether another account wrote the newest message, and the viewer has not marked it as read.
     #[n(2)]
     pub unread: bool,
+    /// When it was moved to the top of the list, because a message had arrived late.
+    #[n(3)]
+    #[doc(hidden)]
+    pub moved: Option<Hlc>,
+}
+
+impl Conversation {
+    /// Its position in the list of conversations, by which pages are bounded.
+    pub fn position(&self) -> Hlc {
+        self.last.timestamp.hlc.max(self.moved.unwrap_or_default())
+    }
 }
 
 /// What a stream delivers. Each event has the cursor from which the stream continues after it, at any host.
@@ -375,7 +386,8 @@ pub enum StreamEvent {
         #[n(2)]
         cursor: VersionVector,
     },
-    /// The item with this timestamp is gone: a boost was undone, or a deleted post had a second entry.
+    /// The item with this timestamp is gone: a boost was undone, a deleted post had a second entry, or, only in a
+    /// gateway's stream, a post is known by another of its timestamps.
     #[n(3)]
     #[non_exhaustive]
     Gone {

@@ -1,6 +1,8 @@
 //! Notifications: what other accounts did that concerns the viewer. The read marker is shared by all devices.
 
+pub(crate) mod late;
 mod policy;
+mod sources;
 
 use std::collections::BTreeMap;
 
@@ -15,9 +17,8 @@ use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::{Notification, NotificationKind, PostView, QueryResponse};
 use crate::social::moderation;
 use crate::social::tables::item::Item;
-use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::lists::Merged;
 use crate::social::tables::records::{self, RecordRow};
-use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
@@ -51,32 +52,29 @@ fn select(
         ReadOnes::LeftOut => position(Collection::NotificationsRead).max(position(Collection::NotificationsCleared)),
         ReadOnes::Included => Hlc::ZERO,
     };
-    let name = names::shown_or_id(view.rows, user).to_ascii_lowercase();
-    let mut sources = vec![Source::all(Topic::Inbox(user)), Source::all(Topic::Mention(name))];
-    if viewer.preferences.is_used() {
-        let authors = view.accounts_on(user, Collection::NotifyOfPosts).into_iter();
-        sources.extend(authors.map(|(author, since)| Source { topic: Some(Topic::By(author)), after: Some(since) }));
-    }
+    let sources = sources::of(viewer);
+    let notices = late::Notices::new(viewer, &sources);
     let (mut renderer, interests) = (Renderer::new(view), Interests::new(view, user));
     let (mut scanned, mut upto, mut writes) = (0, Hlc::ZERO, BTreeMap::new());
     let found: Vec<Notification> = Merged::new(view, &sources, before)
         .take(limits::ANSWER_EFFECTS_MAX)
         .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
         .take_while(|item| item.timestamp.hlc > marker)
-        // Of the viewer's own records, only the end of a poll is in the inbox.
-        .filter(|item| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
+        .filter_map(|item| Some((item.timestamp, notices.shown_at(item)?)))
+        // Of the viewer's own records, only the end of a poll notifies.
+        .filter(|(_, item)| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
         // One lookup settles all writes of a record.
-        .filter(|item| {
+        .filter(|(_, item)| {
             let write = || Toggle::of(view, item).map(|toggle| toggle.notifying);
             item.kind != Kind::Record
                 || *writes.entry((item.user, item.subject.clone())).or_insert_with(write) == Some(item.timestamp)
         })
-        .filter_map(|item| {
+        .filter_map(|(position, item)| {
             let found = match item.revised_post() {
                 Some(post) => for_edit(viewer, item.timestamp, renderer.render(&view.post(&post)?)?),
                 None => for_item(viewer, &item, renderer.render(&item), renderer.name(item.user)),
             };
-            found.filter(|one| policy::verdict(viewer, item.user, one) == wanted)
+            notices.moved(found.filter(|one| policy::verdict(viewer, item.user, one) == wanted)?, position)
         })
         .take(to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)))
         .collect();
@@ -134,8 +132,7 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
     if moderation::is_suspended(view.rows, item.user) {
         return None;
     }
-    let shown = |post: Option<Rendered>| post.and_then(|post| viewer.reveal(post)).map(|post| viewer.with_marks(post));
-    let mut post = shown(post);
+    let post = post.and_then(|post| viewer.reveal(post)).map(|post| viewer.with_marks(post));
     let kind = if item.kind == Kind::Post {
         let post = post.as_ref()?;
         // A mention that an edit added notifies at the time of that edit.
@@ -153,17 +150,7 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             is_addressed(viewer, post).then_some(NotificationKind::Mention)?
         }
     } else {
-        let Toggle { record, is_remote, .. } =
-            Toggle::of(view, item).filter(|toggle| toggle.notifying == item.timestamp)?;
-        let last = || view.record(item.user, record.collection, &record.key);
-        // Only the last write of a toggle is rendered.
-        if is_remote && let Some((last, row)) = last().filter(|(last, _)| *last != item.timestamp) {
-            post = shown(Renderer::new(view).render(&Item {
-                timestamp: last,
-                entries: row.cause.entries,
-                ..item.clone()
-            }));
-        }
+        let Toggle { record, .. } = Toggle::of(view, item).filter(|toggle| toggle.notifying == item.timestamp)?;
         match (record.collection, &post) {
             (Collection::Follow, _) if !Follows::new(view).is_pending(item.user, viewer.user) => {
                 NotificationKind::Follow
@@ -184,21 +171,18 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
 /// The record that an item wrote, with the write that matters for notifications.
 struct Toggle {
     record: Record,
-    /// The one write that may notify: the last. Of a remote account it is the one that turned the toggle on, because servers
-    /// repeat an activity under a new id.
+    /// The one write that may notify: the one that turned a toggle on, or the last write of a value.
     notifying: Timestamp,
-    is_remote: bool,
 }
 
 impl Toggle {
     fn of(view: View<'_>, item: &Item) -> Option<Self> {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-        let is_remote = names::is_remote(view.rows, item.user);
-        let notifying = match is_remote {
+        let notifying = match record.value == Value::On {
             true => view.turned_on(item.user, record.collection, &record.key)?.0,
             false => view.record(item.user, record.collection, &record.key)?.0,
         };
-        Some(Self { record, notifying, is_remote })
+        Some(Self { record, notifying })
     }
 }
 

@@ -1,6 +1,7 @@
 //! Posts: publishing, editing and deleting them, and reading their threads and versions.
 
 pub(crate) mod backdate;
+pub(crate) mod deleted;
 pub(crate) mod exclusion_tree;
 pub(crate) mod federated;
 pub(crate) mod history;

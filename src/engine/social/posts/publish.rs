@@ -271,6 +271,7 @@ pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostI
         return check_exists(cx.rows, post);
     }
     check_target(cx, post)?;
+    let is_pinned = || cx.view().is_on(cx.user, Collection::Pin, &RecordKey::Post(post.clone()));
     match (collection, posts::audience(cx.rows, post).map(|audience| audience.visibility)) {
         (Collection::Boost, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be boosted")),
         (Collection::Boost, Some(_)) if post.author != cx.user => {
@@ -278,7 +279,7 @@ pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostI
         }
         (Collection::Pin, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be pinned")),
         // The first release had no limit.
-        (Collection::Pin, _) if cx.scope == Scope::All && pinned_count(cx) >= limits::PINNED_MAX => {
+        (Collection::Pin, _) if cx.scope == Scope::All && !is_pinned() && pinned_count(cx) >= limits::PINNED_MAX => {
             Err(bad_request(format!("you can pin up to {} posts: unpin one first", limits::PINNED_MAX)))
         }
         (_, _) => Ok(()),

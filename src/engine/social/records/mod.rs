@@ -6,7 +6,7 @@ pub mod list;
 use crate::replica::keys;
 use crate::social::accounts::profile;
 use crate::social::auth::{devices, invites, recovery};
-use crate::social::context::{Context, Source, bad_request};
+use crate::social::context::{Context, Intent, Source, bad_request};
 use crate::social::model::collection::{Collection, KeyType, Writers};
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::model::text;
@@ -122,7 +122,11 @@ fn check_feature(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
             | Collection::DependentCutoff
             | Collection::RepairNotice
             | Collection::Exclusions
-            | Collection::ClockCorrection,
+            | Collection::ClockCorrection
+            | Collection::PostAttempt
+            | Collection::InboxCheckpoint
+            | Collection::LateNotification
+            | Collection::LateConversation,
             _,
             _,
         ) => Err(bad_request("only the cluster writes these records")),
@@ -149,6 +153,10 @@ fn check_change(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         return reject(ErrorCode::Oneself, format!("you cannot {verb} yourself"));
     }
     match (&record.value, last.as_ref().unwrap_or(&Value::Off)) {
+        // A picture is removed by a request of its own.
+        (new, old) if new == old && cx.intent == Intent::FormField && !record.collection.holds_media() => {
+            return reject(ErrorCode::AlreadyJoined, "this field has that value already: nothing to do".to_owned());
+        }
         (Value::On, Value::On) if !is_stored_anyway(cx, record) => {
             return reject(ErrorCode::AlreadyJoined, format!("you have {done} {} already: nothing to do", name()));
         }
@@ -176,9 +184,26 @@ fn check_limit(cx: Context<'_>, record: &Record, last: Option<&Value>, max: usiz
     }
     // An export has the tombstones of a longer time than a store does.
     if keys >= keys_max && last.is_none() && !cx.is_import() {
-        return Err(bad_request(format!("you have {done} {keys_max} recently: removed ones count for nine days")));
+        let code = if record.value == Value::Off { ErrorCode::NotJoined } else { ErrorCode::BadRequest };
+        return Err(Refusal::new(
+            code,
+            format!("you have {done} {keys_max} recently: removed ones count for nine days"),
+        ));
     }
     Ok(())
+}
+
+/// Whether an [act](crate::social::model::act) is stored although the owner's record has that value already.
+pub(crate) fn is_repeat_stored(cx: Context<'_>, owner: UserId, record: &Record) -> bool {
+    // These only accompany an act.
+    let is_incidental =
+        matches!(record.collection, Collection::Upload | Collection::BoostVisibility | Collection::MuteOptions);
+    let is_at_limit = || {
+        let subject = record.key.subject(record.collection);
+        let writes = records::newest_writes(cx.rows, owner, &subject, limits::ACT_REPEATS_MAX);
+        writes.iter().filter(|(_, row)| row.record.value == record.value).count() == limits::ACT_REPEATS_MAX
+    };
+    cx.intent == Intent::Act && !is_incidental && !is_at_limit()
 }
 
 /// Whether a toggle is stored although it has that value already.
@@ -187,10 +212,11 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
     // An imported line that left no trace would be new to the next import, and undo later lines.
     let (is_import, is_cut_off) = (cx.is_import(), cx.rules.is_cut_off);
     match (record.value == Value::On, record.collection) {
+        (_, _) if is_repeat_stored(cx, cx.user, record) => true,
         // Each activity is undone on its own, and an undo may overtake what it undoes.
         (_, collection) if cx.is_remote() && collection.is_set_by_activities() => true,
         (false, Collection::FollowActivity) => true,
-        // The timestamp of the first write matters.
+        // Other clients are told that there is nothing to do.
         (true, Follow | FollowTag) => false,
         // Each request needs its own approval.
         (true, FollowApproval) => true,
@@ -198,12 +224,12 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         (true, Mute) if cx.view().record(cx.user, Collection::MuteOptions, &record.key).is_some() => true,
         // Whoever is kept out now must stay out, whatever the other side of a partition did before.
         (true, Mute | Block | Suspend | Silence | Remove | Locked) => is_import || is_cut_off,
-        // A repeated like would notify again. And apps send "not locked" with every profile change, which must not undo a
-        // lock on the other side of a partition.
+        // Older gateways send "not locked" with every profile change, which must not undo a lock on the other side of a
+        // partition.
         (true, _) | (false, Locked) => is_import,
         // The other side of a partition may hold the grant.
         (false, Collection::Role) => is_import || is_cut_off,
-        // Apps take "nothing to do" as done, and so does whoever clears a text. But a host that is cut off may lack a write.
+        // Older gateways take "nothing to do" as done, and so does whoever clears a text. A cut-off host may lack a write.
         (false, _) => is_import || (is_cut_off && (cx.rules.source == Source::Door || record.key == RecordKey::Own)),
     }
 }

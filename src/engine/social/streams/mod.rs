@@ -2,6 +2,7 @@
 //!
 //! A post may arrive as several entries with one request id, which two hosts accepted during a partition. A stream
 //! delivers it at the first of them. Its cursor then holds that entry, so the others are known as retries at every host.
+//! Only apps hear of those, because they know the post by the timestamp of one entry.
 //!
 //! One entry may give a stream several events. A client that continues from any but the last gets all of them again.
 

@@ -39,6 +39,8 @@ pub struct StreamSubscription {
     pub readers: Readers,
     /// Which posts the reader can handle.
     pub scope: Scope,
+    /// Whether a gateway reads it for an app, which knows posts only by their timestamps.
+    pub(crate) is_for_app: bool,
 }
 
 impl StreamSubscription {
@@ -75,7 +77,15 @@ impl StreamSubscription {
                 (sources.into_iter().map(|source| source.topic).collect(), filter)
             }
         };
-        Subscriber { feed: self.feed, user, scope: self.scope, kind: self.kind.clone(), lists, filter }
+        Subscriber {
+            feed: self.feed,
+            user,
+            scope: self.scope,
+            kind: self.kind.clone(),
+            lists,
+            filter,
+            is_for_app: self.is_for_app,
+        }
     }
 }
 
@@ -88,6 +98,7 @@ pub(super) struct Subscriber {
     kind: StreamKind,
     lists: Vec<Option<Topic>>,
     filter: Filter,
+    pub(super) is_for_app: bool,
 }
 
 /// The number of a stream among its [`Subscribers`].

@@ -24,7 +24,7 @@ use crate::social::moderation::{self, Hidden};
 use crate::social::tables::item::Item;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{lists, posts, records};
+use crate::social::tables::{given_id, lists, posts, records};
 use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer};
 use crate::social::{notifications, repair_notices, timelines};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
@@ -190,13 +190,24 @@ impl<'a> Walk<'a> {
         if !is_for_homes && others.is_empty() && notified.is_empty() {
             return 0;
         }
-        let Some((item, timestamp, seq)) = self.first_arrival(entry) else { return 0 };
+        let Some(row) = RequestRow::<Payload>::get(rows, by, &entry.request) else { return 0 };
+        let Some((item, timestamp, seq)) = self.effect(entry, &row) else { return 0 };
+        let is_first = self.is_first_arrival(entry, &row);
         let post = self.renderer.render(&item).map(|post| post.at(timestamp, seq));
         let mut bytes = 0;
         if let Some(post) = &post {
             let homes = if is_for_homes { self.homes(by, timestamp, post, &topics) } else { BTreeSet::new() };
-            let others = listed(&self.viewers, others, by, post);
-            bytes += self.emit_post(homes.into_iter().chain(others), post, StreamEvent::Post);
+            let mut streams = Vec::from_iter(homes.into_iter().chain(listed(&self.viewers, others, by, post)));
+            if item.kind == Kind::Post && row.entries.len() > 1 {
+                let apps = streams.extract_if(.., |slot| self.subscribers.all[slot].is_for_app).collect();
+                bytes += self.emit_by_id(apps, entry, &row, post);
+            }
+            if is_first {
+                bytes += self.emit_post(streams, post, StreamEvent::Post);
+            }
+        }
+        if !is_first {
+            return bytes;
         }
         let before = self.delivered;
         for slot in notified {
@@ -217,13 +228,36 @@ impl<'a> Walk<'a> {
     /// The effect of an entry and its position, unless another entry of the same request has been passed.
     fn first_arrival(&self, entry: &Entry) -> Option<(Item, Timestamp, Seq)> {
         let row = RequestRow::<Payload>::get(self.view.rows, entry.user, &entry.request)?;
-        if row.entries.iter().any(|known| known.id() != entry.id && self.reached.holds(known.id())) {
-            return None;
-        }
+        self.effect(entry, &row).filter(|_| self.is_first_arrival(entry, &row))
+    }
+
+    fn is_first_arrival(&self, entry: &Entry, row: &RequestRow<Payload>) -> bool {
+        !row.entries.iter().any(|known| known.id() != entry.id && self.reached.holds(known.id()))
+    }
+
+    /// The effect of an entry's request, and its position.
+    fn effect(&self, entry: &Entry, row: &RequestRow<Payload>) -> Option<(Item, Timestamp, Seq)> {
         // The first entry gives the effect its position, once readers see that entry.
         let first = row.entries.first().filter(|first| self.view.upto.holds(first.id()));
         let (timestamp, seq) = first.map_or((entry.timestamp(), entry.id.seq), |first| (first.timestamp(), first.seq));
-        Some((Item::of_request(entry.user, &entry.request, &row)?, timestamp, seq))
+        Some((Item::of_request(entry.user, &entry.request, row)?, timestamp, seq))
+    }
+
+    /// Delivers an entry of a post that several hosts have accepted to apps, under the id that the post has as of the cursor.
+    /// A further entry makes one id lose, which is deleted. If the app had the post under that one, it gets it again.
+    fn emit_by_id(&mut self, apps: Vec<Slot>, entry: &Entry, row: &RequestRow<Payload>, post: &Rendered) -> usize {
+        let mut passed = Vec::from_iter(row.entries.iter().filter(|known| self.reached.holds(known.id())).cloned());
+        let now = given_id::among(self.view.rows, &post.post_id(), &passed).unwrap_or(post.details().created);
+        passed.retain(|known| known.id() != entry.id);
+        let before = given_id::among(self.view.rows, &post.post_id(), &passed);
+        let lost = before.map(|before| if before == now { entry.hlc } else { before }).filter(|lost| *lost != now);
+        for (slot, created) in apps.iter().filter_map(|slot| Some((*slot, lost?))) {
+            if self.viewers.get(slot).may_know(entry.user, post.details().audience.as_ref()) {
+                self.emit(slot, StreamEvent::Gone { created, cursor: VersionVector::new() });
+            }
+        }
+        let apps = apps.into_iter().filter(|_| before != Some(now));
+        self.event_bytes(0) + self.emit_post(apps, &post.clone().with_id(now), StreamEvent::Post)
     }
 
     /// Delivers an edit to the streams of all lists that have the post, or had it with an earlier text.
@@ -273,8 +307,8 @@ impl<'a> Walk<'a> {
             return 0;
         }
         let Some((item, ..)) = self.first_arrival(entry) else { return 0 };
-        let boost = self.view.record_before(entry.user, Collection::Boost, key, Some(item.timestamp));
-        boost.filter(|(_, row)| row.is_on()).map_or(0, |(at, _)| self.emit_gone_boost(entry.user, at, key))
+        let boost = self.view.turned_on_before(entry.user, Collection::Boost, key, Some(item.timestamp));
+        boost.map_or(0, |(at, _)| self.emit_gone_boost(entry.user, at, key))
     }
 
     /// The streams of the lists that get an account's boosts.
@@ -443,7 +477,7 @@ fn listening(listeners: &[Listener], at: Timestamp) -> impl Iterator<Item = Slot
 fn boosts(view: View<'_>, post: &RecordKey) -> Vec<(UserId, Timestamp)> {
     let mut found = Vec::new();
     records::each_owner(view.rows, Collection::Boost, post, &mut |user| {
-        found.extend(view.record(user, Collection::Boost, post).map(|(at, _)| (user, at)));
+        found.extend(view.turned_on(user, Collection::Boost, post).map(|(at, _)| (user, at)));
         if found.len() < limits::FEED_LATE_POSTS_MAX { rows::Walk::On } else { rows::Walk::Stop }
     });
     found

@@ -8,6 +8,7 @@ pub(crate) mod derived;
 pub(crate) mod exclusions;
 pub mod files;
 pub(crate) mod follows;
+pub(crate) mod given_id;
 pub(crate) mod item;
 pub mod jobs;
 pub(crate) mod journal;

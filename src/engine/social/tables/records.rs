@@ -73,7 +73,8 @@ pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) 
         (Collection::Boost, RecordKey::Post(post), true) => {
             [Some(Topic::By(owner)), Some(Topic::Boosts), notify(post.author)]
         }
-        (Collection::PollEnd, _, true) => [Some(Topic::Inbox(owner)), None, None],
+        (Collection::PollEnd | Collection::LateNotification, _, true) => [Some(Topic::Inbox(owner)), None, None],
+        (Collection::LateConversation, _, true) => [Some(Topic::Direct(owner)), None, None],
         (Collection::Warning, _, _) => [value.get().and_then(|warning: Warning| notify(warning.account)), None, None],
         (Collection::Boost, _, false) => [Some(Topic::Revisions), None, None],
         (Collection::Remove, _, true) => [marked, Some(Topic::Revisions), None],

@@ -89,9 +89,8 @@ impl<'a> View<'a> {
         before: Option<Timestamp>,
     ) -> Option<(Timestamp, RecordRow)> {
         let prefix = records::prefix(owner, collection, key);
-        let end = before.map_or_else(|| keys::end(&prefix), |before| [&prefix[..], &keys::timestamp(before)].concat());
         let mut found = None;
-        self.rows.descend(Table::Settings, &prefix, &end, &mut |key, value| {
+        self.rows.descend(Table::Settings, &prefix, &end_of_writes(&prefix, before), &mut |key, value| {
             found = self.visible(key, value);
             if found.is_some() { Walk::Stop } else { Walk::On }
         });
@@ -142,23 +141,37 @@ impl<'a> View<'a> {
         self.turned_on(owner, collection, key).map(|(at, row)| self.first_seen(owner, at, &row.cause))
     }
 
-    /// The write that turned a toggle on. Each side of a partition may have made one, and another server may have repeated
-    /// its activity. Then the first counts.
+    /// The write that turned a toggle on. A user, another server or the other side of a partition may have repeated it. Only
+    /// the first write is listed and notifies.
     pub(crate) fn turned_on(
         &self,
         owner: UserId,
         collection: Collection,
         key: &RecordKey,
     ) -> Option<(Timestamp, RecordRow)> {
+        self.turned_on_before(owner, collection, key, None)
+    }
+
+    /// [`Self::turned_on`] among the writes before a timestamp.
+    pub(crate) fn turned_on_before(
+        &self,
+        owner: UserId,
+        collection: Collection,
+        key: &RecordKey,
+        before: Option<Timestamp>,
+    ) -> Option<(Timestamp, RecordRow)> {
         let (prefix, mut first, mut writes) = (records::prefix(owner, collection, key), None, 0);
-        self.rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
+        // Mutes and blocks can be repeated without limit, and their start only orders a list.
+        let max =
+            limits::HOSTS_MAX * if Collection::HIDING.contains(&collection) { 1 } else { limits::ACT_REPEATS_MAX };
+        self.rows.descend(Table::Settings, &prefix, &end_of_writes(&prefix, before), &mut |key, value| {
             match self.visible(key, value) {
                 Some((_, row)) if !row.is_on() => return Walk::Stop,
                 Some(write) => (first, writes) = (Some(write), writes + 1),
                 None => {}
             }
-            // The inbox limits the repeats of a remote account. A local one can repeat a mute at will, but not a follow.
-            if writes == limits::HOSTS_MAX && !names::is_remote(self.rows, owner) { Walk::Stop } else { Walk::On }
+            // The inbox limits the repeats of a remote account.
+            if writes == max && !names::is_remote(self.rows, owner) { Walk::Stop } else { Walk::On }
         });
         first
     }
@@ -264,4 +277,9 @@ impl<'a> View<'a> {
         });
         found
     }
+}
+
+/// The end of the range that has a record's writes before a timestamp, or all of them.
+fn end_of_writes(prefix: &[u8], before: Option<Timestamp>) -> Vec<u8> {
+    before.map_or_else(|| keys::end(prefix), |before| [prefix, &keys::timestamp(before)].concat())
 }

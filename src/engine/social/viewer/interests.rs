@@ -147,7 +147,7 @@ impl<'a> Interests<'a> {
             other != by
                 && self.is_own_or_followed(other)
                 && records::is_on(rows, other, Collection::Boost, &key)
-                && self.view.record(other, Collection::Boost, &key).is_some_and(is_shown)
+                && self.view.turned_on(other, Collection::Boost, &key).is_some_and(is_shown)
         };
         let followed = Ids::owners_of(rows, Collection::Boost, &key)
             .joined(Ids::keys_of(rows, self.user, Collection::Follow), None);

@@ -24,10 +24,11 @@ use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::RecordRow;
-use crate::social::tables::remote;
 use crate::social::tables::view::View;
+use crate::social::tables::{given_id, remote};
 use gaggle_base::id::{Seq, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
 
 /// The levels of quotes that are rendered. Of the second level, a viewer gets only the state and the timestamp.
 const QUOTE_DEPTH: u8 = 2;
@@ -67,6 +68,12 @@ impl Rendered {
     /// The same post at the position of another of its entries.
     pub(crate) fn at(mut self, timestamp: Timestamp, seq: Seq) -> Self {
         (self.post.timestamp, self.post.seq) = (timestamp, seq);
+        self
+    }
+
+    /// The same post under the id of another of its entries.
+    pub(crate) fn with_id(mut self, id: Hlc) -> Self {
+        self.post.details.created = id;
         self
     }
 }
@@ -204,9 +211,9 @@ impl<'a> Renderer<'a> {
         }
         let record = rows::decode::<RecordRow>(&row)?.record;
         let RecordKey::Post(id) = &record.key else { return None };
-        // A later write has undone or replaced the toggle.
-        let (last, _) = self.view.record(item.user, record.collection, &record.key)?;
-        let (at, row) = posts::find(rows, id).filter(|_| last == item.timestamp)?;
+        // A later write may have undone the toggle, and this one may only repeat an earlier one.
+        let (since, _) = self.view.turned_on(item.user, record.collection, &record.key)?;
+        let (at, row) = posts::find(rows, id).filter(|_| since == item.timestamp)?;
         let row = PostRow::decode(&row).filter(|row| self.view.sees(at, &row.cause.entries))?;
         let mut post = self.post((item.timestamp, item.entries.seq), (id.author, at), row);
         if record.collection == Collection::Boost {
@@ -240,9 +247,10 @@ impl<'a> Renderer<'a> {
         let id = PostId { author, request: cause.request };
         // An edit takes effect as soon as the host has it, so its timestamp does too.
         let edited = || posts::request(self.view.rows, &id)?.revisions.iter().map(|known| known.entry.hlc).max();
+        let given = (!cause.entries.also.is_empty()).then(|| given_id::of(self.view.rows, &id)).flatten();
         let mut details = PostDetails {
             user: author,
-            created: created.hlc,
+            created: given.unwrap_or(created.hlc),
             edited: cause.revised.then(edited).flatten(),
             reply_to,
             presentation,
@@ -324,7 +332,7 @@ impl<'a> Renderer<'a> {
         if let Some(request) = posts::request(rows, parent) {
             let item = Item::of_request(parent.author, &parent.request, &request);
             let item = item.filter(|item| item.row(rows).is_some() && !hidden.has_post(parent));
-            post.details.reply_to_created = item.map(|item| item.timestamp.hlc);
+            post.details.reply_to_created = item.and_then(|_| given_id::among(rows, parent, &request.entries));
             Post::audience_in(&request.subject)
         } else {
             let reply = posts::find(rows, &post.post_id());

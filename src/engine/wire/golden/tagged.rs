@@ -191,7 +191,7 @@ fn responses() -> Vec<QueryResponse> {
         cursor: ExportCursor::default(),
         restricted: Some(Visibility::Direct),
     };
-    let conversation = Conversation { id: conversation(), last: post_view(), unread: true };
+    let conversation = Conversation { id: conversation(), last: post_view(), unread: true, moved: None };
     vec![
         QueryResponse::WhoAmI { name: NAME.into(), registered: NAME.parse().unwrap(), key: PublicKey([1; 32]) },
         QueryResponse::Names { names: vec![NAME.into()], next: Some(NAME.into()) },

@@ -3,7 +3,7 @@
 use super::{Sample, check, entry, host, origin, sample, status, user};
 use crate::replica::keys::Timestamp;
 use crate::social::admission::Accepted;
-use crate::social::commands::plan::derive;
+use crate::social::auth::credentials::step_id;
 use crate::social::model::account::{Login, Profile, ProfileExtras};
 use crate::social::model::admin::{Event, ReportFilter};
 use crate::social::model::admin_views::{ModeratedPost, SinceReport};
@@ -67,8 +67,8 @@ fn commands() -> Vec<Sample> {
         ),
         record(Collection::Job, Value::of(&Job::new(Task::DeleteAccount(user()), Wall(400)))),
         // A retry may reach a later release, which must derive the same ids.
-        sample("StepId.chosen", derive(&post().request, b"label")),
-        sample("StepId.uuid", derive(&"01900000-0000-7000-8000-000000000001".parse().unwrap(), b"label")),
+        sample("StepId.chosen", step_id(&post().request, b"label")),
+        sample("StepId.uuid", step_id(&"01900000-0000-7000-8000-000000000001".parse().unwrap(), b"label")),
     ]
 }
 

@@ -152,7 +152,7 @@ async fn a_client_that_floods_delays_others_by_a_few_requests_only() {
     // Keep all permits until the other client's request arrives.
     let mut taken = Vec::new();
     loop {
-        let Some(Event::Request { client, request, permit }) = soon(end.client_events.recv()).await else {
+        let Some(Event::Request { client, request, permit, .. }) = soon(end.client_events.recv()).await else {
             panic!("no request")
         };
         if client == patient {

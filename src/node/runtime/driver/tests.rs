@@ -83,7 +83,7 @@ impl Rig {
     fn ask(&mut self, client: u64, number: u64) -> bool {
         let request = Request { number, token: SessionToken::default(), key: None, body: RequestBody::PROBE };
         let permit = Arc::new(tokio::sync::Semaphore::new(1)).try_acquire_owned().unwrap();
-        self.driver.on_event(Event::Request { client: ClientId(client), request, permit });
+        self.driver.on_event(Event::Request { client: ClientId(client), request, terms: None, permit });
         self.driver.next.drain(..).any(|input| matches!(input, Input::Client { .. }))
     }
 }

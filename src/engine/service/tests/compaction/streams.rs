@@ -9,7 +9,8 @@ use gaggle_base::id::FeedId;
 /// The posts of Bob's home stream from the beginning.
 pub(super) fn streamed(host: &Host) -> Vec<RequestId> {
     let (kind, readers, scope) = (StreamKind::Home, Readers::Everybody, Scope::All);
-    let stream = StreamSubscription { feed: FeedId(1), user: user(BOB), account: None, kind, readers, scope };
+    let stream =
+        StreamSubscription { is_for_app: false, feed: FeedId(1), user: user(BOB), account: None, kind, readers, scope };
     let (steps, _) = advance_streams(&host.rows, &VersionVector::new(), &host.store_state().vector, &[stream]);
     let events = steps.into_iter().flat_map(|step| step.events.unwrap());
     let posts = events.filter_map(StreamEvent::into_post).filter(|post| post.details.boosted_by.is_none());

@@ -71,7 +71,13 @@ fn a_sign_up_stores_its_password_only_with_its_account() {
     for (who, source, name, invite, error) in cases {
         host.rules.source = source;
         let command = Action::Write(vec![Operation::set_password("proof").unwrap(), register(name, invite)]).into();
-        let request = CommandRequest { key: key(who), id: "id".parse().unwrap(), command, rules: host.rules.clone() };
+        let request = CommandRequest {
+            terms: None,
+            key: key(who),
+            id: "id".parse().unwrap(),
+            command,
+            rules: host.rules.clone(),
+        };
         let WriteOutcome::Command(result) = host.write(Write::Command(request)) else { panic!("not a result") };
         assert_eq!(result.err().map(|error| error.code), error);
         assert_eq!(devices::password(&host.rows, user(who)).is_some(), error.is_none());

@@ -57,8 +57,15 @@ impl Live {
     /// The streams are numbered from 0.
     fn new(host: &Host, streams: impl IntoIterator<Item = (UserId, StreamKind)>) -> Self {
         let (readers, scope) = (Readers::Everybody, Scope::All);
-        let stream =
-            |(feed, (user, kind))| StreamSubscription { feed: FeedId(feed), user, account: None, kind, readers, scope };
+        let stream = |(feed, (user, kind))| StreamSubscription {
+            is_for_app: false,
+            feed: FeedId(feed),
+            user,
+            account: None,
+            kind,
+            readers,
+            scope,
+        };
         let (added, cursor) = ((0..).zip(streams).map(stream).collect(), host.store_state().vector);
         let mut live = Self { index: StreamIndex::default(), added, cursor, before: Tables::default(), visited: 0 };
         assert_eq!(live.step(host), []);

@@ -188,6 +188,7 @@ impl Host {
     /// The events of a stream after a cursor.
     fn events(&self, who: u8, scope: Scope, kind: StreamKind, since: &VersionVector) -> Vec<StreamEvent> {
         let stream = StreamSubscription {
+            is_for_app: false,
             feed: FeedId(1),
             user: user(who),
             account: None,

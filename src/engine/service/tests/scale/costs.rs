@@ -128,7 +128,7 @@ fn costs(site: &mut Site, post: &PostId) -> BTreeMap<String, usize> {
     let rules = site.host.rules.clone();
     let commands = cases::commands(post).into_iter().map(|(label, who, command)| {
         let id = "command".parse().unwrap();
-        (label, Write::Command(CommandRequest { key: key(who), id, command, rules: rules.clone() }))
+        (label, Write::Command(CommandRequest { terms: None, key: key(who), id, command, rules: rules.clone() }))
     });
     let operations = cases::operations(post).into_iter().map(|(label, who, op)| (label, site.write(who, op)));
     for (label, write) in Vec::from_iter(operations.chain(commands)) {

@@ -75,6 +75,8 @@ pub(crate) enum Index<'a> {
     FollowRequests(UserId),
     /// The last revocation of each of an account's devices, dated.
     Revocations(UserId),
+    /// The devices of all accounts that are revoked: the device.
+    Revoked,
     /// The blocks and unfollows that narrow an author's audience: the encoded exclusion.
     Exclusions(UserId),
     /// The accounts that follow an account, or have liked or boosted a post, dated.
@@ -139,6 +141,7 @@ impl Index<'_> {
             Self::Popular => site(POPULAR, &[]),
             Self::Term(term) => site(7, &term.as_bytes()[..term.len().min(TERM_BYTES_MAX)]),
             Self::Mailbox(address) => site(8, &key_of(address.to_ascii_lowercase()).0),
+            Self::Revoked => site(13, &[]),
             Self::Exceptions => site(9, &[]),
             Self::Pending => site(10, &[]),
             Self::Usage(kind, day, hash) => name(kind, day, hash, 0),

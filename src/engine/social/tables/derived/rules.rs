@@ -172,6 +172,8 @@ impl Keys {
             (Collection::Device, RecordKey::Id(device), _) => {
                 if *value == Value::On {
                     self.push(Index::Keys(owner, collection).dated(at.hlc, *device));
+                } else {
+                    self.push(Index::Revoked.key(&device.0));
                 }
                 if let Some(revoked) = last_revocation(rows, owner, key) {
                     self.push(Index::Revocations(owner).dated(revoked.hlc, *device));

@@ -18,7 +18,15 @@ impl Branch {
     /// The events of Bob's home stream after a cursor.
     fn events(&self, since: &VersionVector) -> Result<Vec<&'static str>, ErrorCode> {
         let (user, kind, readers) = (UserId::of(&BOB), StreamKind::Home, Readers::Everybody);
-        let stream = StreamSubscription { feed: FeedId(1), user, account: None, kind, readers, scope: Scope::All };
+        let stream = StreamSubscription {
+            is_for_app: false,
+            feed: FeedId(1),
+            user,
+            account: None,
+            kind,
+            readers,
+            scope: Scope::All,
+        };
         let step = advance_streams(&self.rows, since, &self.held(), &[stream]).0.pop();
         let events = step.map_or(Ok(Vec::new()), |step| step.events).map_err(|error| error.code)?;
         let name = |event: &StreamEvent| match event {

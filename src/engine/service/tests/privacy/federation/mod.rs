@@ -147,7 +147,8 @@ impl Host {
     fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
         let (id, rules) =
             (self.fresh_id().parse().unwrap(), AdmissionRules { source: Source::Door, ..self.rules.clone() });
-        let outcome = self.write(Write::Command(CommandRequest { key, id, command: action.into(), rules }));
+        let outcome =
+            self.write(Write::Command(CommandRequest { terms: None, key, id, command: action.into(), rules }));
         let WriteOutcome::Command(result) = outcome else { panic!("not a result") };
         result
     }

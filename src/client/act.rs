@@ -1,0 +1,179 @@
+//! The writes that a gateway sends for one HTTP request.
+//!
+//! A client that [carries](crate::v2::Client::acting) an [`Act`] gives each write a lease, and renews it only while the app
+//! still waits. With an `Idempotency-Key`, the ids and random values of the request derive from that key, so a retry at any
+//! gateway makes the same writes.
+
+use std::fmt::Debug;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_base::time::{DAY, Wall, micros};
+use gaggle_engine::social::model::act::KEYED_PREFIX;
+
+/// What a gateway knows of the app that sent a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Presence {
+    /// It waits for the response.
+    Waiting,
+    /// It has closed the connection.
+    Gone,
+    /// The gateway has had an outage since, so the app may have repeated the request elsewhere.
+    Unknown,
+}
+
+/// The app that sent a request.
+pub trait Sender: Debug + Send + Sync {
+    /// Whether it still waits.
+    fn presence(&self) -> Presence;
+}
+
+/// One HTTP request that may write.
+#[derive(Debug)]
+pub struct Act {
+    sender: Arc<dyn Sender>,
+    /// When its last byte arrived; `None` if it may have been on its way for long.
+    arrived: Option<Instant>,
+    key: Option<Key>,
+    has_written: AtomicBool,
+}
+
+/// What derives from an `Idempotency-Key`.
+#[derive(Debug)]
+struct Key {
+    /// A hash of the key, the request and the caller's secret.
+    seed: [u8; 32],
+    /// The time in the key, in milliseconds. Compaction forgets only ids that have one.
+    made_ms: Option<u64>,
+    ids: Mutex<Vec<RequestId>>,
+    draws: AtomicU32,
+}
+
+impl Act {
+    /// An act without a key.
+    pub fn new(sender: Arc<dyn Sender>, arrived: Option<Instant>) -> Self {
+        Self { sender, arrived, key: None, has_written: AtomicBool::new(false) }
+    }
+
+    /// The same act with an `Idempotency-Key`. `request` is a hash of all that identifies the request and its sender.
+    #[must_use]
+    pub fn with_key(self, key: &[u8], request: &[u8; 32], now: Wall) -> Self {
+        let made = Uuid::try_parse_ascii(key).ok().filter(|key| key.get_version() == Some(uuid::Version::SortRand));
+        let made_ms = made.map(|key| key.as_u64_pair().0 >> 16).filter(|ms| {
+            // A time from a wrong clock would be rejected, or would hold up compaction.
+            let usable = now.0.saturating_sub(micros(limits::REQUEST_MEMORY))..now.0.saturating_add(micros(DAY));
+            usable.contains(&ms.saturating_mul(1_000))
+        });
+        let seed = *blake3::keyed_hash(request, key).as_bytes();
+        Self { key: Some(Key { seed, made_ms, ids: Mutex::default(), draws: AtomicU32::new(0) }), ..self }
+    }
+
+    /// The id of the request's first write, if it has a key.
+    pub fn first_id(&self) -> Option<RequestId> {
+        self.key.as_ref()?.id(0)
+    }
+
+    /// Bytes that look random, and are the same in every retry; `None` without a key.
+    pub fn draw(&self) -> Option<[u8; 32]> {
+        let key = self.key.as_ref()?;
+        Some(key.derive(b"draw", key.draws.fetch_add(1, Ordering::Relaxed).into()))
+    }
+
+    /// The id of a new list, filter or rule; `None` without a key. Those of one request increase, and start with the key's
+    /// time if it has one.
+    pub(crate) fn draw_number(&self) -> Option<u64> {
+        let key = self.key.as_ref()?;
+        let random = key.derive(b"number", 0).first_chunk().copied().map_or(0, u64::from_be_bytes);
+        let first = key.made_ms.map_or(random >> 2, |ms| (ms << 20) | (random >> 45));
+        Some(first + u64::from(key.draws.fetch_add(1, Ordering::Relaxed)))
+    }
+
+    /// The id of the next write; `None` without a key.
+    pub(crate) fn next_id(&self) -> Option<RequestId> {
+        let key = self.key.as_ref()?;
+        let mut ids = key.ids.lock().unwrap_or_else(PoisonError::into_inner);
+        let id = key.id(ids.len() as u64)?;
+        ids.push(id.clone());
+        Some(id)
+    }
+
+    /// Whether an id is from [`Self::next_id`].
+    pub(crate) fn has_made(&self, id: &RequestId) -> bool {
+        self.key.as_ref().is_some_and(|key| key.ids.lock().unwrap_or_else(PoisonError::into_inner).contains(id))
+    }
+
+    /// What is left of a lease of this length; `None` if the write must not be sent. An app that has gone gets the lease that
+    /// began with its request. But a request that has written already does not stop halfway for that.
+    pub(crate) fn lease(&self, length: Duration) -> Option<Duration> {
+        let arrived = self.arrived?;
+        match self.sender.presence() {
+            Presence::Waiting => Some(length),
+            Presence::Gone if self.has_written.load(Ordering::Relaxed) => Some(length),
+            Presence::Gone | Presence::Unknown => limits::ACT_LEASE.checked_sub(arrived.elapsed()),
+        }
+    }
+
+    pub(crate) fn on_written(&self) {
+        self.has_written.store(true, Ordering::Relaxed);
+    }
+}
+
+impl Key {
+    fn derive(&self, purpose: &[u8], index: u64) -> [u8; 32] {
+        *blake3::keyed_hash(&self.seed, &[purpose, &index.to_be_bytes()].concat()).as_bytes()
+    }
+
+    fn id(&self, index: u64) -> Option<RequestId> {
+        let hash = self.derive(b"id", index);
+        match self.made_ms {
+            Some(ms) => Some(uuid::Builder::from_unix_timestamp_millis(ms, hash.first_chunk()?).into_uuid().into()),
+            None => format!("{KEYED_PREFIX}{}", &blake3::Hash::from(hash).to_hex()[..32]).parse().ok(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Sender for Presence {
+        fn presence(&self) -> Presence {
+            *self
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lease_is_renewed_only_while_the_app_waits() {
+        let (length, act) = (limits::ACT_LEASE * 2, |presence| Act::new(Arc::new(presence), Some(Instant::now())));
+        let [waiting, gone, unknown] = [Presence::Waiting, Presence::Gone, Presence::Unknown].map(act);
+        assert_eq!(gone.lease(length), Some(limits::ACT_LEASE), "a sender need not wait for the response");
+        tokio::time::sleep(length).await;
+        assert_eq!([&waiting, &gone, &unknown].map(|act| act.lease(length)), [Some(length), None, None]);
+        [&gone, &unknown].into_iter().for_each(Act::on_written);
+        assert_eq!([&gone, &unknown].map(|act| act.lease(length)), [Some(length), None]);
+        assert_eq!(Act::new(Arc::new(Presence::Waiting), None).lease(length), None);
+    }
+
+    #[test]
+    fn ids_follow_from_the_key_and_the_request() {
+        let now = Wall(1_800_000_000_000_000);
+        let ids = |key: &str, request: u8| {
+            let act = Act::new(Arc::new(Presence::Waiting), None).with_key(key.as_bytes(), &[request; 32], now);
+            let ids = [act.next_id().unwrap(), act.next_id().unwrap()];
+            assert!(ids[0] != ids[1] && act.first_id().as_ref() == Some(&ids[0]) && act.has_made(&ids[1]));
+            (ids, act.draw_number().unwrap())
+        };
+        assert_eq!(ids("key", 1), ids("key", 1));
+        assert!(ids("key", 1) != ids("key", 2) && ids("key", 1) != ids("other", 1));
+        let made_at = |ms| ids(&uuid::Builder::from_unix_timestamp_millis(ms, &[7; 10]).into_uuid().to_string(), 1);
+        let ([id, _], number) = made_at(now.0 / 1_000);
+        assert_eq!((id.uuid().unwrap().as_u64_pair().0 >> 16, number >> 20), (now.0 / 1_000, now.0 / 1_000));
+        assert_eq!(made_at(1_000).0[0].uuid(), None, "a time from a wrong clock is not used");
+    }
+}

@@ -1,0 +1,60 @@
+//! The calls with which a gateway extends the guarantees to apps. Before cluster version 13 they find nothing.
+
+use super::handle::Client;
+use super::if_upgraded;
+use crate::error::ClientError;
+use gaggle_base::time::Hlc;
+use gaggle_engine::social::model::command::Action;
+use gaggle_engine::social::model::inbox::InboxState;
+use gaggle_engine::social::model::personal::PersonalQuery;
+use gaggle_engine::social::model::query::Query;
+use gaggle_engine::social::model::response::{PostView, QueryResponse};
+
+/// The most commands that move late items before one page. Any further ones move before the next.
+const CHECKPOINTS_MAX: usize = 16;
+
+impl Client {
+    /// Whether an earlier attempt of this HTTP request has stored its first write.
+    #[doc(hidden)]
+    pub async fn is_retry(&self) -> Result<bool, ClientError> {
+        match self.act().and_then(|act| act.first_id()) {
+            Some(id) => self.personal(PersonalQuery::HasRequest(id)).await,
+            None => Ok(false),
+        }
+    }
+
+    /// The post that an earlier attempt of this HTTP request has deleted.
+    #[doc(hidden)]
+    pub async fn deleted_by_earlier_attempt(&self) -> Result<Option<PostView>, ClientError> {
+        let Some(id) = self.act().and_then(|act| act.first_id()) else { return Ok(None) };
+        let take =
+            |response| if let QueryResponse::Posts { mut posts, .. } = response { Some(posts.pop()) } else { None };
+        Ok(if_upgraded(self.query(Query::Personal(PersonalQuery::DeletedBy(id)), take).await)?.flatten())
+    }
+
+    /// Prepares the caller's notifications and conversations for an app, which may poll from any position that it is shown:
+    /// moves late items to the top, and stores a checkpoint if more may arrive. Pages must end at the state's `newest`.
+    #[doc(hidden)]
+    pub async fn open_inbox(&self) -> Result<Option<InboxState>, ClientError> {
+        let take = |response| if let QueryResponse::Value(value) = response { value.get::<InboxState>() } else { None };
+        let state = if_upgraded(self.query(Query::Personal(PersonalQuery::Inbox(Hlc::ZERO)), take).await)?;
+        let Some(mut state) = state.filter(|state| state.needs_checkpoint) else { return Ok(state) };
+        let client = self.clone().acting(None);
+        for _ in 0..CHECKPOINTS_MAX {
+            match client.perform(Action::CheckpointInbox(state.stable)).await.map(|outcome| outcome.next) {
+                Ok(Some(upto)) => {
+                    state.newest = upto;
+                    break;
+                }
+                Ok(None) => {}
+                // A host with a full disk still serves reads.
+                Err(ClientError::Refused(error)) => {
+                    tracing::debug!(%error, "cannot store the checkpoint of an inbox");
+                    break;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(Some(state))
+    }
+}

@@ -1,0 +1,72 @@
+//! The stable timestamp: no entry with it, or with an earlier one, can still arrive at this host.
+//!
+//! It needs no clocks. A host that holds an entry gives its own entries later timestamps from then on. So once every host
+//! has reported an entry, all earlier ones are among what they have reported, and the entry is stable when readers here see
+//! all of that. While a host is down or cut off, the timestamp stays where it is.
+
+use crate::core::replica_progress::ReplicaProgress;
+use gaggle_base::id::VersionVector;
+use gaggle_base::time::Hlc;
+
+/// Computes the stable timestamp when a read needs it.
+#[derive(Debug, Default)]
+pub(crate) struct Stability {
+    stable: Hlc,
+    next: Option<Candidate>,
+}
+
+/// A timestamp that is not stable yet.
+#[derive(Debug)]
+enum Candidate {
+    /// Every host must hold these entries, of which it is the newest.
+    Spreading(Hlc, VersionVector),
+    /// Readers must see these entries, which the hosts held then.
+    Collecting(Hlc, VersionVector),
+}
+
+impl Stability {
+    /// The stable timestamp. `newest` is that of this host's newest entry.
+    pub(crate) fn advance(&mut self, newest: Hlc, progress: &ReplicaProgress) -> Hlc {
+        // The first round may only finish an old candidate.
+        for _ in 0..2 {
+            let next = self.next.get_or_insert_with(|| Candidate::Spreading(newest, progress.own().clone()));
+            if let Candidate::Spreading(at, entries) = next
+                && progress.is_held_by_all(entries)
+            {
+                *next = Candidate::Collecting(*at, progress.held_by_any());
+            }
+            match next {
+                Candidate::Collecting(at, entries) if progress.high_watermark().covers(entries) => self.stable = *at,
+                Candidate::Collecting(_, entries) if progress.is_lost(entries) => {}
+                Candidate::Spreading(..) | Candidate::Collecting(..) => break,
+            }
+            self.next = None;
+        }
+        self.stable
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gaggle_base::id::{HostId, Origin, Seq};
+    use gaggle_base::topology::AckLevel;
+
+    #[test]
+    fn a_timestamp_is_stable_once_all_hosts_hold_it_and_their_earlier_entries_are_shown() {
+        let [a, b, c] = ["a", "b", "c"].map(|name| name.parse::<HostId>().unwrap());
+        let vector = |entries: &[(HostId, u64)]| -> VersionVector {
+            entries.iter().map(|(host, seq)| (Origin { host: *host, incarnation: 1 }, Seq(*seq))).collect()
+        };
+        let mut progress = ReplicaProgress::new(a, vec![a, b, c], AckLevel::Host, vector(&[(a, 1)]));
+        let mut stability = Stability::default();
+        progress.on_held(b, &vector(&[(a, 1)]));
+        assert_eq!(stability.advance(Hlc(10), &progress), Hlc::ZERO, "c may still write an earlier entry");
+        progress.on_held(c, &vector(&[(a, 1), (c, 1)]));
+        assert_eq!(stability.advance(Hlc(10), &progress), Hlc::ZERO, "the entry of c may be earlier");
+        progress.on_committed(&vector(&[(a, 1), (c, 1)]));
+        assert_eq!(stability.advance(Hlc(20), &progress), Hlc(10), "b lacks the newest entry");
+        progress.on_held(b, &vector(&[(a, 1), (c, 1)]));
+        assert_eq!(stability.advance(Hlc(20), &progress), Hlc(20));
+    }
+}

@@ -1,0 +1,88 @@
+//! The acts of apps: leases, repeats and keys.
+
+use super::{ANN, BOB, club, perform, value};
+use crate::service::tests::{Host, key, user};
+use crate::service::write::{Write, WriteOutcome};
+use crate::social::commands::stored::{CommandRequest, Performed};
+use crate::social::model::access::Totp;
+use crate::social::model::account::FollowState;
+use crate::social::model::act::ActTerms;
+use crate::social::model::collection::Collection;
+use crate::social::model::command::Action;
+use crate::social::model::operation::Operation;
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::tables::follows::Follows;
+use crate::social::tables::view::View;
+use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+
+fn upgraded() -> Host {
+    let mut host = club();
+    host.write(Write::RaiseVersion(limits::VERSION_13));
+    host
+}
+
+fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Performed, Refusal> {
+    let (command, rules) = (Action::Write(vec![op]).into(), host.rules.clone());
+    let request = CommandRequest { key: key(ANN), id: id.parse().unwrap(), command, rules, terms: Some(terms) };
+    let WriteOutcome::Command(result) = host.write(Write::Command(request)) else { panic!("not a result") };
+    result
+}
+
+#[test]
+fn an_expired_lease_rejects_a_new_write_but_not_the_retry_of_a_stored_one() {
+    let (mut host, expired) = (upgraded(), ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() });
+    let error = act(&mut host, "a", expired, Operation::follow("bob")).unwrap_err();
+    assert_eq!(error.reason(), Some(Reason::LeaseExpired));
+    assert_eq!(act(&mut host, "a", ActTerms::default(), Operation::follow("bob")).unwrap().created, 1);
+    assert_eq!(act(&mut host, "a", expired, Operation::follow("bob")).unwrap().created, 0);
+}
+
+#[test]
+fn repeats_are_stored_up_to_their_limit_and_keep_an_approval() {
+    let mut host = upgraded();
+    let as_bob = |host: &mut Host, id, op| perform(host, key(BOB), id, Action::Write(vec![op])).unwrap();
+    as_bob(&mut host, "lock", Operation::set_own(Collection::Locked, Value::On));
+    let follow = |host: &mut Host, number| {
+        act(host, &format!("{number}"), ActTerms::default(), Operation::follow("bob")).unwrap().created
+    };
+    assert_eq!([follow(&mut host, 0), follow(&mut host, 1)], [1, 1], "a pending request is repeated too");
+    as_bob(&mut host, "approve", Operation::approve_follower("ann".to_owned()));
+    let stored: u64 = (2..2 * limits::ACT_REPEATS_MAX).map(|number| follow(&mut host, number)).sum();
+    assert_eq!(stored, limits::ACT_REPEATS_MAX as u64 - 2);
+    assert_eq!(Follows::new(View::of_all(&host.rows)).state(user(ANN), user(BOB)), FollowState::Following);
+}
+
+#[test]
+fn older_clusters_and_other_clients_store_no_repeat() {
+    let unfollow = || Operation::unfollow("bob");
+    assert_eq!(act(&mut club(), "a", ActTerms::default(), unfollow()).unwrap().created, 0);
+    assert_eq!(perform(&mut upgraded(), key(ANN), "a", Action::Write(vec![unfollow()])).unwrap().created, 0);
+    assert_eq!(act(&mut upgraded(), "a", ActTerms::default(), unfollow()).unwrap().created, 1);
+}
+
+#[test]
+fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
+    let (mut host, keyed) = (upgraded(), ActTerms { is_keyed: true, ..ActTerms::default() });
+    let text = |text: &str| Value::Text(text.parse().unwrap());
+    let mut set =
+        |collection, words| act(&mut host, "a", keyed, Operation::set_own(collection, text(words))).unwrap().created;
+    let writes = [
+        (Collection::About, "1"),
+        (Collection::About, "2"),
+        (Collection::DisplayName, "3"),
+        (Collection::DisplayName, "4"),
+    ];
+    assert_eq!(writes.map(|(collection, words)| set(collection, words)), [1, 0, 1, 0]);
+    let stored = [Collection::About, Collection::DisplayName].map(|of| value(&host, ANN, of, &RecordKey::Own));
+    assert_eq!(stored, [text("1"), text("3")]);
+}
+
+#[test]
+fn a_secret_gets_an_id_that_compaction_can_remove() {
+    let (mut host, keyed) = (upgraded(), ActTerms { is_keyed: true, ..ActTerms::default() });
+    act(&mut host, "a", keyed, Operation::set_own(Collection::Totp, Value::of(&Totp { secret: vec![7; 20] }))).unwrap();
+    let (_, row) = View::of_all(&host.rows).record(user(ANN), Collection::Totp, &RecordKey::Own).unwrap();
+    assert!(row.cause.request.uuid().is_some());
+}

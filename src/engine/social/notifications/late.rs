@@ -1,0 +1,199 @@
+//! Notifications and direct messages that arrive late.
+//!
+//! An app polls for the items after the newest id that it has, and ids are timestamps. An item from the other side of a
+//! partition can arrive below that id, where the app would never look. It must get a new position, but only then: a user
+//! who stayed on the item's own side has seen it, and must not get it again.
+//!
+//! 1. Before a gateway shows an inbox beyond the *stable* timestamp, below which nothing can arrive any more, it stores a
+//!    [checkpoint](InboxCheckpoint): the newest position, and the entries that its host holds.
+//! 2. An item that is below a checkpoint's position and not among its entries is *late*.
+//! 3. The next poll at any host finds it, and stores a *notice*. From then on the item is listed at the notice's timestamp,
+//!    which is above every id and read marker so far.
+//!
+//! Checkpoints and notices are ordinary records, so all hosts agree on them. Hosts that notice one item at the same time use
+//! the same request id, and their notices merge. A notice can itself be late, and is then followed by another.
+
+use std::collections::BTreeSet;
+
+use super::sources;
+use crate::replica::keys::Timestamp;
+use crate::replica::{log, rows};
+use crate::social::auth::credentials::derived_id;
+use crate::social::dates;
+use crate::social::model::collection::Collection;
+use crate::social::model::inbox::{InboxCheckpoint, InboxState};
+use crate::social::model::numbered::{ids_in, key};
+use crate::social::model::payload::{Kind, Payload};
+use crate::social::model::post::Post;
+use crate::social::model::record::{Record, RecordKey, Value, key_of};
+use crate::social::model::response::Notification;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::records::RecordRow;
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use crate::social::viewer::Viewer;
+use gaggle_base::id::{EntryId, RequestId};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+/// The notices in a viewer's inbox.
+pub(super) struct Notices<'a> {
+    viewer: &'a Viewer<'a>,
+    sources: &'a [Source],
+    /// Most accounts have none, and need no lookup per item.
+    has_any: bool,
+}
+
+impl<'a> Notices<'a> {
+    pub(super) fn new(viewer: &'a Viewer<'a>, sources: &'a [Source]) -> Self {
+        Self { viewer, sources, has_any: viewer.view.has_written(viewer.user, Collection::LateNotification) }
+    }
+
+    /// The item that is shown at the position of a listed one: itself, the item that it is the notice of, or none if it has
+    /// moved on.
+    pub(super) fn shown_at(&self, listed: Item) -> Option<Item> {
+        if !self.has_any {
+            return Some(listed);
+        }
+        let (view, user) = (self.viewer.view, self.viewer.user);
+        let position = |at: Hlc| view.record(user, Collection::LateNotification, &key(at.0, 0)).map(|(at, _)| at);
+        let own = (listed.user == user).then(|| record_of(view, &listed)).flatten();
+        let Some(at) =
+            own.filter(|own| own.collection == Collection::LateNotification).and_then(|own| ids_in(&own.key))
+        else {
+            return position(listed.timestamp.hlc).is_none().then_some(listed);
+        };
+        let at = Some(Hlc(at.0)).filter(|at| position(*at) == Some(listed.timestamp))?;
+        Merged::new(view, self.sources, after(at)).next().filter(|item| item.timestamp.hlc == at)
+    }
+
+    /// A notification at its position, unless it was dismissed there. It keeps its date.
+    pub(super) fn moved(&self, one: Notification, position: Timestamp) -> Option<Notification> {
+        if position == one.timestamp {
+            return Some(one);
+        }
+        let date = Some(dates::of(self.viewer.view.rows, one.timestamp.hlc));
+        (!self.is_dismissed(position)).then_some(Notification { timestamp: position, date, ..one })
+    }
+
+    fn is_dismissed(&self, position: Timestamp) -> bool {
+        self.viewer.view.is_on(self.viewer.user, Collection::DismissedNotification, &key(position.hlc.0, 0))
+    }
+}
+
+/// The record that an item wrote.
+fn record_of(view: View<'_>, item: &Item) -> Option<Record> {
+    let row = (item.kind == Kind::Record).then(|| item.row(view.rows))??;
+    Some(rows::decode::<RecordRow>(&row)?.record)
+}
+
+/// The bound of a scan that starts at a timestamp.
+fn after(at: Hlc) -> Option<Timestamp> {
+    Timestamp::first_of(Hlc(at.0.saturating_add(1)))
+}
+
+/// The position of a late item, and the record whose write replaces it.
+type Move = (Hlc, Collection, RecordKey);
+
+/// A viewer's notifications and messages, with the checkpoints of all hosts.
+pub(crate) struct Inbox<'a> {
+    viewer: &'a Viewer<'a>,
+    sources: Vec<Source>,
+    /// The last checkpoint of each host, with its timestamp and its entry.
+    checkpoints: Vec<(Timestamp, EntryId, InboxCheckpoint)>,
+}
+
+impl<'a> Inbox<'a> {
+    pub(crate) fn new(viewer: &'a Viewer<'a>) -> Self {
+        let (view, user) = (viewer.view, viewer.user);
+        let mut sources = sources::of(viewer);
+        sources.push(Source::all(Topic::Direct(user)));
+        let next = |after: Option<&RecordKey>| view.next_key(user, Collection::InboxCheckpoint, after);
+        let checkpoints = std::iter::successors(next(None), |key| next(Some(key))).filter_map(|key| {
+            let (at, row) = view.record(user, Collection::InboxCheckpoint, &key)?;
+            Some((at, EntryId { origin: at.origin, seq: row.cause.entries.seq }, row.record.value.get()?))
+        });
+        Self { viewer, sources, checkpoints: checkpoints.collect() }
+    }
+
+    /// The position of the newest item.
+    pub(crate) fn newest(&self) -> Hlc {
+        Merged::new(self.viewer.view, &self.sources, None).next().map_or(Hlc::ZERO, |item| item.timestamp.hlc)
+    }
+
+    /// The timestamp and the entry of the newest checkpoint.
+    pub(crate) fn last_checkpoint(&self) -> Option<(Hlc, EntryId)> {
+        self.checkpoints.iter().map(|(at, entry, _)| (at.hlc, *entry)).max()
+    }
+
+    /// Whether showing the inbox needs a checkpoint: it has late items, or items may still arrive below its newest. A
+    /// checkpoint that has become stable is replaced too, so that later polls need not search below it.
+    pub(crate) fn needs_checkpoint(&self, stable: Hlc) -> bool {
+        let newest = self.newest();
+        let is_covered = newest <= stable || self.checkpoints.iter().any(|(.., one)| one.upto >= newest);
+        !is_covered || self.overtaken().any(|(one, from)| one.upto <= stable || !self.late_for(one, from).is_empty())
+    }
+
+    /// The checkpoints that may have late items, each with the earliest timestamp that those can have.
+    fn overtaken(&self) -> impl Iterator<Item = (&InboxCheckpoint, Hlc)> {
+        let is_finished = |entry: EntryId, one: &InboxCheckpoint| {
+            let finishes =
+                |other: &InboxCheckpoint| one.upto <= other.stable && (other == one || other.held.holds(entry));
+            self.checkpoints.iter().any(|(.., other)| finishes(other))
+        };
+        let open = self.checkpoints.iter().filter(move |(_, entry, one)| !is_finished(*entry, one));
+        open.map(|(.., one)| (one, log::first_clock_after::<Payload>(self.viewer.view.rows, &one.held)))
+            .filter(|(one, from)| *from <= one.upto)
+    }
+
+    /// The moves of the items that are late for a checkpoint.
+    fn late_for(&self, checkpoint: &InboxCheckpoint, from: Hlc) -> Vec<Move> {
+        let (view, then) = (self.viewer.view, View::new(self.viewer.view.rows, &checkpoint.held));
+        let listed = Merged::new(view, &self.sources, after(checkpoint.upto)).take(limits::ANSWER_EFFECTS_MAX);
+        let unseen = listed
+            .take_while(|item| item.timestamp.hlc >= from)
+            .filter(|item| !then.sees(item.timestamp, &item.entries) && !item.is_imported(view.rows));
+        unseen.flat_map(|listed| self.moves(listed, then)).collect()
+    }
+
+    /// The moves of a listed item that a view lacks.
+    fn moves(&self, listed: Item, then: View<'_>) -> Vec<Move> {
+        let (view, user, position) = (self.viewer.view, self.viewer.user, listed.timestamp);
+        let record = record_of(view, &listed);
+        if let Some(Record { collection: collection @ Collection::LateConversation, key, .. }) = record {
+            let is_last = view.record(user, collection, &key).is_some_and(|(at, _)| at == position);
+            return Vec::from_iter(is_last.then_some((position.hlc, collection, key)));
+        }
+        // Both sides may have stored the same like or follow.
+        let is_repeat =
+            record.is_some_and(|one| listed.user != user && then.is_on(listed.user, one.collection, &one.key));
+        let notices = Notices::new(self.viewer, &self.sources);
+        let Some(item) = notices.shown_at(listed).filter(|_| !is_repeat && !notices.is_dismissed(position)) else {
+            return Vec::new();
+        };
+        let is_message = item.kind == Kind::Post && item.user != user && item.timestamp == position;
+        let audience = is_message.then(|| Post::audience_in(&item.subject)).flatten();
+        let conversation = audience.and_then(|audience| audience.conversation(item.user));
+        let conversation = conversation.map(|id| (position.hlc, Collection::LateConversation, RecordKey::Id(id.0)));
+        let notification = (position.hlc, Collection::LateNotification, key(item.timestamp.hlc.0, 0));
+        conversation.into_iter().chain([notification]).collect()
+    }
+
+    /// The notices of all late items with their request ids, the oldest item first.
+    pub(crate) fn notices(&self) -> Vec<(RequestId, Record)> {
+        let late: BTreeSet<_> = self.overtaken().flat_map(|(one, from)| self.late_for(one, from)).collect();
+        let notice = |(position, collection, key): Move| {
+            let id = derived_id("late", key_of(rows::encode(&(position, key.subject(collection)))));
+            (id, Record { collection, key, value: Value::On })
+        };
+        late.into_iter().map(notice).collect()
+    }
+}
+
+/// What a gateway must know before it shows the viewer's inbox.
+pub(crate) fn state(viewer: &Viewer<'_>, stable: Hlc) -> InboxState {
+    let inbox = Inbox::new(viewer);
+    let cleared = viewer.view.text(viewer.user, Collection::NotificationsCleared).parse().map_or(Hlc::ZERO, Hlc);
+    InboxState { newest: inbox.newest(), needs_checkpoint: inbox.needs_checkpoint(stable), stable, cleared }
+}

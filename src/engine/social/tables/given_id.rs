@@ -1,0 +1,44 @@
+//! Which of its timestamps apps know a post by.
+//!
+//! A post that two hosts have accepted has two entries. The merge places it at the earlier one, but its author was given
+//! the timestamp of the attempt that was *acknowledged*, which is usually the last. So readers get that one as the post's
+//! id, and all of them still resolve. This is derived at each read from the request's entries and their
+//! [`PostAttempt`](Collection::PostAttempt) records, so it needs no merge rule and is the same at every host.
+
+use crate::replica::meta;
+use crate::replica::payload::Carrier;
+use crate::replica::rows::Rows;
+use crate::social::model::act::{Attempt, KEYED_PREFIX};
+use crate::social::model::collection::Collection;
+use crate::social::model::post::PostId;
+use crate::social::model::record::RecordKey;
+use crate::social::tables::{posts, records};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall, micros};
+
+/// The id of a post among all of its stored entries.
+pub(crate) fn of(rows: &dyn Rows, post: &PostId) -> Option<Hlc> {
+    among(rows, post, &posts::request(rows, post)?.entries)
+}
+
+/// The id of a post that has these entries, the earliest first.
+pub(crate) fn among(rows: &dyn Rows, post: &PostId, entries: &[Carrier]) -> Option<Hlc> {
+    let first = entries.first()?.hlc;
+    if entries.len() == 1 || meta::version(rows) < limits::VERSION_13 {
+        return Some(first);
+    }
+    let marks = records::history(rows, post.author, Collection::PostAttempt, &RecordKey::Post(post.clone()));
+    let attempt = |entry: &Carrier| {
+        marks.iter().rfind(|(at, _)| at.origin == entry.origin).and_then(|(_, value)| value.get()).unwrap_or_default()
+    };
+    // An app that retries with its key has had no response, and no gateway knows that it is a retry.
+    let is_keyed = post.request.as_str().starts_with(KEYED_PREFIX);
+    let rank = |entry: &Carrier| match attempt(entry) {
+        // A stalled host may commit the abandoned attempt later, but only within its lease.
+        Attempt::Resend => Some(Wall(entry.hlc.wall().0.saturating_add(micros(limits::ACT_LEASE_MAX)))),
+        Attempt::First => is_keyed.then(|| entry.hlc.wall()),
+        Attempt::Recovery => None,
+    };
+    let last = entries.iter().filter_map(|entry| Some((rank(entry)?, entry.hlc))).max();
+    Some(last.map_or(first, |(_, id)| id))
+}

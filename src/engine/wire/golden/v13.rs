@@ -1,0 +1,45 @@
+//! Golden bytes of version 13: the acts of apps, and the records of late notifications.
+
+use super::{check, host, sample};
+use crate::social::model::act::{ActTerms, Attempt};
+use crate::social::model::collection::Collection;
+use crate::social::model::command::{Action, Command};
+use crate::social::model::inbox::{InboxCheckpoint, InboxState};
+use crate::social::model::personal::PersonalQuery;
+use crate::social::model::query::Query;
+use crate::social::model::record::Value;
+use crate::wire::client::{ClientFrame, Request, RequestBody};
+use gaggle_base::id::{Origin, RequestId, Seq, SessionToken, UserId};
+use gaggle_base::time::{Hlc, Wall};
+
+#[test]
+fn version_13_has_its_golden_bytes() {
+    let id: RequestId = "id".parse().unwrap();
+    let body =
+        RequestBody::Perform { id: id.clone(), command: Command::from(Action::CheckpointInbox(Hlc(5))), ack: None };
+    let request = Request { number: 1, token: SessionToken::default(), key: None, body };
+    let terms = ActTerms { not_after: Some(Wall(400)), is_keyed: true, attempt: Attempt::Resend };
+    let query = |query| RequestBody::Query(Query::Personal(query));
+    let held = [(Origin { host: host(), incarnation: 1 }, Seq(2))].into_iter().collect();
+    let state = InboxState { newest: Hlc(1), needs_checkpoint: true, stable: Hlc(2), cleared: Hlc(3) };
+    let collections = [
+        Collection::PostAttempt,
+        Collection::InboxCheckpoint,
+        Collection::LateNotification,
+        Collection::LateConversation,
+    ];
+    check(
+        "wire-13.txt",
+        vec![
+            sample("ClientFrame.Act", ClientFrame::Act(request, terms)),
+            sample("Query.Inbox", query(PersonalQuery::Inbox(Hlc(5)))),
+            sample("Query.HasRequest", query(PersonalQuery::HasRequest(id.clone()))),
+            sample("Query.DeletedBy", query(PersonalQuery::DeletedBy(id))),
+            sample("Query.IsRevoked", query(PersonalQuery::IsRevoked(UserId([7; 16])))),
+            sample("Value.InboxState", Value::of(&state)),
+            sample("Value.InboxCheckpoint", Value::of(&InboxCheckpoint { upto: Hlc(9), held, stable: Hlc(4) })),
+            sample("Value.Attempt", Value::of(&Attempt::Recovery)),
+            sample("Collections", collections),
+        ],
+    );
+}
