@@ -4,6 +4,7 @@ use axum::extract::Path;
 use axum::http::Uri;
 use serde_json::json;
 
+use crate::common::inbox::Window;
 use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::common::posts::timeline_response;
 use crate::common::writes::toggle;
@@ -33,17 +34,16 @@ pub(super) fn routes() -> Routes {
         .route("/api/v1/conversations/{id}/unread", post(mark_unread))
 }
 
-/// Lists conversations, the most recently active first. Pages are bounded by the ids of the last messages.
+/// Lists conversations, the most recently active first. Pages are bounded by the ids of the last messages, or by
+/// the later position to which a late message has moved its conversation.
 async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
-    let (me, found) = (caller.me()?.user, read_page(&caller, &params.page(PageSize::POSTS)).await?);
+    let page = params.page(PageSize::POSTS).upto(Window::open(&caller.client).await?.newest);
+    let (me, found) = (caller.me()?.user, read_page(&caller, &page).await?);
     let accounts = caller.accounts(names(found.iter().map(|one| &one.last))).await?;
     let entities: Vec<_> = found.iter().filter_map(|one| conversation(one, me, &accounts, &caller.base)).collect();
-    let links = Links::of_timestamps(found.first().map(position), found.last().map(position));
+    let links =
+        Links::of_timestamps(found.first().map(Conversation::position), found.last().map(Conversation::position));
     Ok(with_links(json(&entities)?, &caller, &uri, links))
-}
-
-fn position(conversation: &Conversation) -> Hlc {
-    conversation.last.details.created
 }
 
 /// The conversations in a range, newest first.
@@ -52,8 +52,8 @@ async fn read_page(caller: &Caller, page: &Page) -> ApiResult<Vec<Conversation>>
     loop {
         let batch = caller.client.conversations(before, page.limit).await?;
         let is_last = batch.len() < to_usize(page.limit);
-        before = batch.last().map(position);
-        found.extend(batch.into_iter().filter(|one| page.contains(position(one))));
+        before = batch.last().map(Conversation::position);
+        found.extend(batch.into_iter().filter(|one| page.contains(one.position())));
         // The cluster returns the newest first. A page that is read upwards keeps going, and keeps the oldest.
         found.drain(..found.len().saturating_sub(to_usize(page.limit)));
         if is_last || !page.is_upwards() || before.is_none_or(|before| page.is_past(before)) {
@@ -80,6 +80,7 @@ async fn messages(User(caller): User, Path(id): Path<String>, uri: Uri, Params(p
 }
 
 async fn unread_count(User(caller): User) -> ApiResult {
+    Window::open(&caller.client).await?;
     let (mut count, mut before) = (0, None);
     for _ in 0..COUNTED_PAGES_MAX {
         let batch = caller.client.conversations(before, PageSize::POSTS.max).await?;
@@ -87,7 +88,7 @@ async fn unread_count(User(caller): User) -> ApiResult {
         if batch.len() < to_usize(PageSize::POSTS.max) {
             break;
         }
-        before = batch.last().map(position);
+        before = batch.last().map(Conversation::position);
         caller.gateway.rate_limits.request(caller.principal)?;
     }
     json(&json!({"count": count}))
@@ -96,10 +97,8 @@ async fn unread_count(User(caller): User) -> ApiResult {
 async fn mark_read(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let mut found = find(&caller, &id).await?;
     caller.check_read_scope(&found.last)?;
-    if found.unread {
-        toggle(&caller.client, Operation::read_conversation(found.id, position(&found))).await?;
-        found.unread = false;
-    }
+    toggle(&caller.client, Operation::read_conversation(found.id, found.position())).await?;
+    found.unread = false;
     respond(&caller, &found).await
 }
 
@@ -119,6 +118,6 @@ async fn respond(caller: &Caller, found: &Conversation) -> ApiResult {
 /// Removes a conversation from the caller's list until its next message. No message is deleted.
 async fn remove(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let found = find(&caller, &id).await?;
-    toggle(&caller.client, Operation::remove_conversation(found.id, position(&found))).await?;
+    toggle(&caller.client, Operation::remove_conversation(found.id, found.position())).await?;
     Ok(empty_object())
 }

@@ -128,7 +128,7 @@ async fn update(User(caller): User, request: Request) -> ApiResult {
         }
     }
     for (collection, picture) in pictures {
-        let picture = picture.store(&caller, uploads::new_id()?).await?;
+        let picture = picture.store(&caller, uploads::id_for(&caller)?).await?;
         ops.push(Operation::set(Collection::Upload, picture.files.id.key(), Value::of(&picture)));
         ops.push(Operation::set_own(collection, Value::of(&picture)));
     }

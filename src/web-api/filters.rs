@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use crate::common::expiry::after_seconds;
 use crate::common::posts;
 use gaggle_base::limits;
-use gaggle_client::v2::personal::{FilterAction, FilterContext, FilterRule, FilterSettings, key, new_id};
+use gaggle_client::v2::personal::{FilterAction, FilterContext, FilterRule, FilterSettings, key};
 use gaggle_client::v2::{Collection, Operation, Value};
 use gaggle_web::entities::dates::expiry;
 use gaggle_web::entities::filter::filter;
@@ -64,8 +64,8 @@ struct Filter {
 }
 
 impl Filter {
-    fn new() -> Self {
-        Self { id: new_id(), settings: FilterSettings::default(), rules: Vec::new() }
+    fn new(caller: &Caller) -> Self {
+        Self { id: caller.client.new_number(), settings: FilterSettings::default(), rules: Vec::new() }
     }
 
     async fn all(caller: &Caller) -> ApiResult<Vec<Self>> {
@@ -186,7 +186,7 @@ struct Attributes {
 
 impl Attributes {
     /// The new value of each rule; `None` deletes it.
-    fn changes(&self, filter: &Filter) -> ApiResult<Vec<(u64, Option<FilterRule>)>> {
+    fn changes(&self, caller: &Caller, filter: &Filter) -> ApiResult<Vec<(u64, Option<FilterRule>)>> {
         let lengths = [&self.id, &self.keyword, &self.whole_word, &self.destroy].map(Vec::len);
         let count = lengths.into_iter().max().unwrap_or(0);
         if count > limits::FILTER_RULES_MAX || lengths.iter().any(|length| ![0, count].contains(length)) {
@@ -196,7 +196,10 @@ impl Attributes {
             let flag = |values: &[String]| values.get(at).filter(|text| !text.is_empty()).map(|text| is_true(text));
             let old = self.id.get(at).filter(|id| !id.is_empty());
             let old = old.map(|id| filter.rule(id, Kind::Keyword).ok_or_else(ApiError::not_found)).transpose()?;
-            let (id, text) = (old.as_ref().map_or_else(new_id, |old| old.0), self.keyword.get(at).map(String::as_str));
+            let (id, text) = (
+                old.as_ref().map_or_else(|| caller.client.new_number(), |old| old.0),
+                self.keyword.get(at).map(String::as_str),
+            );
             if flag(&self.destroy) == Some(true) {
                 return Ok((id, None));
             }
@@ -219,7 +222,7 @@ async fn change(caller: &Caller, mut filter: Filter, (changes, extent): (Changes
     filter.settings.title = changes.title.0.unwrap_or(filter.settings.title);
     filter.settings.action = changes.filter_action.unwrap_or(filter.settings.action);
     let attributes = changes.keywords_attributes.0.unwrap_or_default();
-    let rules = attributes.iter().map(|one| one.changes(&filter)).collect::<ApiResult<Vec<_>>>()?.concat();
+    let rules = attributes.iter().map(|one| one.changes(caller, &filter)).collect::<ApiResult<Vec<_>>>()?.concat();
     filter.save(caller, &rules).await?;
     for (id, rule) in rules {
         filter.rules.retain(|old| old.0 != id);
@@ -237,7 +240,7 @@ async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
 }
 
 async fn create(User(caller): User, Params(params): Params<(Changes, Extent)>) -> ApiResult {
-    change(&caller, Filter::new(), params).await
+    change(&caller, Filter::new(&caller), params).await
 }
 
 async fn update(User(caller): User, Path(id): Path<String>, Params(params): Params<(Changes, Extent)>) -> ApiResult {
@@ -275,7 +278,8 @@ struct Keyword {
 
 async fn add_keyword(User(caller): User, Path(id): Path<String>, Params(new): Params<Keyword>) -> ApiResult {
     let filter = Filter::find(&caller, &id).await?;
-    store_rule(&caller, &filter, (new_id(), keyword(None, new.keyword.as_deref(), new.whole_word)?)).await
+    store_rule(&caller, &filter, (caller.client.new_number(), keyword(None, new.keyword.as_deref(), new.whole_word)?))
+        .await
 }
 
 async fn update_keyword(User(caller): User, Path(id): Path<String>, Params(new): Params<Keyword>) -> ApiResult {
@@ -292,7 +296,8 @@ async fn add_status(User(caller): User, Path(id): Path<String>, Params(status): 
     let filter = Filter::find(&caller, &id).await?;
     let post = posts::find(&caller.client, &status.status_id).await?;
     let rule = FilterRule::Post(post.post_id(), post.details.created);
-    let id = filter.rules.iter().find(|known| known.1 == rule).map_or_else(new_id, |known| known.0);
+    let id =
+        filter.rules.iter().find(|known| known.1 == rule).map_or_else(|| caller.client.new_number(), |known| known.0);
     store_rule(&caller, &filter, (id, rule)).await
 }
 
@@ -317,7 +322,7 @@ async fn change_v1(caller: &Caller, mut filter: Filter, old: Option<Rule>, param
     } else if filter.settings != before {
         return Err(ApiError::unprocessable("This filter has several keywords. Change it with version 2 of the API"));
     }
-    let rule = (old.map_or_else(new_id, |old| old.0), rule);
+    let rule = (old.map_or_else(|| caller.client.new_number(), |old| old.0), rule);
     filter.save(caller, &[(rule.0, Some(rule.1.clone()))]).await?;
     json(&filter.entity_v1(&rule))
 }
@@ -333,7 +338,7 @@ async fn read_v1(User(caller): User, Path(id): Path<String>) -> ApiResult {
 }
 
 async fn create_v1(User(caller): User, Params(params): Params<(Phrase, Extent)>) -> ApiResult {
-    change_v1(&caller, Filter::new(), None, params).await
+    change_v1(&caller, Filter::new(&caller), None, params).await
 }
 
 async fn update_v1(User(caller): User, Path(id): Path<String>, Params(params): Params<(Phrase, Extent)>) -> ApiResult {

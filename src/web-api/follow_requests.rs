@@ -28,7 +28,8 @@ async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>) ->
 async fn decide(User(caller): User, Path(id): Path<String>, decision: fn(String) -> Operation) -> ApiResult {
     let name = user_ref(&id)?;
     // Otherwise rejecting from a stale list would remove a follower who has been accepted since.
-    if relationship_with(&caller, &name).await?.incoming != FollowState::Requested {
+    let is_pending = relationship_with(&caller, &name).await?.incoming == FollowState::Requested;
+    if !is_pending && !caller.client.is_retry().await? {
         return Err(ApiError::not_found());
     }
     toggle(&caller.client, decision(name.clone())).await?;

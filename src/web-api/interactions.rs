@@ -51,7 +51,13 @@ async fn mute_thread(User(caller): User, Path(id): Path<String>, value: Value) -
     let set = |id| Operation::set_post(Collection::MutedThread, id, value.clone());
     if value == Value::Off {
         let muted = caller.client.own_records(Collection::MutedThread).await?;
-        chain.retain(|id| muted.iter().any(|(key, ..)| matches!(key, RecordKey::Post(known) if known == id)));
+        // Another host may hold a mute of the topmost post.
+        let top = chain.last().cloned();
+        chain.retain(|id| {
+            Some(id) == top.as_ref()
+                || muted.iter().any(|(key, ..)| matches!(key, RecordKey::Post(known) if known == id))
+        });
+        chain.reverse();
         caller.client.write_in_batches(chain.into_iter().map(set).collect()).await?;
         return updated(&caller, &post).await;
     }
@@ -86,21 +92,23 @@ async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Param
     if params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility()) {
         return Err(ApiError::unsupported("boosts with a smaller audience than their post"));
     }
-    let mut ops = Vec::new();
-    // The visibility comes first, so that no host shows an unlisted boost as public.
-    if !post.details.marks.contains(&Collection::Boost) && !post.visibility().is_restricted() {
-        ops.push(boost_visibility(&post, params.visibility)?);
+    let on = Operation::set_post(Collection::Boost, post.post_id(), Value::On);
+    // The visibility comes first, so that no host shows an unlisted boost as public. A repeat keeps that of the first boost.
+    let is_repeat = post.details.marks.contains(&Collection::Boost);
+    let mut ops = vec![on];
+    if !post.visibility().is_restricted() {
+        // A repeat has the same steps as a first boost, so that a retry finds both of them.
+        ops.insert(
+            0,
+            if is_repeat {
+                kept_visibility(&caller, &post).await?
+            } else {
+                boost_visibility(&post, params.visibility)?
+            },
+        );
     }
-    let is_alone = ops.is_empty();
-    ops.push(Operation::set_post(Collection::Boost, post.post_id(), Value::On));
-    let (written, outcome) = caller.client.perform_as(caller.client.new_request_id(), Action::Write(ops), None).await?;
-    let timestamp = match written {
-        Some(written) if is_alone || outcome.unchanged.is_some() => Some(written.accepted.hlc),
-        // The acknowledgement has the timestamp of the visibility.
-        Some(_) => boosted_at(&caller, &post).await,
-        None => None,
-    };
-    let boost = match timestamp {
+    caller.client.write_all(ops).await?;
+    let boost = match boosted_at(&caller, &post).await.filter(|_| !is_repeat) {
         Some(timestamp) => at(&caller.client, timestamp).await,
         None => earlier_boost(&caller, &post).await,
     };
@@ -119,6 +127,11 @@ fn boost_visibility(post: &PostView, wanted: Option<Visibility>) -> ApiResult<Op
         None => Value::Off,
     };
     Ok(Operation::set_post(Collection::BoostVisibility, post.post_id(), value))
+}
+
+/// The write that leaves the visibility of the user's boost as it is.
+async fn kept_visibility(caller: &Caller, post: &PostView) -> ApiResult<Operation> {
+    boost_visibility(post, earlier_boost(caller, post).await?.and_then(|boost| boost.details.boost_visibility))
 }
 
 /// The timestamp of the user's boost of a post, if the cluster can look it up.

@@ -27,7 +27,7 @@ use gaggle_web::server::caller::Caller;
 use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
 use gaggle_web::server::state::Routes;
-use gaggle_web::token::typed_code;
+use gaggle_web::token::code_of;
 
 const NOTE_CHARS_MAX: usize = 100;
 const RESET_LINK_LIFETIME: Duration = Duration::from_hours(7 * 24);
@@ -102,7 +102,7 @@ async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams
         mail::enqueue_invite(&staff, mail::read_address(address)?, days).await?;
         return Ok(empty_object());
     }
-    let (code, until) = (typed_code()?, operator.time_in(Duration::from_hours(24 * days)));
+    let (code, until) = (code_of(caller.random()?)?, operator.time_in(Duration::from_hours(24 * days)));
     let event = Event::new("create_invite").detail(format!("uses: {max_uses}, days: {days}"));
     let terms = Operation::invite_terms(&code, &InviteTerms { max_uses, note });
     staff.act_all(vec![event], vec![terms, Operation::invite(&code, until).map_err(ApiError::internal)?]).await?;
@@ -187,7 +187,7 @@ async fn reset_link(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
     // A stolen account is suspended first.
     let AccountView { profile, .. } = operator.admin_query(AdminQuery::Account(users::user_ref(&id)?)).await?;
     staff.check_outranks(&profile)?;
-    let (code, until) = (typed_code()?, operator.time_in(RESET_LINK_LIFETIME));
+    let (code, until) = (code_of(caller.random()?)?, operator.time_in(RESET_LINK_LIFETIME));
     let lockout = Operation::lockout(profile.user).map_err(ApiError::internal)?;
     let invite = Operation::invite_back(profile.user, &code, until).map_err(ApiError::internal)?;
     staff.act_all(vec![Event::new("create_reset_link").account(profile.user)], vec![lockout, invite]).await?;

@@ -24,6 +24,7 @@ mod email;
 mod featured;
 mod filters;
 mod follow_requests;
+mod home;
 mod instance;
 mod interactions;
 mod invites;
@@ -80,6 +81,7 @@ fn resources() -> Routes {
         .merge(featured::routes())
         .merge(filters::routes())
         .merge(follow_requests::routes())
+        .merge(home::routes())
         .merge(instance::routes())
         .merge(interactions::routes())
         .merge(invites::routes())

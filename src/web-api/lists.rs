@@ -113,7 +113,8 @@ async fn members(
     }
     found.truncate(limit);
     let id = |profile: &Profile| ids::of_user(profile.user);
-    let links = Links { newest: found.first().map(id), oldest: found.last().filter(|_| has_more).map(id) };
+    let links =
+        Links { newest: found.first().map(id), oldest: found.last().filter(|_| has_more).map(id), arrived: None };
     Ok(with_links(accounts_response(&caller, &found).await?, &caller, &uri, links))
 }
 

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::common::inbox::{self, stored_timestamp};
+use crate::common::inbox::{self, Window, stored_timestamp};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::Client;
 use gaggle_client::v2::{Action, Collection, QueryResponse};
@@ -66,6 +66,8 @@ async fn save(User(caller): User, Params(params): Params<SaveParams>) -> ApiResu
         |position: Position| position.last_read_id.map(|id| ids::timestamp(&id).ok_or_else(invalid)).transpose();
     let (home, mut notifications) = (parse(params.home)?, parse(params.notifications)?);
     if let Some(read) = &mut notifications {
+        // An app that has the id from a stream has stored no checkpoint.
+        Window::open(&caller.client).await?;
         // Some apps count unread notifications up to the one with exactly this id.
         *read = inbox::find(&caller, *read).await?.map_or(*read, |one| one.timestamp.hlc);
     }

@@ -54,12 +54,17 @@ impl NewUpload {
         let names = [("file", Purpose::Attachment), ("thumbnail", Purpose::Thumbnail)];
         let (details, [file, thumbnail]) = form::read::<Details, 2>(caller, request, names).await?;
         let file = file.ok_or_else(|| ApiError::invalid("file is missing. Send it as multipart/form-data"))?;
-        let mut draft = Attachment::new(MediaFiles::from_parts(uploads::new_id()?, None, None));
+        let mut draft = Attachment::new(MediaFiles::from_parts(uploads::id_for(caller)?, None, None));
         details.apply(&mut draft)?;
         if file.is_picture() && thumbnail.is_some() {
             return Err(no_thumbnail());
         }
         Ok(Self { draft, file, thumbnail })
+    }
+
+    /// What an earlier attempt with the same `Idempotency-Key` has stored.
+    async fn earlier(&self, caller: &Caller) -> ApiResult<Option<Attachment>> {
+        Ok(if caller.client.is_retry().await? { caller.client.upload(self.draft.files.id).await? } else { None })
     }
 
     /// Processes and stores the files.
@@ -100,13 +105,19 @@ async fn finish(caller: &Caller, upload: &Attachment) -> ApiResult {
 }
 
 async fn create(User(caller): User, request: Request) -> ApiResult {
-    let upload = NewUpload::read(&caller, request).await?.store(caller.clone()).await?;
-    finish(&caller, &upload).await
+    let new = NewUpload::read(&caller, request).await?;
+    match new.earlier(&caller).await? {
+        Some(upload) if upload.files.original.is_some() => respond(&caller, StatusCode::OK, &upload),
+        Some(_) | None => finish(&caller, &new.store(caller.clone()).await?).await,
+    }
 }
 
 /// Responds to a video or audio file with 202. The app then polls [`read`].
 async fn create_in_background(User(caller): User, request: Request) -> ApiResult {
     let new = NewUpload::read(&caller, request).await?;
+    if let Some(upload) = new.earlier(&caller).await? {
+        return respond(&caller, if new.file.is_picture() { StatusCode::OK } else { StatusCode::ACCEPTED }, &upload);
+    }
     if new.file.is_picture() {
         return finish(&caller, &new.store(caller.clone()).await?).await;
     }

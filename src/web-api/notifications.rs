@@ -4,11 +4,12 @@ use axum::extract::Path;
 use axum::http::Uri;
 use serde_json::{Value, json};
 
-use crate::common::inbox::{self, Filter};
+use crate::common::inbox::{self, Filter, Window};
 use crate::common::paging::{PageParams, with_links};
 use crate::common::writes::set_text;
+use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
-use gaggle_client::v2::Collection;
+use gaggle_client::v2::{Collection, first_of};
 use gaggle_web::entities::notification::{names, notification, ungrouped_key};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -53,7 +54,8 @@ async fn dismiss(User(caller): User, Path(id): Path<String>) -> ApiResult {
 
 /// Hides all current notifications.
 async fn clear(User(caller): User) -> ApiResult {
-    if let Some(newest) = caller.client.notifications(ReadOnes::Included, None).await?.0.first() {
+    let before = first_of(Hlc(Window::open(&caller.client).await?.newest.0.saturating_add(1)));
+    if let Some(newest) = caller.client.notifications(ReadOnes::Included, before).await?.0.first() {
         set_text(&caller.client, Collection::NotificationsCleared, &ids::of_timestamp(newest.timestamp.hlc)).await?;
     }
     Ok(empty_object())

@@ -16,8 +16,8 @@ use gaggle_base::id::{PostText, RequestId};
 use gaggle_base::{convert, limits};
 use gaggle_client::text::{compose, shorten_local_mentions};
 use gaggle_client::v2::{
-    Action, Change, Client, Collection, Draft, NewPost, Operation, PostRef, PostView, Revision, Timeline, Value,
-    Visibility, if_upgraded,
+    Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
+    Value, Visibility, if_upgraded,
 };
 use gaggle_client::{PageOf, PostId, Presentation};
 use gaggle_web::entities::account::{Preferences, default_visibility};
@@ -65,9 +65,8 @@ async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiRes
 /// The plain text of a post, for editing.
 async fn source(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
-    json(
-        &json!({"id": ids::of_timestamp(post.timestamp.hlc), "text": post.text, "spoiler_text": post.warning().unwrap_or_default()}),
-    )
+    let id = if post.details.boosted_by.is_some() { post.timestamp.hlc } else { post.details.created };
+    json(&json!({"id": ids::of_timestamp(id), "text": post.text, "spoiler_text": post.warning().unwrap_or_default()}))
 }
 
 /// Every version of a post, oldest first.
@@ -136,11 +135,12 @@ impl StatusParams {
     }
 }
 
-/// The request's id. A retry with the same `Idempotency-Key` takes effect once.
+/// The id of a new post. Unlike that of other writes, it derives from the `Idempotency-Key` alone: a second post with that key
+/// is rejected.
 fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
     let key =
         headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| blake3::hash(key.as_bytes()).to_hex());
-    let id = key.and_then(|key| format!("app-{}", &key[..32]).parse().ok());
+    let id = key.and_then(|key| format!("{KEYED_PREFIX}{}", &key[..32]).parse().ok());
     id.unwrap_or_else(|| client.new_request_id())
 }
 
@@ -239,7 +239,10 @@ async fn destroy(User(caller): User, Path(id): Path<String>, Params(params): Par
     let me = caller.me()?;
     let mut post = match find(&caller.client, &id).await {
         Ok(post) => post,
-        Err(error) => removed(&caller.client, &id).await?.ok_or(error)?,
+        Err(error) => match caller.client.deleted_by_earlier_attempt().await? {
+            Some(post) => post,
+            None => removed(&caller.client, &id).await?.ok_or(error)?,
+        },
     };
     caller.check_read_scope(&post)?;
     let accounts = caller.accounts(status::names([&post])).await?;
@@ -262,7 +265,7 @@ async fn destroy(User(caller): User, Path(id): Path<String>, Params(params): Par
 /// Deletes a post. The attachments that are kept get their new ids, because the app's editor loads their URLs.
 async fn delete_post(caller: &Caller, post: &mut PostView, params: &DeleteParams) -> ApiResult<()> {
     if params.delete_media != Some(true) && !post.attachments().is_empty() {
-        let written = caller.client.write_all(vec![Operation::redraft(post.post_id(), uploads::new_id()?)]).await;
+        let written = caller.client.write_all(vec![Operation::redraft(post.post_id(), uploads::id_for(caller)?)]).await;
         // A cluster before version 9 cannot keep them. That is an error only if the app asked for it.
         let written = if params.delete_media.is_none() { if_upgraded(written)? } else { Some(written?) };
         if written.is_some() {

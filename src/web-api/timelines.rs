@@ -1,4 +1,4 @@
-//! Timelines: home, public, hashtags, bookmarks and favourites.
+//! Timelines other than home: public, hashtags, bookmarks and favourites.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,6 @@ const MORE_TAGS_MAX: usize = 4;
 pub(super) fn routes() -> Routes {
     let of_user = |list: Timeline| get(move |user, uri, page| personal(user, uri, page, list));
     Routes::new()
-        .route("/api/v1/timelines/home", of_user(Timeline::HomeWithHistory))
         .route("/api/v1/timelines/public", get(public))
         .route("/api/v1/timelines/tag/{tag}", get(hashtag))
         .route("/api/v1/bookmarks", of_user(Timeline::Marked(Collection::Bookmark)))

@@ -113,6 +113,11 @@ impl ApiError {
         self.code
     }
 
+    /// The request cannot be served now, and should be sent again.
+    pub(crate) fn unavailable(message: impl Into<String>) -> Self {
+        Self { retry_after: Some(1), ..Self::new(StatusCode::SERVICE_UNAVAILABLE, message) }
+    }
+
     /// A rate limit was exceeded.
     pub(crate) fn rate_limited(seconds: u64) -> Self {
         let message = format!("Too many requests. Try again in {seconds} s");
@@ -172,8 +177,7 @@ impl From<ClientError> for ApiError {
         }
         let ClientError::Refused(error) = error else {
             tracing::warn!(%error, "gateway request to the cluster failed");
-            let message = format!("The cluster is unreachable: {error}");
-            return Self { retry_after: Some(1), ..Self::new(StatusCode::SERVICE_UNAVAILABLE, message) };
+            return Self::unavailable(format!("The cluster is unreachable: {error}"));
         };
         #[expect(clippy::wildcard_enum_match_arm, reason = "every other code is about a value in the request")]
         let status = match error.code {

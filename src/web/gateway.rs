@@ -160,6 +160,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let host = options.topology.process(options.id).map(|process| process.host);
     let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(host), Handle::<SocketAddr>::new());
     tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
+    tasks.spawn(gateway.outages.clone().watch(options.topology.hosts.len()));
     tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));
     tasks.spawn(gateway.samples.clone().collect(gateway.client(), gateway.files.events().samples_file(options.id)));
     tasks.spawn(federation::upkeep::run(Arc::clone(&gateway), options.id));
@@ -181,11 +182,15 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let connections = || handle.connection_count() + gateway.rate_limits.open_sockets();
     let (web, tls) = (&options.topology.web, certificate.clone().map(CurrentCertificate::config));
     let server = async {
+        let outages = Some(&gateway.outages);
         match tls {
             Some(tls) => {
-                limited(axum_server::from_tcp_rustls(listener, tls)?, web).handle(handle.clone()).serve(service).await
+                limited(axum_server::from_tcp_rustls(listener, tls)?, web, outages)
+                    .handle(handle.clone())
+                    .serve(service)
+                    .await
             }
-            None => limited(axum_server::from_tcp(listener)?, web).handle(handle.clone()).serve(service).await,
+            None => limited(axum_server::from_tcp(listener)?, web, outages).handle(handle.clone()).serve(service).await,
         }
     };
     tokio::select! {

@@ -112,7 +112,12 @@ pub fn secret() -> ApiResult<String> {
 
 /// 80 random bits in the form of an invite or a login code.
 pub fn typed_code() -> ApiResult<String> {
-    Ok(read_code(&BASE32_NOPAD.encode(&random_bytes::<10>().map_err(ApiError::internal)?))?.into())
+    code_of(random_bytes().map_err(ApiError::internal)?)
+}
+
+/// [`typed_code`] from these random bytes.
+pub fn code_of(random: [u8; 32]) -> ApiResult<String> {
+    Ok(read_code(&BASE32_NOPAD.encode(&random[..10]))?.into())
 }
 
 #[cfg(test)]

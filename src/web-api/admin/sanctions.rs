@@ -17,7 +17,6 @@ use gaggle_web::response::empty_object;
 use gaggle_web::server::routing::{delete, post};
 use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
 use gaggle_web::server::state::Routes;
-use gaggle_web::token::secret;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -62,14 +61,17 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     let (action, ops) = match params.r#type {
         Action::None if params.warn == Some(true) => {
             check_version(&staff).await?;
-            ("warn_account", vec![warning(&profile, Sanction::None, reason)?])
+            ("warn_account", vec![warning(&staff, &profile, Sanction::None, reason)?])
         }
         Action::None => ("review_account", Vec::new()),
         Action::Silence => {
             check_possible(&staff, &profile).await?;
             // An account that is silenced already still gets the message.
             let silence = profile.silenced.is_none().then(|| set(Collection::Silence, &profile, Value::On));
-            ("silence_account", silence.into_iter().chain([warning(&profile, Sanction::Silence, reason)?]).collect())
+            (
+                "silence_account",
+                silence.into_iter().chain([warning(&staff, &profile, Sanction::Silence, reason)?]).collect(),
+            )
         }
         Action::Suspend => {
             staff.check_outranks(&profile)?;
@@ -151,8 +153,8 @@ fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {
 }
 
 /// The write that sends a warning. Earlier releases accept a text of any length, so a longer one than a post is cut.
-fn warning(profile: &Profile, sanction: Sanction, text: &str) -> ApiResult<Operation> {
+fn warning(staff: &Staff, profile: &Profile, sanction: Sanction, text: &str) -> ApiResult<Operation> {
     let warning =
         Warning { account: profile.user, sanction, text: text.chars().take(limits::POST_CHARS_MAX).collect() };
-    Ok(Operation::set(Collection::Warning, RecordKey::Id(key_of(secret()?)), Value::of(&warning)))
+    Ok(Operation::set(Collection::Warning, RecordKey::Id(key_of(staff.caller.random()?)), Value::of(&warning)))
 }

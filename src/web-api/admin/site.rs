@@ -132,7 +132,7 @@ async fn picture(staff: &Staff, request: Request, purpose: Purpose) -> ApiResult
     let caller = &staff.caller;
     let (_, [file]) = form::read::<BTreeMap<String, Verbatim>, 1>(caller, request, [("file", purpose)]).await?;
     let file = file.ok_or_else(|| ApiError::unprocessable("file is missing"))?;
-    let stored = file.process(caller).await?.store(caller, uploads::new_id()?).await?;
+    let stored = file.process(caller).await?.store(caller, uploads::id_for(caller)?).await?;
     Ok(Value::of(&Attachment::new(stored.files)))
 }
 

@@ -48,6 +48,26 @@ impl Filter {
     }
 }
 
+/// The positions in an inbox that an app may be shown now. Opening it moves late items to the top.
+pub(crate) struct Window {
+    /// Notifications up to here are cleared.
+    cleared: Hlc,
+    /// An item that arrives later at or below this position will be moved. Above it, nothing guarantees that.
+    pub(crate) newest: Hlc,
+}
+
+impl Window {
+    pub(crate) async fn open(client: &Client) -> ApiResult<Self> {
+        Ok(match client.open_inbox().await? {
+            Some(state) => Self { cleared: state.cleared, newest: state.newest },
+            None => Self {
+                cleared: stored_timestamp(client, Collection::NotificationsCleared).await?,
+                newest: Hlc(u64::MAX),
+            },
+        })
+    }
+}
+
 /// The requested page, newest first. The limit counts groups, as `group` defines them.
 pub(crate) async fn page(
     caller: &Caller,
@@ -62,12 +82,8 @@ pub(crate) async fn page(
         return Ok((Vec::new(), Links::default()));
     }
     let is_wanted = |one: &Notification| is_kind(type_name(one.kind)) && of.as_ref().is_none_or(|of| *of == one.by);
-    let page = params.page(PageSize::NOTIFICATIONS);
-    let at = |one: &Notification| one.timestamp.hlc;
+    let (page, at) = (params.page(PageSize::NOTIFICATIONS), |one: &Notification| one.timestamp.hlc);
     let (mut found, mut stopped_at) = collect(caller, &page, is_wanted, group).await?;
-    if let Some(page) = page.wait_for_late_items(&caller.client, found.first().map(at)).await {
-        (found, stopped_at) = collect(caller, &page, is_wanted, group).await?;
-    }
     if filter.include_filtered == Some(true) {
         let is_in = |one: &Notification| page.contains(at(one)) && Some(at(one)) > stopped_at && is_wanted(one);
         found.extend(filtered(caller).await?.into_iter().filter(is_in));
@@ -91,8 +107,8 @@ pub(crate) async fn collect(
     is_wanted: impl Fn(&Notification) -> bool,
     group: impl Fn(&Notification) -> String,
 ) -> ApiResult<(Vec<Notification>, Option<Hlc>)> {
-    let (limit, cleared) =
-        (to_usize(page.limit), stored_timestamp(&caller.client, Collection::NotificationsCleared).await?);
+    let Window { cleared, newest } = Window::open(&caller.client).await?;
+    let (limit, page) = (to_usize(page.limit), &page.upto(newest));
     let (mut found, mut before) = (Vec::new(), page.before());
     for queries in 1.. {
         if queries > 1 {
@@ -162,7 +178,7 @@ pub(crate) async fn unread_count(
     group: impl Fn(&Notification) -> String,
 ) -> ApiResult<usize> {
     let (limit, of) = (to_usize(params.limit(PageSize::UNREAD)), filter.account(caller).await?);
-    let cleared = stored_timestamp(&caller.client, Collection::NotificationsCleared).await?;
+    let Window { cleared, .. } = Window::open(&caller.client).await?;
     let is_wanted = |one: &&Notification| {
         one.timestamp.hlc > cleared && filter.wants(type_name(one.kind)) && of.as_ref().is_none_or(|of| *of == one.by)
     };

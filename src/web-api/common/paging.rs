@@ -94,7 +94,7 @@ pub(crate) struct Page {
     max: Option<Hlc>,
     since: Option<Hlc>,
     min: Option<Hlc>,
-    /// An inclusive upper bound, set by [`Page::wait_for_late_items`].
+    /// An inclusive upper bound, set by [`Page::upto`].
     until: Option<Hlc>,
     /// As in [`TimeRange`].
     before_account: Option<UserId>,
@@ -166,17 +166,27 @@ impl Page {
             && self.until.is_none_or(|until| timestamp <= until)
     }
 
-    /// An app that pages with `min_id` continues from the newest item that it got, so it would never see an older one that
-    /// arrives late. If `newest` is that recent, waits for such items, and returns the page to read again.
+    /// The same page without the items after a timestamp.
+    pub(crate) fn upto(&self, last: Hlc) -> Self {
+        Self { until: Some(last), ..*self }
+    }
+
+    /// Whether an app polls with it, and will continue from the newest item that it gets.
+    fn is_poll(&self) -> bool {
+        self.is_upwards() || (self.since.is_some() && self.max.is_none())
+    }
+
+    /// An app that polls would never see an older item that arrives late. If `newest` is that recent, waits for such items,
+    /// and returns the page to read again.
     pub(crate) async fn wait_for_late_items(&self, client: &Client, newest: Option<Hlc>) -> Option<Self> {
-        let newest = newest.filter(|_| self.is_upwards())?;
+        let newest = newest.filter(|_| self.is_poll())?;
         self.wait_at_age(newest, client.cluster_time().0.saturating_sub(client.recent_date(newest).await.0)).await
     }
 
     async fn wait_at_age(&self, newest: Hlc, age_us: u64) -> Option<Self> {
-        let wait = micros(LATE).checked_sub(age_us).filter(|_| self.is_upwards())?;
+        let wait = micros(LATE).checked_sub(age_us).filter(|_| self.is_poll())?;
         tokio::time::sleep(Duration::from_micros(wait)).await;
-        Some(Self { until: Some(newest), ..*self })
+        Some(self.upto(newest))
     }
 
     /// Whether this timestamp, and every older one, is before the range.
@@ -190,12 +200,14 @@ impl Page {
 pub(crate) struct Links {
     pub(crate) newest: Option<String>,
     pub(crate) oldest: Option<String>,
+    /// A further parameter of `prev`, with which the [home timeline](crate::home) finds late posts.
+    pub(crate) arrived: Option<String>,
 }
 
 impl Links {
     /// The links of a page that is ordered by time.
     pub(crate) fn of_timestamps(newest: Option<Hlc>, oldest: Option<Hlc>) -> Self {
-        Self { newest: newest.map(ids::of_timestamp), oldest: oldest.map(ids::of_timestamp) }
+        Self { newest: newest.map(ids::of_timestamp), oldest: oldest.map(ids::of_timestamp), arrived: None }
     }
 }
 
@@ -204,13 +216,16 @@ pub(crate) fn with_links(
     mut response: Response,
     caller: &Caller,
     uri: &Uri,
-    Links { newest, oldest }: Links,
+    Links { newest, oldest, arrived }: Links,
 ) -> Response {
     let link = |name: &str, id: &str, rel: &str| {
         let query = uri.query().unwrap_or_default().as_bytes();
         let kept = form_urlencoded::parse(query)
-            .filter(|(name, _)| !["max_id", "since_id", "min_id", "access_token"].contains(&name.as_ref()));
-        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(kept).append_pair(name, id).finish();
+            .filter(|(name, _)| !["max_id", "since_id", "min_id", "arrived", "access_token"].contains(&name.as_ref()));
+        let arrived = arrived.iter().filter(|_| rel == "prev").map(|position| ("arrived", position));
+        // The id comes last, for apps that take it from the end of the URL.
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        let query = query.extend_pairs(kept).extend_pairs(arrived).append_pair(name, id).finish();
         format!("<{}{}?{query}>; rel=\"{rel}\"", caller.base, uri.path())
     };
     let links = [oldest.map(|id| link("max_id", &id, "next")), newest.map(|id| link("min_id", &id, "prev"))];

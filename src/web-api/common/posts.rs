@@ -92,10 +92,8 @@ pub(crate) async fn timeline_response(
     lists: &[Timeline],
     is_wanted: impl Fn(&PostView) -> bool,
 ) -> ApiResult {
-    let Scan { posts, ends } =
-        scan(caller, &params.dated_page(&caller.client, PageSize::POSTS).await?, lists, is_wanted).await?;
-    let (newest, oldest) = ends.unzip();
-    Ok(with_links(statuses_response(caller, &posts).await?, caller, uri, Links::of_timestamps(newest, oldest)))
+    let found = scan(caller, &params.dated_page(&caller.client, PageSize::POSTS).await?, lists, is_wanted).await?;
+    Ok(with_links(statuses_response(caller, &found.posts).await?, caller, uri, found.links()))
 }
 
 /// One page of posts.
@@ -104,6 +102,13 @@ pub(crate) struct Scan {
     pub(crate) posts: Vec<PostView>,
     /// The newest and the oldest timestamp examined, from which the neighbouring pages continue.
     ends: Option<(Hlc, Hlc)>,
+}
+
+impl Scan {
+    pub(crate) fn links(&self) -> Links {
+        let (newest, oldest) = self.ends.unzip();
+        Links::of_timestamps(newest, oldest)
+    }
 }
 
 /// Reads one page of these lists merged, keeping the wanted posts.
@@ -127,6 +132,7 @@ async fn scan_once(
     is_wanted: &impl Fn(&PostView) -> bool,
 ) -> ApiResult<Scan> {
     let (limit, mut found, mut ends) = (to_usize(page.limit), Vec::new(), None);
+    let is_marked_list = matches!(lists, [Timeline::Marked(_)]);
     let mut part = page.after().map_or(PageOf::Newest { before: page.before() }, PageOf::After);
     for count in 0.. {
         if count > 0 {
@@ -147,7 +153,9 @@ async fn scan_once(
             ends = Some(
                 ends.map_or((timestamp, timestamp), |(newest, oldest)| (timestamp.max(newest), timestamp.min(oldest))),
             );
-            let is_kept = is_wanted(post);
+            // A post that two hosts accepted may be listed below its own id.
+            let is_kept = is_wanted(post)
+                && (post.details.boosted_by.is_some() || Some(post.details.created) != page.before() || is_marked_list);
             is_whole &= is_kept;
             missing -= usize::from(is_kept);
             is_kept

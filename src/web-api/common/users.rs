@@ -149,6 +149,7 @@ async fn by_account_id(caller: &Caller, uri: &Uri, params: &PageParams, accounts
     let id = |profile: &Profile| ids::of_user(profile.user);
     // The `prev` link is always empty, but some libraries fail on a page without links.
     let links = Links {
+        arrived: None,
         newest: found.first().map(id),
         oldest: found.last().filter(|_| found.len() >= to_usize(limit)).map(id),
     };

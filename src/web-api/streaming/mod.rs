@@ -4,6 +4,7 @@
 //! that resumes from it misses nothing, at any gateway. Browsers send it as `Last-Event-ID`, other clients as `since`.
 
 mod announcements;
+mod cursor;
 mod socket;
 mod sse;
 mod subscription;

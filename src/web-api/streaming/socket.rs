@@ -16,7 +16,6 @@ use tokio::time::{Instant, timeout};
 
 use crate::streaming::announcements::Watcher;
 use crate::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
-use gaggle_base::convert;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::caller::Caller;
 
@@ -170,7 +169,7 @@ async fn deliver(caller: Caller, subscription: Subscription, events: mpsc::Sende
     };
     let mut announcements = Watcher::new(&caller, &subscription.stream).await;
     if subscription.since.as_deref() == Some("") {
-        let cursor = convert::to_text(feed.cursor());
+        let cursor = feed.cursor();
         let event = json!({"stream": subscription.names(), "event": "open", "payload": "", "cursor": cursor});
         let _ = events.send(event.to_string()).await;
     }

@@ -11,7 +11,6 @@ use tokio::sync::mpsc;
 
 use crate::streaming::announcements::Watcher;
 use crate::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
-use gaggle_base::convert;
 use gaggle_web::error::ApiResult;
 use gaggle_web::server::caller::Caller;
 use gaggle_web::server::restart::EndlessResponse;
@@ -35,7 +34,7 @@ pub(super) async fn events(
     // Many apps expect exactly two lines per event, so only clients that ask for the standard format get the `id` line.
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let has_ids = subscription.since.is_some() || accepted.contains("text/event-stream");
-    let begin = convert::to_text(feed.cursor());
+    let begin = feed.cursor();
     let (sender, mut events) = mpsc::channel(EVENTS_WAITING_MAX);
     // This runs in its own task, because the body is not polled while its reader is slow.
     caller.gateway.tasks.clone().spawn(async move {

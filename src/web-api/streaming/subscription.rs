@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::cursor::Delivered;
 use crate::common::posts::{is_reply, is_unlisted, passes_media_filter};
 use gaggle_base::build;
-use gaggle_base::convert;
 use gaggle_base::id::Hashtag;
 use gaggle_client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
 use gaggle_web::entities::conversation::conversation;
@@ -37,6 +37,19 @@ pub(super) struct Event {
     pub(super) payload: String,
     /// The cursor from which the stream resumes after this event.
     pub(super) cursor: String,
+}
+
+/// An open stream.
+pub(super) struct Feed {
+    stream: Stream,
+    delivered: Delivered,
+}
+
+impl Feed {
+    /// The cursor from which it continues.
+    pub(super) fn cursor(&self) -> String {
+        self.delivered.cursor(self.stream.cursor())
+    }
 }
 
 impl Subscription {
@@ -79,7 +92,7 @@ impl Subscription {
     }
 
     /// Opens the feed, at the requested cursor or at the present.
-    pub(super) async fn open(&self, caller: &Caller) -> ApiResult<Stream> {
+    pub(super) async fn open(&self, caller: &Caller) -> ApiResult<Feed> {
         let list = self.list(caller)?;
         if matches!(list, StreamKind::Home | StreamKind::Notifications | StreamKind::Direct) {
             caller.me()?;
@@ -88,11 +101,11 @@ impl Subscription {
             caller.me()?;
             crate::lists::find(caller, &id.to_string()).await?;
         }
-        let since = match self.since.as_deref().filter(|since| !since.is_empty()) {
+        let (since, delivered) = match self.since.as_deref().filter(|since| !since.is_empty()) {
             Some(since) => {
                 caller.gateway.rate_limits.catch_up(caller.principal).await;
                 // Falling back to the present would hide a gap.
-                convert::from_text(since).ok_or_else(|| ApiError::unprocessable("since is not a valid cursor"))?
+                Delivered::parse(since).ok_or_else(|| ApiError::unprocessable("since is not a valid cursor"))?
             }
             None => {
                 let (permit, owner) = (caller.gateway.rate_limits.in_flight(caller.principal)?, caller.clone());
@@ -101,23 +114,26 @@ impl Subscription {
                     let _counted = (permit, owner.gateway.rate_limits.read_permit(owner.principal).await);
                     owner.client.now().await
                 });
-                query.await.map_err(ApiError::internal)??
+                (query.await.map_err(ApiError::internal)??, Delivered::default())
             }
         };
-        Ok(caller.client.subscribe(list, since).await)
+        Ok(Feed { stream: caller.client.subscribe(list, since).await, delivered })
     }
 }
 
 /// The next event of a feed, or `None` when it has ended.
-pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mut Stream) -> Option<Event> {
+pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mut Feed) -> Option<Event> {
     loop {
-        let item = match feed.next().await? {
+        let item = match feed.stream.next().await? {
             Ok(item) => item,
             Err(error) => {
                 tracing::debug!(%error, "stream ended");
                 return None;
             }
         };
+        if !feed.delivered.pass(&item) {
+            continue;
+        }
         caller.gateway.rate_limits.item(caller.principal).await;
         if let StreamEvent::Post(post) | StreamEvent::Edited(post) = &item
             && subscription.omits(post)
@@ -126,7 +142,7 @@ pub(super) async fn next(caller: &Caller, subscription: &Subscription, feed: &mu
         }
         match event(caller, subscription, &item).await {
             Ok(Some((kind, payload))) => {
-                let cursor = convert::to_text(item.cursor());
+                let cursor = feed.delivered.cursor(item.cursor());
                 return Some(Event { kind, payload, cursor });
             }
             Ok(None) => {}

@@ -126,3 +126,9 @@ pub async fn find(caller: &Caller, id: MediaId) -> ApiResult<Option<Attachment>>
         pause *= 2;
     }
 }
+
+/// The id of an upload that a request creates. A retry with the same `Idempotency-Key` gets the same.
+pub fn id_for(caller: &Caller) -> ApiResult<MediaId> {
+    let random = caller.random()?;
+    Ok(MediaId::new(std::array::from_fn(|index| random[index])))
+}

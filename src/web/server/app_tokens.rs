@@ -41,21 +41,26 @@ impl<'a> AppToken<'a> {
         Some(Self { text, app, secret })
     }
 
-    /// Whether the token was issued and not revoked.
-    pub(crate) async fn is_valid(&self, gateway: &Gateway) -> ApiResult<bool> {
+    /// Whether the token is valid or revoked; `None` if this host does not know it.
+    async fn validity(&self, gateway: &Gateway) -> ApiResult<Option<bool>> {
         let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
         let id = UserId::of(&token_key(self.text));
         let state = match if_upgraded(gateway.client().query(Query::AppToken(id), take).await)?.flatten() {
             Some(state) => Some(String::from(state)),
             None => Slots::TOKENS.get(gateway, id).await?.map(|slot| slot.text),
         };
-        Ok(state.map_or_else(|| app_of_secret(self.secret).to_string() == self.app, |state| state == VALID))
+        let has_older_form = || app_of_secret(self.secret).to_string() == self.app;
+        Ok(state.map(|state| state == VALID).or_else(|| has_older_form().then_some(true)))
     }
 
     /// Fails unless the token is valid. The lookup counts against the address.
     pub async fn authenticate(&self, gateway: &Gateway, addr: IpAddr) -> ApiResult<()> {
         let _lookup = gateway.rate_limits.in_flight(Principal::Address(addr))?;
-        if self.is_valid(gateway).await? { Ok(()) } else { Err(gateway.reject_unknown_token(None, addr).await) }
+        let is_valid = match self.validity(gateway).await? {
+            Some(is_valid) => is_valid,
+            None => gateway.await_token(None, addr, || self.validity(gateway)).await?,
+        };
+        is_valid.then_some(()).ok_or_else(|| gateway.reject_token(addr))
     }
 
     pub async fn revoke(&self, gateway: &Gateway, storage: Storage) -> ApiResult<()> {

@@ -17,13 +17,14 @@ use crate::ids;
 use crate::server::app_tokens::AppToken;
 use crate::server::bearer::explicit_token;
 use crate::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
+use crate::server::exchange::Exchange;
 use crate::server::rate_limits::{LoginMark, Principal, address};
 use crate::server::state::Gateway;
 use crate::server::status_cache::StatusJson;
 use crate::token::Token;
 use gaggle_base::topology::Readers;
 use gaggle_client::v2::{Client, PostView, Profile};
-use gaggle_client::{Place, token_key};
+use gaggle_client::{Place, random_bytes, token_key};
 
 /// The header in which the web UI names the account that it is showing: an account id, or [`NOBODY`].
 const ACCOUNT: &str = "x-account";
@@ -134,7 +135,10 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         let lookup = gateway.rate_limits.in_flight(anonymous)?;
         let caller = Self::authenticate(Arc::clone(gateway), base, token, addr).await;
         drop(lookup);
-        let caller = caller?;
+        let mut caller = caller?;
+        if let Some((exchange, token)) = parts.extensions.get::<Arc<Exchange>>().zip(caller.token.as_ref()) {
+            caller.client = exchange.client_for(gateway, token, caller.client);
+        }
         let place = gateway.rate_limits.begin(caller.principal)?;
         if let Some(login) = parts.extensions.get::<LoginMark>() {
             login.set();
@@ -171,17 +175,26 @@ impl Caller {
         Self { _permits: Some(Arc::new(Permits { _in_flight, _read })), ..self }
     }
 
-    /// Releases the request's permits, for work that outlives the request and has its own limits, such as a stream.
+    /// Releases the request's permits and its lease, for work that outlives the request and has its own limits, such as a
+    /// stream or an import.
     pub fn detached(self) -> Self {
-        Self { _permits: None, ..self }
+        Self { _permits: None, client: self.client.acting(None), ..self }
+    }
+
+    /// Random bytes for something that the request creates. A retry with the same `Idempotency-Key` gets the same.
+    pub fn random(&self) -> ApiResult<[u8; 32]> {
+        self.client.act().and_then(|act| act.draw()).map_or_else(|| random_bytes().map_err(ApiError::internal), Ok)
     }
 
     /// Authenticates a token that a client has sent. An unknown token counts against the address.
     pub async fn authenticate(gateway: Arc<Gateway>, base: Arc<str>, token: Token, addr: IpAddr) -> ApiResult<Self> {
-        let key = token.key();
-        match Self::of_token(Arc::clone(&gateway), base, token).await {
-            Err(error) if error.is_unauthorized() => Err(Box::pin(gateway.reject_unknown_token(Some(key), addr)).await),
-            caller => caller,
+        let lookup = || {
+            let found = Self::of_token(Arc::clone(&gateway), Arc::clone(&base), token.clone());
+            async { found.await.map(Some).or_else(|error| if error.is_unauthorized() { Ok(None) } else { Err(error) }) }
+        };
+        match lookup().await? {
+            Some(caller) => Ok(caller),
+            None => Box::pin(gateway.await_token(Some(token.key()), addr, lookup)).await,
         }
     }
 

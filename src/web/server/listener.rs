@@ -15,6 +15,8 @@ use socket2::{Domain, Socket, Type};
 use tokio::net::TcpStream;
 use tower::Layer;
 
+use super::connection::{Connection, SharedStream};
+use super::outages::Outages;
 use gaggle_base::topology::Web;
 use gaggle_base::{convert, limits};
 use gaggle_client::{Alarm, Place, Places};
@@ -76,9 +78,14 @@ pub(crate) fn bind_problem(addr: SocketAddr, error: &io::Error) -> Alarm {
     }
 }
 
-/// Applies the limits on connections, idle time and header size.
-pub(crate) fn limited<A>(server: Server<SocketAddr, A>, web: &Web) -> Server<SocketAddr, Connections<A>> {
-    let mut server = server.map(|inner| Connections::new(inner, web)).first_request_timeout(FIRST_REQUEST);
+/// Applies the limits on connections, idle time and header size. `outages` learns of each connection.
+pub(crate) fn limited<A>(
+    server: Server<SocketAddr, A>,
+    web: &Web,
+    outages: Option<&Outages>,
+) -> Server<SocketAddr, Connections<A>> {
+    let mut server =
+        server.map(|inner| Connections::new(inner, web, outages.cloned())).first_request_timeout(FIRST_REQUEST);
     server.http_builder().http1().max_buf_size(HEADERS_MAX).header_read_timeout(IDLE_MAX);
     // One HTTP/2 connection could have hundreds of requests in flight. Disabling HTTP/2 would disable WebSockets too, so
     // it is allowed no streams, and times out like any connection without a request.
@@ -91,20 +98,21 @@ pub(crate) fn limited<A>(server: Server<SocketAddr, A>, web: &Web) -> Server<Soc
 pub(crate) struct Connections<A> {
     inner: A,
     places: Arc<Places<IpAddr>>,
+    outages: Option<Outages>,
 }
 
 impl<A> Connections<A> {
     /// Behind a proxy all connections share one address, so only the total is limited.
-    pub(crate) fn new(inner: A, web: &Web) -> Self {
+    fn new(inner: A, web: &Web, outages: Option<Outages>) -> Self {
         let each = if web.behind_proxy { CONNECTIONS_MAX } else { limits::ADDRESS_CLIENTS_MAX };
-        Self { inner, places: Places::new(CONNECTIONS_MAX, each) }
+        Self { inner, places: Places::new(CONNECTIONS_MAX, each), outages }
     }
 }
 
-/// A service that holds its connection's permit until the connection closes.
-type Placed<S> = AddExtension<S, Arc<Place<IpAddr>>>;
+/// A service that knows its connection, and holds the connection's permit until it closes.
+type Placed<S> = AddExtension<AddExtension<S, Arc<Connection>>, Arc<Place<IpAddr>>>;
 
-impl<S, A: Accept<TcpStream, Placed<S>>> Accept<TcpStream, S> for Connections<A> {
+impl<S, A: Accept<SharedStream, Placed<S>>> Accept<TcpStream, S> for Connections<A> {
     type Stream = A::Stream;
     type Service = A::Service;
     type Future = Either<Ready<io::Result<(A::Stream, A::Service)>>, A::Future>;
@@ -113,10 +121,13 @@ impl<S, A: Accept<TcpStream, Placed<S>>> Accept<TcpStream, S> for Connections<A>
         // Otherwise the end of a streamed file would wait for an ACK. A failure only costs that time.
         let _ = stream.set_nodelay(true);
         let place = stream.peer_addr().ok().and_then(|addr| self.places.take(convert::network(addr.ip())));
-        match place {
-            Some(place) => Either::Right(self.inner.accept(stream, Extension(Arc::new(place)).layer(service))),
-            None => Either::Left(ready(Err(io::Error::other("too many connections from this address")))),
-        }
+        let Some(place) = place else {
+            return Either::Left(ready(Err(io::Error::other("too many connections from this address"))));
+        };
+        let (connection, stream) = Connection::new(stream);
+        let connection = Arc::new(connection);
+        self.outages.iter().for_each(|outages| outages.on_accepted(&connection));
+        Either::Right(self.inner.accept(stream, Extension(Arc::new(place)).layer(Extension(connection).layer(service))))
     }
 }
 
@@ -133,7 +144,7 @@ mod tests {
     async fn an_idle_connection_is_closed() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let addr = listener.local_addr().unwrap();
-        let server = limited(axum_server::from_tcp(listener).unwrap(), &Web::default());
+        let server = limited(axum_server::from_tcp(listener).unwrap(), &Web::default(), None);
         let tasks = Tracker::new();
         tasks.spawn(server.serve(Router::new().into_make_service()));
         let mut client = TcpStream::connect(addr).await.unwrap();
@@ -156,7 +167,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_counts_until_it_closes() {
-        let gateway = Connections { inner: axum_server::accept::DefaultAcceptor::new(), places: Places::new(2, 1) };
+        let gateway = Connections {
+            inner: axum_server::accept::DefaultAcceptor::new(),
+            places: Places::new(2, 1),
+            outages: None,
+        };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let addr = listener.local_addr().unwrap();
         let mut clients = Vec::new();

@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::{Request, State};
+use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
@@ -20,6 +21,7 @@ use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{Predicate, SizeAbove};
 
 use crate::error::{ApiError, ApiResult};
+use crate::server::exchange::Exchange;
 use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, address};
 use crate::server::state::{Gateway, Routes};
 use crate::server::{bearer, local_gateways, rate_headers};
@@ -82,9 +84,14 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
         return secured(StatusCode::NO_CONTENT.into_response());
     }
     let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
-    let login = LoginMark::default();
-    request.extensions_mut().insert(login.clone());
-    let response = buffer_body(&gateway, addr, request, next).await.into_response();
+    let (login, (mut parts, body)) = (LoginMark::default(), request.into_parts());
+    parts.extensions.insert(login.clone());
+    let exchange = Exchange::begin(&parts, &gateway.outages);
+    exchange.iter().for_each(|exchange| drop(parts.extensions.insert(Arc::clone(exchange))));
+    let mut response = buffer_body(&gateway, addr, (parts, body), next).await.into_response();
+    if let Some(exchange) = exchange {
+        response = exchange.end(response).await;
+    }
     let mut response = error_as_json(limit_response(&gateway, addr, login, response).await.into_response());
     response.headers_mut().reserve(ADDED_HEADERS);
     if ["/api/", "/oauth/"].iter().any(|start| uri.path().starts_with(start)) {
@@ -117,13 +124,13 @@ fn is_compressed() -> impl Predicate {
 }
 
 /// Reads the whole body before the handler runs, because apps treat an early response as a broken connection.
-async fn buffer_body(gateway: &Gateway, addr: IpAddr, request: Request, next: Next) -> ApiResult {
-    let (mut parts, body) = request.into_parts();
+async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts, Body), next: Next) -> ApiResult {
     // Behind a proxy, nothing else stops one address from occupying every connection with endless bodies.
     let sender = Principal::Address(addr);
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
     let is_upload = is_multipart(&parts.headers) && UPLOAD_PATHS.iter().any(|path| parts.uri.path().starts_with(path));
     if is_upload || parts.uri.path() == IMPORT_PATH {
+        Exchange::on_received(&parts, &gateway.outages, &[]);
         return Box::pin(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving)).await;
     }
     let max =
@@ -143,6 +150,7 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, request: Request, next: Ne
     drop(arriving);
     if length <= max {
         bearer::note_form_token(&mut parts, &kept);
+        Exchange::on_received(&parts, &gateway.outages, &kept);
         return run_to_completion(&gateway.tasks, Request::from_parts(parts, Body::from(kept)), next).await;
     }
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {max} bytes")))
@@ -178,7 +186,7 @@ async fn stream_body(tasks: &Tracker, request: Request, next: Next, permit: Opti
 }
 
 /// Finishes a request even if the client disconnects. Its queries keep running in the cluster and must keep counting
-/// against the limits, and an operation with several writes must not stop halfway.
+/// against the limits, and an operation with several writes must not stop halfway. Its first write has only its lease.
 async fn run_to_completion(tasks: &Tracker, request: Request, next: Next) -> ApiResult {
     tasks.spawn(rate_headers::track(next.run(request))).await.map_err(ApiError::internal)
 }

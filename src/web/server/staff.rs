@@ -62,7 +62,7 @@ impl Staff {
 
     /// A client for audited writes that only operators may send. The primary checks the role of the user whom the event names.
     pub fn delegate(&self) -> Client {
-        self.operator().on_behalf_of(operator_key())
+        self.caller.client.on_behalf_of(operator_key())
     }
 
     /// Performs a write as an operator, with an entry in the audit log. Returns whether it changed anything.

@@ -1,6 +1,5 @@
 //! The state that all requests of a gateway share: its connection to the cluster, and short-lived caches.
 
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -20,6 +19,7 @@ use crate::server::account_cache::AccountCache;
 use crate::server::federation::Federation;
 use crate::server::file_cache::{FileCache, SharedLookups};
 use crate::server::local_gateways::LocalGateways;
+use crate::server::outages::Outages;
 use crate::server::passwords::PasswordHasher;
 use crate::server::rate_limits::{Principal, RateLimits};
 use crate::server::samples::Samples;
@@ -31,7 +31,7 @@ use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::admin_model::{AdminQuery, SiteInfo};
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
-use gaggle_client::{ClientError, ErrorCode, HostStatus, Refusal};
+use gaggle_client::{ClientError, ErrorCode, Refusal};
 use gaggle_net::places::Places;
 use gaggle_net::tasks::Tracker;
 use gaggle_node::files::Files;
@@ -42,8 +42,6 @@ use gaggle_node::runtime::demo::DemoFolder;
 const TOKEN_TTL: Duration = Duration::from_secs(1);
 /// The most tokens in the cache. At the limit, the cache is cleared.
 const TOKENS_MAX: usize = 10_000;
-/// How long a host that has been down since this gateway started is assumed to hold tokens that no other host has.
-const UNHEARD_MAX: Duration = Duration::from_secs(3_600);
 
 /// Routes whose handlers can use the gateway's state.
 pub type Routes = Router<Arc<Gateway>>;
@@ -63,7 +61,7 @@ pub struct Gateway {
     /// Whether it fetches the previews of links.
     pub(crate) has_link_previews: bool,
     push_key: KeyCache,
-    started: Instant,
+    pub(crate) outages: Outages,
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
     pub local_gateways: LocalGateways,
@@ -115,7 +113,7 @@ impl Gateway {
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
             federation: settings.federation.clone().filter(|_| !settings.is_drill).map(Federation::new).map(Arc::new),
             push_key: KeyCache::default(),
-            started: Instant::now(),
+            outages: Outages::new(),
             names,
             accounts: AccountCache::default(),
             statuses: StatusCache::default(),
@@ -201,29 +199,6 @@ impl Gateway {
         self.rate_limits.request(Principal::Address(addr)).err().unwrap_or_else(ApiError::unauthorized)
     }
 
-    /// The error for a token that the cluster does not know. Apps discard a token after a 401, so a host that is new,
-    /// lagging or partitioned returns 503 instead. A user's token with the key of a pending sign-up gets 403.
-    pub(crate) async fn reject_unknown_token(&self, key: Option<PublicKey>, addr: IpAddr) -> ApiError {
-        let error = self.reject_token(addr);
-        if !error.is_unauthorized() {
-            return error;
-        }
-        if let Some(key) = key
-            && let Ok(Some(_)) = Box::pin(self.client.pending_sign_up(UserId::of(&key))).await
-        {
-            return ApiError::new(
-                StatusCode::FORBIDDEN,
-                "Your sign-up is awaiting approval. You can log in once it is approved",
-            );
-        }
-        let hosts = self.client.status().await.map(|status| status.hosts).unwrap_or_default();
-        if know_all_tokens(&hosts, self.started.elapsed()) {
-            return error;
-        }
-        let message = "This host does not know the access token and cannot reach most other hosts. Try again later";
-        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
-    }
-
     /// The profile of the user who owns a token.
     pub async fn token_owner(&self, client: &Client, token: &Token) -> ApiResult<Arc<Profile>> {
         let key = token.key();
@@ -272,21 +247,6 @@ impl Gateway {
     }
 }
 
-/// Whether a token that these hosts do not know is certainly invalid, for a gateway with this uptime.
-fn know_all_tokens(hosts: &[HostStatus], uptime: Duration) -> bool {
-    let (reached, down): (Vec<&HostStatus>, Vec<&HostStatus>) = hosts.iter().partition(|host| host.up);
-    let are_heard = |hosts: &[&HostStatus]| hosts.iter().all(|host| host.entries > 0);
-    let are_most = match reached.len().cmp(&down.len()) {
-        Ordering::Less => false,
-        // One of two hosts may be down for days. If it was never heard, it may have issued tokens while this one was down.
-        Ordering::Equal => are_heard(&reached) && (are_heard(&down) || uptime > UNHEARD_MAX),
-        // Until a restored host is up, the other hosts are empty.
-        Ordering::Greater => down.is_empty() || are_heard(&reached),
-    };
-    // Any reachable host may have served the lookup, so all must be nearly up to date.
-    !hosts.is_empty() && are_most && reached.iter().all(|host| host.lag <= host.entries / 8)
-}
-
 /// The base URLs of a gateway, the preferred one first. Browsers omit the default port from `Origin`.
 fn base_urls(url: Option<&str>, scheme: &str, addr: SocketAddr) -> Vec<Arc<str>> {
     let local = addr.ip().is_loopback().then(|| format!("{scheme}://localhost:{}", addr.port()));
@@ -302,7 +262,6 @@ fn without_port(name: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_base::id::{Digest, Epoch, VersionVector};
 
     #[test]
     fn the_configured_url_and_names_without_a_default_port_come_first() {
@@ -310,44 +269,5 @@ mod tests {
         assert_eq!(names(None, "192.0.2.1:80"), "http://192.0.2.1 http://192.0.2.1:80");
         let proxied = names(Some("https://localhost"), "127.0.0.1:6080");
         assert_eq!(proxied, "https://localhost http://127.0.0.1:6080 http://localhost:6080");
-    }
-
-    /// A host that is up, with this many entries and this much lag.
-    fn host(entries: u64, lag: u64) -> HostStatus {
-        HostStatus {
-            name: "a".parse().unwrap(),
-            up: true,
-            serving: None,
-            relaying: None,
-            directing: None,
-            epoch: Epoch::ZERO,
-            sessions: 0,
-            vector: VersionVector::new(),
-            digest: Digest::default(),
-            entries,
-            lag,
-            disk_bytes: 0,
-            report: None,
-            processes: Vec::new(),
-        }
-    }
-
-    /// Apps discard a token that is reported as invalid.
-    #[test]
-    fn a_token_is_invalid_only_if_nobody_else_may_know_it() {
-        let (soon, later) = (Duration::from_secs(60), UNHEARD_MAX * 2);
-        let is_down = |host| HostStatus { up: false, ..host };
-        let (whole, down, unheard) = (host(80, 0), is_down(host(80, 0)), is_down(host(0, 80)));
-        let knows = |hosts: &[&HostStatus], open_for| {
-            know_all_tokens(&hosts.iter().copied().cloned().collect::<Vec<_>>(), open_for)
-        };
-        assert!(knows(&[&whole, &whole, &whole], soon));
-        assert!(knows(&[&whole, &whole, &unheard], soon));
-        assert!(!knows(&[&whole, &down, &down], later));
-        assert!(!knows(&[&whole, &host(70, 10)], later), "it lags by more than an eighth");
-        assert!(knows(&[&whole, &down], soon), "the down host has replicated its tokens");
-        assert!(!knows(&[&whole, &unheard], soon), "the down host may have issued tokens");
-        assert!(knows(&[&whole, &unheard], later), "and may never come back");
-        assert!(!knows(&[], soon), "the status is unavailable");
     }
 }

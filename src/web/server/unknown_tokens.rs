@@ -1,0 +1,82 @@
+//! Decides whether a token that this host does not know is invalid.
+//!
+//! Apps log out after a 401, and take a revocation of an invalid token as done. But another host may have issued the token a
+//! moment ago, or on the other side of a partition. So a token is invalid only if its revocation is stored here, or if this
+//! host holds everything that any host had when the request arrived. Otherwise the response is 503.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use tokio::time::sleep;
+
+use super::state::Gateway;
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::id::{PublicKey, UserId, VersionVector};
+use gaggle_client::HostStatus;
+use gaggle_client::v2::{Client, PersonalQuery};
+
+/// A host that still counts as up after this has reported what it held before.
+const REPORT_WAIT: Duration = Duration::from_secs(2);
+/// How often, and how far apart, the lookup is repeated until this host holds that too.
+const LOOKUPS: usize = 10;
+const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
+
+/// The error for a token that another host may know.
+pub(super) fn undecided() -> ApiError {
+    ApiError::unavailable("This host does not know the access token, and another host may. Try again later")
+}
+
+/// Whether the host holds the revocation of a token's key. `client` may act with that key.
+pub(super) async fn is_revoked(client: &Client, key: PublicKey) -> bool {
+    client.as_process().personal(PersonalQuery::IsRevoked(UserId::of(&key))).await.unwrap_or(false)
+}
+
+impl Gateway {
+    /// Repeats a lookup that has not found a token, until it does or the token is certainly invalid. `key` is that of a
+    /// user's token: the key of a pending sign-up gets 403. Each guess counts against the rate limit of its address.
+    pub(super) async fn await_token<T, F: Future<Output = ApiResult<Option<T>>>>(
+        &self,
+        key: Option<PublicKey>,
+        addr: IpAddr,
+        lookup: impl Fn() -> F,
+    ) -> ApiResult<T> {
+        let (invalid, client) = (self.reject_token(addr), self.client());
+        if !invalid.is_unauthorized() {
+            return Err(invalid);
+        }
+        if let Some(key) = key {
+            if let Ok(Some(_)) = client.pending_sign_up(UserId::of(&key)).await {
+                let message = "Your sign-up is awaiting approval. You can log in once it is approved";
+                return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+            }
+            if is_revoked(&client, key).await {
+                return Err(invalid);
+            }
+        }
+        let mut hosts = client.status().await?.hosts;
+        if hosts.len() > 1 && held_by_any(&hosts).is_some() {
+            sleep(REPORT_WAIT).await;
+            hosts = client.status().await?.hosts;
+        }
+        let all = held_by_any(&hosts).ok_or_else(undecided)?;
+        for attempt in 0..LOOKUPS {
+            // A lookup waits until its host shows what the session has seen.
+            let is_complete = hosts.len() == 1 || client.token().vector.covers(&all);
+            match lookup().await? {
+                Some(found) => return Ok(found),
+                None if is_complete => return Err(invalid),
+                None if attempt > 0 => sleep(LOOKUP_PAUSE).await,
+                None => {}
+            }
+        }
+        Err(undecided())
+    }
+}
+
+/// The entries that any of the hosts holds; `None` unless all of them serve.
+fn held_by_any(hosts: &[HostStatus]) -> Option<VersionVector> {
+    let mut all = VersionVector::new();
+    hosts.iter().for_each(|host| all.merge(&host.vector));
+    hosts.iter().all(|host| host.up && host.serving.is_some()).then_some(all)
+}
