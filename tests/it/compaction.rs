@@ -16,13 +16,15 @@ const COUNTED: [Collection; 4] =
 
 /// Writes a like and both markers five times each, as an app that gives every request an `Idempotency-Key`.
 fn overwrite_through_the_api(app: &App) {
+    // A write is kept as long as its key can be retried, which ends only for a key that holds its time.
+    let key = || uuid::Uuid::now_v7().to_string();
     for number in 0..5 {
         let read = json!({"last_read_id": app.post(&format!("post-{number}"))["id"]});
-        app.call("POST", "/api/v1/markers", &format!("marker-{number}"), &json!({"home": read, "notifications": read}));
+        app.call("POST", "/api/v1/markers", &key(), &json!({"home": read, "notifications": read}));
     }
     let id = text(&app.post("liked")["id"]);
-    for (number, action) in ["favourite", "unfavourite"].into_iter().cycle().take(5).enumerate() {
-        app.call("POST", &format!("/api/v1/statuses/{id}/{action}"), &format!("like-{number}"), &json!({}));
+    for action in ["favourite", "unfavourite"].into_iter().cycle().take(5) {
+        app.call("POST", &format!("/api/v1/statuses/{id}/{action}"), &key(), &json!({}));
     }
 }
 

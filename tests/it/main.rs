@@ -17,6 +17,7 @@ mod alarms;
 mod api;
 mod api_routes;
 mod api_visibility;
+mod apps;
 mod archives;
 mod backups;
 mod bench;

@@ -149,9 +149,10 @@ fn check_moderation(users: &[App; 4]) {
     ok(moe, "DELETE", &removed, "");
     ok(bob, "GET", &status, "");
     assert_eq!(ok(moe, "POST", &format!("{path}/reopen"), "")["action_taken"], false);
-    let expected =
-        "reopen_report restore_post unsuspend_account resolve_report suspend_account remove_post classify_report";
-    assert_eq!(column(moe, "gaggle/admin/log?limit=7", "/action"), json!(expected.split(' ').collect::<Vec<_>>()));
+    // The second removal is logged too: it would overrule a restoration that another host took in between.
+    let expected = "reopen_report restore_post unsuspend_account resolve_report suspend_account \
+        remove_post remove_post classify_report";
+    assert_eq!(column(moe, "gaggle/admin/log?limit=8", "/action"), json!(expected.split(' ').collect::<Vec<_>>()));
     assert!(!ok(moe, "GET", "gaggle/admin/log", "").to_string().contains(&message));
 }
 

@@ -88,7 +88,8 @@ impl App {
         Ok(BufReader::new(request.call()?.into_body().into_reader()).lines())
     }
 
-    fn send(
+    /// Sends a request to a gateway once, and returns the status and the body.
+    pub fn send(
         &self,
         gateway: &str,
         method: &str,

@@ -83,6 +83,11 @@ impl Site {
         (1..).zip(&self.processes).find(|(_, process)| process.0 == id).unwrap().0
     }
 
+    /// The UDP address of a process.
+    pub fn address(&self, id: &str) -> SocketAddr {
+        (Ipv4Addr::LOCALHOST, self.ports.get(self.number(id))).into()
+    }
+
     /// The address of a process's gateway.
     pub fn gateway(&self, id: &str) -> SocketAddr {
         let ip = self.processes.iter().find(|process| process.0 == id).unwrap().1.unwrap();

@@ -1,0 +1,98 @@
+//! The guarantees for apps, which time out, retry at any gateway and poll by id.
+//!
+//! A partition is made by running its sides one after the other, so that neither hears the other.
+
+mod abandoned;
+mod acts;
+mod late;
+mod post_ids;
+mod retries;
+
+use std::net::Ipv4Addr;
+
+use serde_json::{Value, json};
+
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::site::{self, Site};
+
+/// Hosts with one process and one gateway each, and their users, whose apps use the first host.
+async fn cluster<const N: usize>(hosts: &[&'static str], names: [&str; N]) -> (Site, [App; N]) {
+    let processes = Vec::from_iter(hosts.iter().map(|id| (*id, Some(Ipv4Addr::LOCALHOST))));
+    let mut site = Site::new(&processes, "[people]\nregistration = \"open\"");
+    start(&mut site, hosts).await;
+    converged(&site).await;
+    let users = names.map(|name| App::register(vec![site.gateway(hosts[0]).to_string()], name));
+    converged(&site).await;
+    (site, users)
+}
+
+/// Starts hosts, and waits until their gateways are ready.
+async fn start(site: &mut Site, hosts: &[&'static str]) {
+    site.start(hosts).await;
+    for id in hosts {
+        let probe = App::at(Vec::new(), "");
+        let readyz =
+            || probe.send(&site.gateway(id).to_string(), "GET", "/readyz", "", "").map_err(|error| error.to_string());
+        site::eventually("a gateway", async || {
+            readyz().and_then(|(status, body)| (status == 200).then_some(()).ok_or(body))
+        })
+        .await;
+    }
+}
+
+/// Stops one side of a partition, and starts the other.
+async fn switch(site: &mut Site, from: &[&str], to: &[&'static str]) {
+    from.iter().for_each(|id| site.kill(id));
+    start(site, to).await;
+}
+
+/// Waits until every host sees all hosts serve the same data.
+async fn converged(site: &Site) {
+    for id in site.running.keys() {
+        let agree =
+            |hosts: &Vec<Value>| hosts.iter().all(|host| host["up"] == true && host["digest"] == hosts[0]["digest"]);
+        site.wait(id, "convergence", |status| status["hosts"].as_array().is_some_and(agree)).await;
+    }
+}
+
+/// The same app at another gateway.
+fn at(site: &Site, id: &str, user: &App) -> App {
+    App { gateways: vec![site.gateway(id).to_string()], ..user.clone() }
+}
+
+/// Sends a write without parameters and without a key.
+fn act(user: &App, path: &str) -> Value {
+    user.call("POST", path, "", &json!({}))
+}
+
+fn account(user: &App, action: &str) -> String {
+    format!("/api/v1/accounts/{}/{action}", user.id)
+}
+
+fn status(post: &Value, action: &str) -> String {
+    format!("/api/v1/statuses/{}{action}", text(&post["id"]))
+}
+
+fn relationship(user: &App, other: &App) -> Value {
+    user.get(&format!("/api/v1/accounts/relationships?id[]={}", other.id))[0].take()
+}
+
+/// One field of each item of a list.
+fn each(list: &Value, pointer: &str) -> Vec<String> {
+    list.as_array().unwrap().iter().map(|item| item.pointer(pointer).map(text).unwrap_or_default()).collect()
+}
+
+/// The events of a stream with their cursors: kind, payload and id.
+fn events(user: &App, headers: &[(&str, &str)]) -> impl Iterator<Item = [String; 3]> + use<> {
+    let headers = [headers, &[("accept", "text/event-stream")]].concat();
+    let (mut event, mut keep_alives) = (<[String; 3]>::default(), 0);
+    user.stream(&user.gateways[0], "user", &headers).unwrap().map(Result::unwrap).filter_map(move |line| {
+        keep_alives += usize::from(line.starts_with(':'));
+        assert!(keep_alives < 5, "an event is missing");
+        for (field, name) in event.iter_mut().zip(["event:", "data:", "id:"]) {
+            line.strip_prefix(name).into_iter().for_each(|value| value.trim().clone_into(field));
+        }
+        line.is_empty().then(|| std::mem::take(&mut event)).filter(|[kind, ..]| !kind.is_empty())
+    })
+}
