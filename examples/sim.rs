@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use gaggle_testkit::sim::minimise::{minimise, plan};
-use gaggle_testkit::sim::{Mutant, Options, Outcome, Scenario, Shape, Tally, run, seconds};
+use gaggle_testkit::sim::{AppTally, Mutant, Options, Outcome, Scenario, Shape, Tally, run, seconds};
 
 /// The server's allocator. That of the C library takes a seventh of a run.
 #[global_allocator]
@@ -80,6 +80,9 @@ struct Arguments {
     /// Leave out the users who write restricted posts.
     #[arg(long)]
     no_members: bool,
+    /// Give every seed apps. Otherwise a quarter of them have some.
+    #[arg(long)]
+    apps: bool,
     /// Of the faults that a seed draws, inflict these: numbers with commas, or `none`.
     #[arg(long)]
     faults: Option<Numbers>,
@@ -122,6 +125,7 @@ impl Arguments {
             shape: self.shape,
             people: self.people,
             members: !self.no_members,
+            apps: self.apps,
             faults: self.faults.clone().map(|numbers| numbers.0),
             who: self.who.clone().map(|numbers| numbers.0),
             day: self.day * 1_000_000,
@@ -159,6 +163,9 @@ fn command(options: &Options) -> String {
     if !options.members {
         command.push_str(" --no-members");
     }
+    if options.apps {
+        command.push_str(" --apps");
+    }
     command
 }
 
@@ -168,24 +175,16 @@ const HUNT: Duration = Duration::from_secs(60);
 /// Looks for each mutant.
 #[expect(clippy::disallowed_methods, reason = "measures the simulator, decides nothing in it")]
 fn hunt_mutants(start: u64) -> ExitCode {
-    // A broken belief of the node itself counts as found, and needs no backtrace.
-    std::panic::set_hook(Box::new(|_| {}));
     let mut lives = 0;
     for mutant in Mutant::ALL {
         let begun = Instant::now();
-        let found = (start..).take_while(|_| begun.elapsed() < HUNT).find_map(|seed| {
-            let options = Options { mutant: Some(mutant), ..Options::new(seed) };
-            let failure = match std::panic::catch_unwind(|| run(options).failure) {
-                Ok(failure) => failure.map(|failure| failure.to_string()),
-                Err(_) => Some("the node panicked".to_owned()),
-            };
-            failure.map(|failure| (seed, failure))
-        });
+        let found = mutant.hunt((start..).take_while(|_| begun.elapsed() < HUNT));
         let name = mutant.name();
         let seconds = begun.elapsed().as_secs_f64();
         match found {
             Some((seed, failure)) => {
-                let failure: String = failure.lines().next().unwrap_or_default().chars().take(100).collect();
+                let failure: String =
+                    failure.to_string().lines().next().unwrap_or_default().chars().take(100).collect();
                 println!("{name:23} found by seed {seed:4} in {seconds:5.1} s: {failure}");
             }
             None => {
@@ -247,6 +246,7 @@ fn report(arguments: &Arguments, seeds: u64, outcomes: impl Iterator<Item = (u64
     let begun = Instant::now();
     let (mut failures, mut runs, mut events, mut micros, mut longest) = (0_u64, 0_u64, 0, 0, 0);
     let (mut repaired, mut privacy, mut private_runs) = (0, Tally::default(), 0);
+    let (mut apps, mut app_runs) = (AppTally::default(), 0);
     for (seed, outcome) in outcomes {
         SEED.set(seed);
         let options = arguments.options(seed);
@@ -258,6 +258,8 @@ fn report(arguments: &Arguments, seeds: u64, outcomes: impl Iterator<Item = (u64
         micros += outcome.micros;
         privacy += outcome.privacy;
         private_runs += u64::from(outcome.privacy.restricted > 0);
+        apps += outcome.apps;
+        app_runs += u64::from(outcome.apps.notified > 0);
         longest = longest.max(outcome.healed_in);
         repaired += u64::from(outcome.counts.repaired > 0);
         for case in &outcome.lived {
@@ -277,6 +279,7 @@ fn report(arguments: &Arguments, seeds: u64, outcomes: impl Iterator<Item = (u64
         }
     }
     println!("P13: replicas diverged and were repaired in {repaired} seeds");
+    show_apps(apps, app_runs);
     show_privacy(privacy, private_runs);
     let seconds = begun.elapsed().as_secs_f64();
     println!(
@@ -287,6 +290,18 @@ fn report(arguments: &Arguments, seeds: u64, outcomes: impl Iterator<Item = (u64
         longest as f64 / 1e6
     );
     if failures == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Prints what happened to apps.
+fn show_apps(tally: AppTally, runs: u64) {
+    let AppTally { timeouts, expired, abandoned, toggles, kept_ids, notified, late, changed_ids, missed } = tally;
+    if runs > 0 {
+        println!(
+            "P11: apps checked in {runs} seeds; {timeouts} timeouts, {expired} expired leases, {abandoned} abandoned posts \
+             stored; {toggles} toggles decided; {kept_ids} ids kept against an earlier entry, {changed_ids} allowed to \
+             change; {notified} notifications, {late} late, {missed} allowed to be missed"
+        );
+    }
 }
 
 /// Prints what the checker for P12 has judged.

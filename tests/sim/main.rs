@@ -1,6 +1,6 @@
 //! Simulated clusters under faults: every promise, many seeds, each of which replays to the event.
 
-use gaggle_testkit::sim::{Mutant, Options, Scenario, Tally, run};
+use gaggle_testkit::sim::{AppBug, AppTally, Mutant, Options, Scenario, Tally, run};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -16,14 +16,15 @@ fn replay(seed: u64) -> String {
     format!("cargo run --release --example sim -- --seeds 1 --verbose --start {seed}{flag}")
 }
 
-/// Runs seeds up to the first that fails, and shows its last lines. Together they must give the checker for P12 every
-/// kind of case.
+/// Runs seeds up to the first that fails, and shows its last lines. Together they must give the checkers for P11 and
+/// P12 every kind of case.
 fn assert_promises_hold(seeds: std::ops::Range<u64>) {
-    let (mut tally, mut repaired) = (Tally::default(), 0);
+    let (mut tally, mut apps, mut repaired) = (Tally::default(), AppTally::default(), 0);
     for seed in seeds {
         let _guard = NameSeed(seed);
         let outcome = run(options(seed));
         tally += outcome.privacy;
+        apps += outcome.apps;
         repaired += outcome.counts.repaired;
         let failure = outcome.failure.map(|failure| {
             let lines = run(Options { trace: 150, ..options(seed) }).trace.join("\n");
@@ -35,6 +36,9 @@ fn assert_promises_hold(seeds: std::ops::Range<u64>) {
     let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged, commands } = tally;
     let cases = [restricted, permitted, streamed, withheld, withheld_from_v1, required, commands];
     assert!(cases.iter().all(|count| *count >= 20) && unjudged <= permitted / 100, "{tally:?}");
+    let AppTally { timeouts, expired, abandoned, toggles, kept_ids, notified, late, changed_ids: _, missed } = apps;
+    let cases = [timeouts, expired, abandoned, toggles, kept_ids, notified, late];
+    assert!(cases.iter().all(|count| *count > 0) && missed <= notified / 100, "{apps:?}");
 }
 
 /// Says which seed failed, also when the node itself panicked.
@@ -89,25 +93,16 @@ fn a_week_of_operation_shows_people_no_error() {
 
 #[test]
 fn a_seed_replays_to_the_event() {
-    for seed in [1, 2] {
-        let (first, second) = (run(options(seed)), run(options(seed)));
-        assert_eq!(first, second, "seed {seed}");
+    for options in [options(1), Options { apps: true, ..options(2) }] {
+        assert_eq!(run(options.clone()), run(options.clone()), "{options:?}");
     }
-}
-
-/// Whether a run of one of the first seeds finds the mutant. A broken belief of the node itself counts.
-fn is_found(mutant: Mutant) -> bool {
-    (0..SEEDS_PER_MUTANT).any(|seed| {
-        let options = Options { mutant: Some(mutant), ..Options::new(seed) };
-        std::panic::catch_unwind(|| run(options).failure.is_some()).unwrap_or(true)
-    })
 }
 
 /// Some need a few hundred, in which most seeds show nothing.
 const SEEDS_PER_MUTANT: u64 = 1_000;
 
 fn living(mutants: &[Mutant]) -> Vec<Mutant> {
-    mutants.iter().copied().filter(|mutant| !is_found(*mutant)).collect()
+    mutants.iter().copied().filter(|mutant| mutant.hunt(0..SEEDS_PER_MUTANT).is_none()).collect()
 }
 
 #[test]
@@ -118,6 +113,20 @@ fn every_mutant_of_the_first_half_is_found() {
 #[test]
 fn every_mutant_of_the_second_half_is_found() {
     assert_eq!(living(&Mutant::ALL[9..26]), []);
+}
+
+#[test]
+fn each_mutant_for_apps_breaks_the_rule_that_its_mechanism_serves() {
+    for (bug, rule) in [
+        (AppBug::NoLease, "the last acknowledged act has lost"),
+        (AppBug::SkipsRepeats, "the last acknowledged act has lost"),
+        (AppBug::IgnoresKeys, "exists more than once"),
+        (AppBug::NoCheckpoint, "has missed the notification"),
+        (AppBug::UnmarkedResend, "has lost the id"),
+    ] {
+        let found = Mutant::App(bug).hunt(0..SEEDS_PER_MUTANT);
+        assert!(found.as_ref().is_some_and(|(_, failure)| failure.breach.what.contains(rule)), "{bug:?}: {found:?}");
+    }
 }
 
 #[test]

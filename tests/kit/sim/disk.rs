@@ -251,6 +251,7 @@ impl World {
         let verdict = self.check_versions(proc, &writes);
         self.judge(verdict);
         let wall = self.procs[proc].clock_bounds.wall(self.now(proc));
+        let writes = self.with_app_mutant(writes, wall);
         let mut rows = Transaction::new(&mut self.disks[host].tables);
         let mut seen = MutatedRows::new(&mut rows, self.options.mutant, self.topology.hosts[host].id);
         let mut result = commit::commit_in_blocks(&mut seen, fence, wall, &writes, LOG_BLOCK);
@@ -426,6 +427,10 @@ impl World {
                     continue;
                 }
                 self.note_expiry(&entry);
+                if self.apps.has_account(entry.user) {
+                    self.history.on_any_entry(&entry, self.clock);
+                    continue;
+                }
                 if self.has_members() {
                     let is_modelled = self.history.on_any_entry(&entry, self.clock);
                     all.push(entry);

@@ -235,6 +235,7 @@ impl World {
         self.note(|| format!("FAULT {index}: {kind:?}"));
         if self.clock >= self.faults.quiet_until {
             self.inflict(kind, &mut SeededRng::of(self.options.seed, PLAN + 1 + index as u64));
+            self.record_clocks();
         }
         self.await_fault();
     }

@@ -5,12 +5,13 @@
 //! A run has two phases: faults, then none, in which the cluster must become whole within a bound; in some runs while
 //! people go on calling ([`load`]). What happens, at each
 //! commit ([`disk`]), answer, feed item ([`answers`]) and at the end ([`check`]), is told to a judge ([`history`]).
-//! Most runs also have users who write followers-only and direct posts ([`members`]).
+//! Most runs also have users who write followers-only and direct posts ([`members`]). Some have [`apps`] instead.
 //! What it leaves to others: real sockets, real LMDB, and the client library.
 
 use std::collections::BTreeSet;
 
 mod answers;
+mod apps;
 mod check;
 mod clock;
 mod clock_leaps;
@@ -23,6 +24,7 @@ mod faults;
 mod history;
 #[cfg(test)]
 mod host_loss;
+mod hunt;
 mod journal;
 mod leaks;
 mod load;
@@ -42,7 +44,9 @@ mod upgrades;
 mod week;
 mod world;
 
+pub use apps::AppBug;
 use history::Violation;
+pub use history::apps::AppTally;
 pub use history::privacy::Tally;
 pub use mutants::Mutant;
 pub use shape::Shape;
@@ -104,6 +108,8 @@ pub struct Options {
     pub people: Option<u64>,
     /// Whether the seed may add users who write restricted posts. They make a run about three times as long.
     pub members: bool,
+    /// Whether the run has apps, whatever its seed draws.
+    pub apps: bool,
     /// Which of them come, and which of the drawn faults; none for all.
     pub who: Option<BTreeSet<usize>>,
     pub faults: Option<BTreeSet<usize>>,
@@ -127,6 +133,7 @@ impl Options {
             shape: None,
             people: None,
             members: true,
+            apps: false,
             who: None,
             faults: None,
             faults_until: CALLS_UNTIL - FAULTS_BEFORE,
@@ -156,6 +163,8 @@ pub struct Outcome {
     pub counts: Counts,
     /// What the checker for P12 has judged.
     pub privacy: Tally,
+    /// What happened to apps.
+    pub apps: AppTally,
     /// Simulated time in all, in microseconds.
     pub micros: u64,
     /// From the end of the faults until all was well.
@@ -195,6 +204,7 @@ pub fn run(mut options: Options) -> Outcome {
         world.check_survivors();
         world.check_end();
         world.audit();
+        world.check_apps();
         if scenario != Scenario::Compaction {
             world.check_dates();
         }
@@ -202,6 +212,7 @@ pub fn run(mut options: Options) -> Outcome {
     Outcome {
         counts: world.counts,
         privacy: world.history.privacy.tally,
+        apps: world.history.apps.tally,
         micros: world.clock,
         healed_in,
         fingerprint: world.fingerprint,

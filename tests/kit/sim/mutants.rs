@@ -18,6 +18,7 @@ use gaggle_engine::wire::heartbeat::Duty;
 use gaggle_engine::wire::peer::{PeerMessage, ReceiverMessage, SenderMessage};
 use gaggle_engine::wire::repair::RepairMessage;
 
+use super::apps::AppBug;
 use super::faults::Kind;
 use super::leaks::Leak;
 use super::named;
@@ -86,10 +87,12 @@ pub enum Mutant {
     NoClockCorrection,
     /// A restricted post reaches the wrong readers (P12).
     Leak(Leak),
+    /// What an app was told does not stay true (P11).
+    App(AppBug),
 }
 
 impl Mutant {
-    pub const ALL: [Self; 38] = [
+    pub const ALL: [Self; 43] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -128,6 +131,11 @@ impl Mutant {
         Self::Leak(Leak::WrongInbox),
         Self::Leak(Leak::IgnoresApprovals),
         Self::OmitsCutoffs,
+        Self::App(AppBug::NoLease),
+        Self::App(AppBug::SkipsRepeats),
+        Self::App(AppBug::IgnoresKeys),
+        Self::App(AppBug::NoCheckpoint),
+        Self::App(AppBug::UnmarkedResend),
     ];
 
     pub fn name(self) -> &'static str {
@@ -160,6 +168,7 @@ impl Mutant {
             Self::NoRefillGate => "no-refill-gate",
             Self::NoClockCorrection => "no-clock-correction",
             Self::Leak(leak) => leak.name(),
+            Self::App(bug) => bug.name(),
         }
     }
 }
@@ -183,6 +192,8 @@ impl Mutant {
             | Self::ForgetsCounts
             | Self::ForgetsTheDelete
             | Self::EditUndoesDelete => &[Kind::Cut],
+            Self::App(AppBug::UnmarkedResend) => &[Kind::SlowDisk, Kind::KillHolder(Duty::Relay), Kind::KillHost],
+            Self::App(_) => &[Kind::Cut, Kind::SlowDisk],
             Self::NoRefillGate => &[Kind::Cut, Kind::SlowDisk, Kind::Dark],
             Self::TrustsItsDisk => &[Kind::Accident(Accident::Rollback)],
             Self::BlindRepair => &[Kind::Accident(Accident::LostRows)],

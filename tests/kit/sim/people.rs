@@ -410,11 +410,14 @@ impl World {
         RequestBody::Write { id, op, ack }
     }
 
-    /// A node answers a person.
+    /// A node sends a frame to a user or a gateway.
     pub(crate) fn reply(&mut self, proc: usize, client: ClientId, frame: ServerFrame) {
         let verdict = self.history.on_reply(&frame, self.clock);
         self.judge(self.check_refill_gate(proc, &frame));
         self.judge(verdict);
+        if let Some(gateway) = self.gateway_of(client) {
+            return self.reply_to_gateway(proc, gateway, frame);
+        }
         let delay = self.dice.between(200, 1_500);
         let (clock, life) = (self.clock, self.procs[proc].life);
         let Some(conn) = self.conns.get_mut(&client.0) else { return };

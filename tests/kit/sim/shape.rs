@@ -94,12 +94,15 @@ pub(crate) fn topology(dice: &mut SeededRng, logs: Logs, asked: Option<Shape>) -
     topology
 }
 
-/// How many posts are kept, drawn apart: in most runs all.
-pub(crate) fn posts(seed: u64, posts: Posts) -> PostsKept {
-    let mut dice = SeededRng::of(seed, POSTS);
+/// How many posts are kept. Most runs keep all, and so do those with apps, whose checker has no model of retention.
+pub(crate) fn posts(options: &Options) -> PostsKept {
+    if has_apps(options) {
+        return PostsKept::default();
+    }
+    let mut dice = SeededRng::of(options.seed, POSTS);
     let age = |dice: &mut SeededRng| Some(Duration::from_millis(dice.between(500, 6_000)));
     let count = |dice: &mut SeededRng| Some(dice.between(1, 40));
-    let sides = if posts == Posts::Few { 3 } else { 12 };
+    let sides = if options.mutant.map(Mutant::posts) == Some(Posts::Few) { 3 } else { 12 };
     match dice.between(0, sides) {
         0 => PostsKept { max_age: age(&mut dice), max_count: None },
         1 => PostsKept { max_age: None, max_count: count(&mut dice) },
@@ -115,11 +118,22 @@ const MEMBERS: u64 = 1 << 36;
 pub(crate) fn members(options: &Options) -> u64 {
     let mut dice = SeededRng::of(options.seed, MEMBERS);
     let share = match options.mutant {
+        _ if has_apps(options) => 0,
         None if options.members && options.scenario == Scenario::Drawn => 800,
         Some(Mutant::Leak(_)) => 1_000,
         None | Some(_) => 0,
     };
     if dice.chance(share) { dice.between(3, 5) } else { 0 }
+}
+
+/// The part of a seed's randomness that decides whether there are apps.
+const APPS: u64 = 1 << 44;
+
+/// Whether a run has apps. It then has no members, whose checker would not know the apps' posts, and its cluster begins at
+/// the current version.
+pub(crate) fn has_apps(options: &Options) -> bool {
+    let is_drawn = || options.scenario == Scenario::Drawn && SeededRng::of(options.seed, APPS).chance(250);
+    options.apps || options.mutant.map_or_else(is_drawn, |mutant| matches!(mutant, Mutant::App(_)))
 }
 
 /// The version since which posts have audiences, and clients can use the version 2 protocol.
@@ -131,8 +145,10 @@ const WIRES: u64 = u64::MAX - 1;
 /// The version in which the cluster of a run began.
 pub(crate) fn first_version(options: &Options) -> u16 {
     let mut dice = SeededRng::of(options.seed, WIRES);
-    let is_upgraded =
-        dice.chance(300) && options.scenario != Scenario::Compaction && options.scenario != Scenario::Accidents;
+    let is_upgraded = dice.chance(300)
+        && options.scenario != Scenario::Compaction
+        && options.scenario != Scenario::Accidents
+        && !has_apps(options);
     if is_upgraded && members(options) > 0 && dice.chance(500) {
         return AUDIENCES_SINCE - 1;
     }

@@ -16,6 +16,7 @@ use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::client::{FeedFrame, ServerFrame};
 use gaggle_engine::wire::peer::PeerMessage;
 
+use super::apps::{AppEvent, Apps};
 use super::clock::Clocks;
 use super::dice::SeededRng;
 use super::disk::{Disk, Job};
@@ -29,7 +30,7 @@ use super::network::{Datagram, Link};
 use super::people::{Conn, User};
 use super::queue::Queue;
 use super::rollbacks::Rollbacks;
-use super::shape::{Logs, Posts, first_version};
+use super::shape::{Logs, first_version};
 use super::{Mutant, Options, Scenario};
 
 /// Timeouts that one process may have in a millisecond; more is a timer that spins.
@@ -47,39 +48,96 @@ const EVENTS_PER_RUSH_MAX: u64 = 20_000;
 #[derive(Debug)]
 pub(crate) enum Event {
     /// A supervisor starts a process, unless it runs.
-    Start { proc: usize },
+    Start {
+        proc: usize,
+    },
     /// The node's timer, if this token is still the newest.
-    Timer { proc: usize, life: u32, token: u64 },
+    Timer {
+        proc: usize,
+        life: u32,
+        token: u64,
+    },
     /// Something reaches a process, if it has not been started anew since.
-    Input { proc: usize, life: u32, input: Box<Input> },
+    Input {
+        proc: usize,
+        life: u32,
+        input: Box<Input>,
+    },
     /// The kernel tells a process how a sibling is now.
-    Notice { proc: usize, life: u32, sibling: usize },
+    Notice {
+        proc: usize,
+        life: u32,
+        sibling: usize,
+    },
     /// A read transaction runs.
-    Read { proc: usize, life: u32, read: Box<Output> },
+    Read {
+        proc: usize,
+        life: u32,
+        read: Box<Output>,
+    },
     /// The write transaction with this token has been synced.
-    Synced { host: usize, token: u64 },
+    Synced {
+        host: usize,
+        token: u64,
+    },
     /// An attempt to connect.
-    Connect { from: usize, to: usize, generation: u64, deadline: u64 },
+    Connect {
+        from: usize,
+        to: usize,
+        generation: u64,
+        deadline: u64,
+    },
     /// A message arrives on a stream.
-    Deliver { from: usize, to: usize, generation: u64, message: Box<PeerMessage> },
+    Deliver {
+        from: usize,
+        to: usize,
+        generation: u64,
+        message: Box<PeerMessage>,
+    },
     /// What a cut held back arrives.
-    Redeliver { from: usize, to: usize, generation: u64 },
+    Redeliver {
+        from: usize,
+        to: usize,
+        generation: u64,
+    },
     /// A datagram arrives.
-    Datagram { from: usize, to: usize, generation: u64, datagram: Datagram },
+    Datagram {
+        from: usize,
+        to: usize,
+        generation: u64,
+        datagram: Datagram,
+    },
     /// A connection whose other end is silent breaks.
-    Silence { from: usize, to: usize, generation: u64 },
+    Silence {
+        from: usize,
+        to: usize,
+        generation: u64,
+    },
     /// A frame reaches a person.
-    Frame { conn: u64, frame: Box<ServerFrame> },
+    Frame {
+        conn: u64,
+        frame: Box<ServerFrame>,
+    },
     /// A frame of a feed reaches a person.
-    FeedFrame { feed: FeedId, frame: Box<FeedFrame> },
+    FeedFrame {
+        feed: FeedId,
+        frame: Box<FeedFrame>,
+    },
     /// A person looks up, if this token is still the newest.
-    Tick { person: usize, token: u64 },
+    Tick {
+        person: usize,
+        token: u64,
+    },
     /// An operator's drain reaches a process.
-    Drain { proc: usize, life: u32 },
+    Drain {
+        proc: usize,
+        life: u32,
+    },
     /// Something breaks.
     Fault,
     /// Something is mended.
     Undo(Undo),
+    App(AppEvent),
 }
 
 /// How a process is.
@@ -212,6 +270,7 @@ pub(crate) struct World {
     /// By the process that connects, and then by the one that accepts.
     pub(crate) links: Vec<Vec<Link>>,
     pub(crate) people: Vec<User>,
+    pub(crate) apps: Apps,
     pub(crate) conns: BTreeMap<u64, Conn>,
     pub(crate) feeds: BTreeMap<FeedId, (u64, usize)>,
     /// What the host held during the last read for each query and stream, until the node sends the result.
@@ -239,7 +298,7 @@ impl World {
     pub(crate) fn new(options: Options) -> Self {
         let mut dice = SeededRng::new(options.seed);
         let logs = options.mutant.map_or(Logs::Any, Mutant::logs);
-        let posts = super::shape::posts(options.seed, options.mutant.map_or(Posts::Any, Mutant::posts));
+        let posts = super::shape::posts(&options);
         let mut topology = Topology { posts, ..super::shape::topology(&mut dice, logs, options.shape) };
         // Half of the restored hosts then need a snapshot. Retention would leave no posts to compare.
         if options.scenario == Scenario::Compaction {
@@ -257,6 +316,7 @@ impl World {
         let clocks = topology.hosts.iter().map(|_| Clocks::default()).collect();
         let links = procs.iter().map(|_| procs.iter().map(|_| Link::default()).collect()).collect();
         let mut world = Self {
+            apps: Apps::new(&options, topology.hosts.len()),
             options,
             clock: 0,
             queue: Queue::default(),
@@ -292,6 +352,7 @@ impl World {
         }
         world.history.losses.host = world.dice.index(world.disks.len());
         world.bring_people();
+        world.start_apps();
         world
     }
 
@@ -396,6 +457,7 @@ impl World {
             Event::Drain { proc, life } => self.on_drain(proc, life),
             Event::Fault => self.on_fault(),
             Event::Undo(undo) => self.on_undo(&undo),
+            Event::App(event) => self.on_app_event(event),
         }
     }
 

@@ -84,11 +84,18 @@ pub(crate) struct Losses {
     /// What the lost disks held.
     held: VersionVector,
     /// Held by no disk after a loss.
-    gone: BTreeSet<EntryId>,
+    pub(crate) gone: BTreeSet<EntryId>,
     /// When each entry was first durable.
     made_at: BTreeMap<EntryId, u64>,
     /// Origins of which an entry was acknowledged with one copy.
     thin: BTreeSet<Origin>,
+}
+
+impl Losses {
+    /// The host whose disk has been replaced, if any.
+    pub(crate) fn replaced_host(&self) -> Option<usize> {
+        (!self.held.is_empty()).then_some(self.host)
+    }
 }
 
 impl History {

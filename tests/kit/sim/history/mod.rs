@@ -4,6 +4,7 @@
 //! knows no node, no network and no chance, so each promise is tested on histories made by hand, a bad one and its good
 //! neighbour (`tests`). A breach names the promise that it breaks.
 
+pub(crate) mod apps;
 pub(crate) mod end;
 mod feeds;
 mod hosts;
@@ -44,6 +45,7 @@ pub enum Guarantee {
     P6,
     P7,
     P8,
+    P11,
     P12,
     P13,
     /// A rule of the service or of the node's dealings with the world, whatever is promised.
@@ -58,7 +60,16 @@ impl fmt::Display for Guarantee {
             Self::P3(Session::MonotonicWrites) => f.write_str("P3 (monotonic writes)"),
             Self::P3(Session::WritesFollowReads) => f.write_str("P3 (writes follow reads)"),
             Self::Rules => f.write_str("rules"),
-            Self::P1 | Self::P2 | Self::P4 | Self::P5 | Self::P6 | Self::P7 | Self::P8 | Self::P12 | Self::P13 => {
+            Self::P1
+            | Self::P2
+            | Self::P4
+            | Self::P5
+            | Self::P6
+            | Self::P7
+            | Self::P8
+            | Self::P11
+            | Self::P12
+            | Self::P13 => {
                 write!(f, "{self:?}")
             }
         }
@@ -237,6 +248,7 @@ pub(crate) struct History {
     pub(crate) archive: BTreeMap<EntryId, Entry>,
     pub(crate) losses: Losses,
     pub(crate) privacy: privacy::Privacy,
+    pub(crate) apps: apps::AppHistory,
     /// Posts whose delete was ever asked for: each may be missing anywhere.
     pub(crate) deleted: BTreeSet<RequestId>,
     /// The largest trim that was ever committed: posts of an earlier time may be missing anywhere.

@@ -1,0 +1,428 @@
+//! Gateways: each turns an app's HTTP request into calls to a primary, by the rules of the real one.
+//!
+//! A gateway prefers its own host, and fails over to those that it can reach. It gives each write a lease, renews it only
+//! while the app waits, and marks a write that it sends again. Before it reads notifications, it stores a checkpoint if the
+//! primary asks for one. Some calls are delayed for seconds on their way, so they run after their app has given up.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use gaggle_base::error::{Advice, ErrorCode, Reason, Refusal};
+use gaggle_base::id::{ClientId, EntryId, PublicKey, RequestId, Seq, SessionToken};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_client::v2::{
+    Action, Collection, InboxState, KEYED_PREFIX, NewPost, Operation, PersonalQuery, PostId, PostRef, Query,
+    QueryResponse, Scope, Value, Visibility,
+};
+use gaggle_engine::core::io::{Input, Rank};
+use gaggle_engine::service::commit::{Write, WriteId};
+use gaggle_engine::wire::client::{ActTerms, Attempt, Command, Request, RequestBody, Response, ServerFrame};
+use gaggle_engine::wire::heartbeat::Duty;
+
+use super::super::Mutant;
+use super::super::history::apps::{Ack, Intent, Page, Sent, Toggle};
+use super::super::world::{Event, World};
+use super::{AppEvent, HttpResponse, key, name};
+
+/// Of 1,000 writes, so many are delayed, and by how many microseconds.
+const DELAYED: u64 = 30;
+const DELAY: (u64, u64) = (100_000, 4_000_000);
+/// The bounds of a gateway's wait for a response, before it tries again.
+const PATIENCE: (u64, u64) = (150_000, 1_200_000);
+
+/// A known bug in what gateways and primaries do for apps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AppBug {
+    /// A write has no lease, so an abandoned one can overtake later acts.
+    NoLease,
+    /// An act that changes nothing on its host is acknowledged and not stored.
+    SkipsRepeats,
+    /// Each retry with an `Idempotency-Key` gets a new request id.
+    IgnoresKeys,
+    /// Notifications are shown without a checkpoint, so late ones are never moved up.
+    NoCheckpoint,
+    /// A post that is sent again is not marked, so its first attempt decides its id.
+    UnmarkedResend,
+}
+
+impl AppBug {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::NoLease => "no-lease",
+            Self::SkipsRepeats => "skips-repeats",
+            Self::IgnoresKeys => "ignores-keys",
+            Self::NoCheckpoint => "no-checkpoint",
+            Self::UnmarkedResend => "unmarked-resend",
+        }
+    }
+}
+
+/// The session of one gateway, which all its apps share.
+#[derive(Debug, Default)]
+pub(super) struct Gateway {
+    pub(super) token: SessionToken,
+    /// How far the time in the last response was ahead of this machine's clock, in microseconds.
+    host_ahead: i64,
+    /// Its connections, by process and life.
+    connections: BTreeMap<(usize, u32), ClientId>,
+}
+
+/// The call that a request needs next.
+#[derive(Debug, Clone)]
+enum Step {
+    Write,
+    /// The query for the acknowledged post, if its primary did not return it.
+    Render(Query, Box<Ack>),
+    Inbox,
+    Checkpoint(InboxState),
+    /// The notifications up to this position.
+    Page(Hlc),
+}
+
+/// An HTTP request at a gateway.
+#[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub(super) struct HttpRequest {
+    gateway: usize,
+    act: usize,
+    id: RequestId,
+    step: Step,
+    arrived_at: u64,
+    /// The length of the next lease.
+    lease: u64,
+    attempt: Attempt,
+    /// The host and the number of the last call.
+    host: usize,
+    number: u64,
+    /// Whether that call has had no response.
+    is_pending: bool,
+    is_abandoned: bool,
+    /// See [`Page::is_degraded`].
+    is_degraded: bool,
+}
+
+/// The write that an intent asks for.
+fn write_body(app: usize, intent: &Intent, id: RequestId) -> RequestBody {
+    let value = |is_on: &bool| if *is_on { Value::On } else { Value::Off };
+    let mark = |post: &PostId, collection, is_on| {
+        Action::Mark(PostRef::Permanent(post.clone()), Scope::All, collection, value(is_on)).into()
+    };
+    let command = match intent {
+        Intent::Register | Intent::Poll => {
+            return RequestBody::Execute { id, op: Operation::register(name(app).parse().unwrap()), ack: None };
+        }
+        Intent::Set(Toggle::Follow(other), is_on) => {
+            Command::write(vec![Operation::set_account(Collection::Follow, name(*other), value(is_on))])
+        }
+        Intent::Set(Toggle::Like(_, post), is_on) => mark(post, Collection::Like, is_on),
+        Intent::Set(Toggle::Bookmark(post), is_on) => mark(post, Collection::Bookmark, is_on),
+        Intent::Post { text, to, is_direct } => {
+            let mut post = NewPost::new(text.parse().unwrap());
+            post.visibility = Some(if *is_direct { Visibility::Direct } else { Visibility::Public });
+            post.to.extend(is_direct.then(|| name(*to)));
+            Command::publish(post)
+        }
+    };
+    RequestBody::Perform { id, command, ack: None }
+}
+
+impl World {
+    fn has_bug(&self, bug: AppBug) -> bool {
+        self.is(Mutant::App(bug))
+    }
+
+    /// The writes as a mutant's store performs them: without its terms, a write that changes nothing is skipped.
+    pub(crate) fn with_app_mutant(&self, mut writes: Vec<(WriteId, Write)>, wall: Wall) -> Vec<(WriteId, Write)> {
+        for (_, write) in writes.iter_mut().filter(|_| self.has_bug(AppBug::SkipsRepeats)) {
+            if let Write::Command(request) = write
+                && matches!(*request.command.0, Action::Write(_) | Action::Mark(..))
+            {
+                request.terms.take_if(|terms| terms.not_after >= Some(wall));
+            }
+        }
+        writes
+    }
+
+    fn http_request(&mut self, request: u64) -> &mut HttpRequest {
+        self.apps.requests.get_mut(&request).unwrap()
+    }
+
+    /// A gateway gets the request of an act.
+    pub(super) fn accept_request(&mut self, gateway: usize, request: u64, act: usize) {
+        let known = &self.history.apps.acts[act];
+        let id = if known.has_key && !self.has_bug(AppBug::IgnoresKeys) {
+            format!("{KEYED_PREFIX}{act:032x}").parse().unwrap()
+        } else {
+            let mut random = [0; 10];
+            random[2..].copy_from_slice(&request.to_be_bytes());
+            uuid::Builder::from_unix_timestamp_millis(self.wall().0 / 1_000, &random).into_uuid().into()
+        };
+        let accepted = HttpRequest {
+            gateway,
+            act,
+            id,
+            step: if known.intent == Intent::Poll { Step::Inbox } else { Step::Write },
+            arrived_at: self.clock,
+            lease: micros(limits::ACT_LEASE),
+            attempt: Attempt::First,
+            host: gateway,
+            number: 0,
+            is_pending: false,
+            is_abandoned: false,
+            is_degraded: false,
+        };
+        self.apps.requests.insert(request, accepted);
+        self.call_primary(request);
+    }
+
+    /// The app closes its connection. Returns the request's act, unless it has had its response.
+    pub(super) fn abandon_request(&mut self, request: u64) -> Option<usize> {
+        let found = self.apps.requests.get_mut(&request)?;
+        found.is_abandoned = true;
+        Some(found.act)
+    }
+
+    fn reaches(&self, gateway: usize, host: usize) -> bool {
+        let is_cut = self.faults.cut.contains(&(gateway, host)) || self.faults.cut.contains(&(host, gateway));
+        !is_cut && !self.faults.dark.contains(&gateway) && !self.faults.dark.contains(&host)
+    }
+
+    pub(super) fn on_gateway_retry(&mut self, request: u64, number: u64) {
+        let Some(found) = self.apps.requests.get_mut(&request).filter(|found| found.number == number) else { return };
+        if found.is_pending {
+            found.attempt = Attempt::Resend;
+            self.draw_host(request);
+        }
+        self.call_primary(request);
+    }
+
+    /// Chooses the host for the next call of a request that has failed.
+    fn draw_host(&mut self, request: u64) {
+        let gateway = self.http_request(request).gateway;
+        let hosts = Vec::from_iter((0..self.disks.len()).filter(|host| self.reaches(gateway, *host)));
+        let other = self.apps.dice.pick(&hosts).filter(|_| self.apps.dice.chance(700));
+        self.http_request(request).host = other.unwrap_or(gateway);
+    }
+
+    /// Makes the request's next call after a pause.
+    fn call_later(&mut self, request: u64) {
+        let (number, after) = (self.fresh_id(), self.apps.dice.between(10_000, 80_000));
+        let found = self.http_request(request);
+        (found.number, found.is_pending) = (number, false);
+        self.after(after, Event::App(AppEvent::Retry { request, number }));
+    }
+
+    /// Sends the request's step to a process that takes itself for the primary of the request's host.
+    fn call_primary(&mut self, request: u64) {
+        let HttpRequest { gateway, act, host, arrived_at, lease, is_abandoned, .. } = *self.http_request(request);
+        let step = self.http_request(request).step.clone();
+        // A write whose app has gone has only the lease that began with its request.
+        let lease_end = if is_abandoned { arrived_at + micros(limits::ACT_LEASE) } else { self.clock + lease };
+        if is_abandoned && (lease_end <= self.clock || !matches!(step, Step::Write)) {
+            self.apps.requests.remove(&request);
+            return;
+        }
+        let serves = |proc: &usize| {
+            let proc = &self.procs[*proc];
+            proc.host == host && proc.node.as_ref().is_some_and(|node| node.snapshot().duties.contains(&Duty::Serve))
+        };
+        let primaries = Vec::from_iter((0..self.procs.len()).filter(serves));
+        let Some(proc) = self.apps.dice.pick(&primaries).filter(|_| self.reaches(gateway, host)) else {
+            self.draw_host(request);
+            return self.call_later(request);
+        };
+        let (number, client, life) = (self.fresh_id(), self.connect_gateway(gateway, proc), self.procs[proc].life);
+        let found = self.http_request(request);
+        (found.number, found.is_pending) = (number, true);
+        let (id, app) = (found.id.clone(), self.history.apps.acts[act].user);
+        let (body, token) = (self.call_body(act, &step, id.clone()), self.apps.gateways[gateway].token.clone());
+        let call = Request { number, token, key: Some(key(app)), body };
+        let mut delay = self.apps.dice.between(100, 1_000) + if host == gateway { 0 } else { self.faults.distance };
+        let input = if matches!(step, Step::Write) {
+            let sent = Sent { number, id, host, request, sent_at: self.clock, lease_end };
+            self.history.apps.acts[act].attempts.push(sent);
+            if self.faults.active && self.apps.dice.chance(DELAYED) {
+                delay += self.apps.dice.between(DELAY.0, DELAY.1);
+            }
+            Input::Act { client, request: call, terms: self.act_terms(request, lease_end - self.clock) }
+        } else {
+            if !matches!(step, Step::Render(..)) {
+                self.history.apps.inboxes.entry(app).or_default().hosts.insert(host);
+            }
+            Input::Client { client, request: call }
+        };
+        self.after(delay, Event::Input { proc, life, input: Box::new(input) });
+        let patience = self.apps.dice.between(PATIENCE.0, PATIENCE.1);
+        self.after(patience, Event::App(AppEvent::Retry { request, number }));
+    }
+
+    fn connect_gateway(&mut self, gateway: usize, proc: usize) -> ClientId {
+        let life = self.procs[proc].life;
+        if let Some(client) = self.apps.gateways[gateway].connections.get(&(proc, life)) {
+            return *client;
+        }
+        let (client, key, addr) = (ClientId(self.fresh_id()), Some(PublicKey([0x9a; 32])), Ipv4Addr::LOCALHOST.into());
+        self.apps.gateways[gateway].connections.insert((proc, life), client);
+        self.reach(proc, life, Input::ClientOpened { client, key, rank: Rank::Operator, addr });
+        client
+    }
+
+    fn call_body(&self, act: usize, step: &Step, id: RequestId) -> RequestBody {
+        let act = &self.history.apps.acts[act];
+        match step {
+            Step::Write => write_body(act.user, &act.intent, id),
+            Step::Render(query, _) => RequestBody::Query(query.clone()),
+            Step::Inbox => RequestBody::Query(Query::Personal(PersonalQuery::Inbox(Hlc::ZERO))),
+            Step::Checkpoint(state) => {
+                RequestBody::Perform { id, command: Action::CheckpointInbox(state.stable).into(), ack: None }
+            }
+            Step::Page(_) => RequestBody::Query(Query::notifications(limits::ANSWER_NOTIFICATIONS_MAX)),
+        }
+    }
+
+    fn act_terms(&self, request: u64, lease: u64) -> ActTerms {
+        let HttpRequest { gateway, id, attempt, .. } = &self.apps.requests[&request];
+        let now =
+            self.clocks[*gateway].wall(self.clock).0.saturating_add_signed(self.apps.gateways[*gateway].host_ahead);
+        let not_after = Some(Wall(now + lease)).filter(|_| !self.has_bug(AppBug::NoLease));
+        let attempt = if self.has_bug(AppBug::UnmarkedResend) { Attempt::First } else { *attempt };
+        let mut terms = ActTerms::new(not_after, attempt);
+        terms.is_keyed = id.as_str().starts_with(KEYED_PREFIX);
+        terms
+    }
+
+    /// The gateway that has this connection.
+    pub(crate) fn gateway_of(&self, client: ClientId) -> Option<usize> {
+        self.apps.gateways.iter().position(|gateway| gateway.connections.values().any(|known| *known == client))
+    }
+
+    /// A process sends a frame to a gateway.
+    pub(crate) fn reply_to_gateway(&mut self, proc: usize, gateway: usize, frame: ServerFrame) {
+        let host = self.procs[proc].host;
+        let delay = self.apps.dice.between(100, 1_000) + if host == gateway { 0 } else { self.faults.distance };
+        self.after(delay, Event::App(AppEvent::Frame { gateway, host, frame: Box::new(frame) }));
+    }
+
+    pub(super) fn on_gateway_frame(&mut self, gateway: usize, host: usize, frame: ServerFrame) {
+        let ServerFrame::Response { number, token, result } = frame else { return };
+        let is_expired = result.as_ref().is_err_and(|error| error.reason() == Some(Reason::LeaseExpired));
+        self.history.apps.tally.expired += u64::from(is_expired);
+        if !self.reaches(gateway, host) {
+            return;
+        }
+        let session = &mut self.apps.gateways[gateway];
+        if token.hlc != Hlc::ZERO {
+            session.host_ahead = token.hlc.wall().0.wrapping_sub(self.clocks[gateway].wall(self.clock).0).cast_signed();
+        }
+        let Some((&request, _)) = self.apps.requests.iter().find(|(_, found)| found.number == number) else { return };
+        if !matches!(result, Ok(Response::Missing { .. })) {
+            session.token.merge(&token);
+        }
+        match result {
+            Ok(Response::Missing { gaps }) => {
+                self.withdraw_attempt(request);
+                if self.apps.dice.chance(500) {
+                    self.draw_host(request);
+                } else {
+                    gaps.iter().for_each(|(first, _)| self.forget_entries(gateway, *first));
+                }
+                self.call_later(request);
+            }
+            Ok(response) => self.on_call_response(request, response),
+            Err(error) => self.on_call_error(request, &error),
+        }
+    }
+
+    /// The session goes on without the entries of an origin from this one on, because no host in reach has them.
+    fn forget_entries(&mut self, gateway: usize, first: EntryId) {
+        let vector = &mut self.apps.gateways[gateway].token.vector;
+        vector.set(first.origin, vector.get(first.origin).min(Seq(first.seq.0 - 1)));
+        for open in self.apps.requests.values_mut().filter(|open| open.gateway == gateway) {
+            open.is_degraded |= matches!(open.step, Step::Page(_));
+        }
+    }
+
+    /// Reports to the checker that the request's last call has stored nothing.
+    fn withdraw_attempt(&mut self, request: u64) {
+        let HttpRequest { act, number, .. } = *self.http_request(request);
+        self.history.apps.acts[act].attempts.retain(|sent| sent.number != number);
+    }
+
+    fn on_call_error(&mut self, request: u64, error: &Refusal) {
+        let gateway = self.http_request(request).gateway;
+        let is_all_full = (0..self.disks.len()).all(|host| self.disks[host].full || !self.reaches(gateway, host));
+        // A primary that steps down also rejects the writes that it has begun.
+        if error.code == ErrorCode::NotServing {
+            self.http_request(request).attempt = Attempt::Resend;
+        } else {
+            self.withdraw_attempt(request);
+        }
+        let found = self.http_request(request);
+        match (error.code.advice(), &found.step) {
+            _ if error.reason() == Some(Reason::LeaseExpired) => {
+                (found.lease, found.attempt) = ((found.lease * 2).min(micros(limits::ACT_LEASE_MAX)), Attempt::Resend);
+            }
+            (_, Step::Checkpoint(state)) if error.code == ErrorCode::DiskFull && is_all_full => {
+                (found.step, found.is_degraded) = (Step::Page(state.newest), true);
+            }
+            (Advice::Retry, _) => {}
+            (Advice::Elsewhere, _) => self.draw_host(request),
+            (Advice::Never, _) => {
+                // A host may lack an account or a post that another one has acknowledged, and a new store its version.
+                use ErrorCode::{NeedsUpgrade, NotRegistered, UnknownPost, UnknownUser};
+                if !matches!(error.code, NotRegistered | UnknownUser | UnknownPost | NeedsUpgrade) {
+                    let what = format!("{found:?} is rejected: {error:?}");
+                    self.fail(what);
+                }
+                return self.respond(request, HttpResponse::Rejected);
+            }
+        }
+        self.call_later(request);
+    }
+
+    fn on_call_response(&mut self, request: u64, response: Response) {
+        let HttpRequest { act, number, is_degraded, .. } = *self.http_request(request);
+        let (known, at) = (&self.history.apps.acts[act], self.clock);
+        let ack = known.attempts.iter().find(|sent| sent.number == number).map(|sent| {
+            let entry = response.written().map(|written| written.accepted.entry);
+            Ack { at, attempt: sent.clone(), entry, given_id: None }
+        });
+        let is_post = matches!(known.intent, Intent::Post { .. });
+        let next = match (self.http_request(request).step.clone(), response, ack) {
+            (Step::Write, Response::Performed(_, outcome), Some(ack)) if is_post => match outcome.rendered {
+                Some(rendered) => return self.respond_with_post(request, ack, &rendered),
+                None => Step::Render(outcome.query.unwrap(), Box::new(ack)),
+            },
+            (Step::Write, _, Some(ack)) => return self.respond(request, HttpResponse::Acknowledged(ack)),
+            (Step::Render(_, ack), Response::Queried(post), _) => return self.respond_with_post(request, *ack, &post),
+            (Step::Inbox, Response::Queried(QueryResponse::Value(value)), _) => {
+                let state: InboxState = value.get().unwrap();
+                let is_needed = state.needs_checkpoint && !self.has_bug(AppBug::NoCheckpoint);
+                if is_needed { Step::Checkpoint(state) } else { Step::Page(state.newest) }
+            }
+            (step @ Step::Checkpoint(_), Response::Performed(_, outcome), _) => outcome.next.map_or(step, Step::Page),
+            (Step::Page(newest), Response::Queried(QueryResponse::Notifications { mut found, cursor, .. }), _) => {
+                found.retain(|one| one.timestamp.hlc <= newest);
+                let page = Page { at, subjects: Vec::new(), cursor, is_degraded };
+                return self.respond(request, HttpResponse::Notifications(found, page));
+            }
+            (step, response, _) => return self.fail(format!("a gateway's {step:?} gets {response:?}")),
+        };
+        self.http_request(request).step = next;
+        self.call_primary(request);
+    }
+
+    fn respond_with_post(&mut self, request: u64, ack: Ack, rendered: &QueryResponse) {
+        let post = if let QueryResponse::Posts { posts, .. } = rendered { posts.first() } else { None };
+        let ack = post.map(|post| Ack { given_id: Some(post.details.created), ..ack });
+        self.respond(request, ack.map_or(HttpResponse::Rejected, HttpResponse::Acknowledged));
+    }
+
+    /// Ends a request. Its app gets the response if it still waits.
+    fn respond(&mut self, request: u64, response: HttpResponse) {
+        if let Some(HttpRequest { act, is_abandoned: false, .. }) = self.apps.requests.remove(&request) {
+            self.on_http_response(act, response);
+        }
+    }
+}
