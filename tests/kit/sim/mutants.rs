@@ -192,7 +192,6 @@ impl Mutant {
             | Self::ForgetsCounts
             | Self::ForgetsTheDelete
             | Self::EditUndoesDelete => &[Kind::Cut],
-            Self::App(AppBug::UnmarkedResend) => &[Kind::SlowDisk, Kind::KillHolder(Duty::Relay), Kind::KillHost],
             Self::App(_) => &[Kind::Cut, Kind::SlowDisk],
             Self::NoRefillGate => &[Kind::Cut, Kind::SlowDisk, Kind::Dark],
             Self::TrustsItsDisk => &[Kind::Accident(Accident::Rollback)],

@@ -30,6 +30,8 @@ const DELAYED: u64 = 30;
 const DELAY: (u64, u64) = (100_000, 4_000_000);
 /// The bounds of a gateway's wait for a response, before it tries again.
 const PATIENCE: (u64, u64) = (150_000, 1_200_000);
+/// Of 1,000 writes, so many lose their connection at once, so that two hosts commit them at nearly the same time.
+const INTERRUPTED: u64 = 60;
 
 /// A known bug in what gateways and primaries do for apps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -253,7 +255,8 @@ impl World {
             Input::Client { client, request: call }
         };
         self.after(delay, Event::Input { proc, life, input: Box::new(input) });
-        let patience = self.apps.dice.between(PATIENCE.0, PATIENCE.1);
+        let is_interrupted = self.faults.active && matches!(step, Step::Write) && self.apps.dice.chance(INTERRUPTED);
+        let patience = if is_interrupted { 500 } else { self.apps.dice.between(PATIENCE.0, PATIENCE.1) };
         self.after(patience, Event::App(AppEvent::Retry { request, number }));
     }
 
