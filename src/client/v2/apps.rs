@@ -1,14 +1,14 @@
 //! The calls with which a gateway extends the guarantees to apps. Before cluster version 13 they find nothing.
 
 use super::handle::Client;
-use super::if_upgraded;
+use super::{Timestamp, if_upgraded};
 use crate::error::ClientError;
 use gaggle_base::time::Hlc;
 use gaggle_engine::social::model::command::Action;
 use gaggle_engine::social::model::inbox::InboxState;
 use gaggle_engine::social::model::personal::PersonalQuery;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::response::{PostView, QueryResponse};
+use gaggle_engine::social::model::query::{Query, ReadOnes};
+use gaggle_engine::social::model::response::{Notification, PostView, QueryResponse};
 
 /// The most commands that move late items before one page. Any further ones move before the next.
 const CHECKPOINTS_MAX: usize = 16;
@@ -56,5 +56,17 @@ impl Client {
             }
         }
         Ok(Some(state))
+    }
+
+    /// A page of notifications after [`Self::open_inbox`]. It leaves out the late items that have arrived since.
+    #[doc(hidden)]
+    pub async fn inbox_page(&self, before: Option<Timestamp>) -> Result<Vec<Notification>, ClientError> {
+        let query = |before: Option<Timestamp>, limit| {
+            Query::Personal(PersonalQuery::InboxPage(before.map(|before| before.hlc), limit))
+        };
+        match if_upgraded(self.scan_notifications(before, query).await)? {
+            Some((found, _)) => Ok(found),
+            None => Ok(self.notifications(ReadOnes::Included, before).await?.0),
+        }
     }
 }

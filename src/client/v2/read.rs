@@ -278,7 +278,16 @@ impl Client {
     pub async fn notifications(
         &self,
         read: ReadOnes,
+        before: Option<Timestamp>,
+    ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
+        self.scan_notifications(before, |before, limit| Query::new_notifications(read, before, limit)).await
+    }
+
+    /// Repeats a query for notifications until a page is full or its scan has ended.
+    pub(super) async fn scan_notifications(
+        &self,
         mut before: Option<Timestamp>,
+        query: impl Fn(Option<Timestamp>, u32) -> Query,
     ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
         let (deadline, mut limit) = (self.deadline(), limits::ANSWER_NOTIFICATIONS_MAX);
         let (mut all, mut first) = (Vec::new(), None);
@@ -290,13 +299,12 @@ impl Client {
                     None
                 }
             };
-            let (found, cursor, next) =
-                match self.query_until(deadline, Query::new_notifications(read, before, limit), take).await {
-                    Ok(response) => response,
-                    // What was found is better than nothing.
-                    Err(_) if !all.is_empty() => break,
-                    Err(error) => return Err(error),
-                };
+            let (found, cursor, next) = match self.query_until(deadline, query(before, limit), take).await {
+                Ok(response) => response,
+                // What was found is better than nothing.
+                Err(_) if !all.is_empty() => break,
+                Err(error) => return Err(error),
+            };
             limit = limit.saturating_sub(u32::try_from(found.len()).unwrap_or(u32::MAX));
             all.extend(found);
             first.get_or_insert(cursor);

@@ -131,6 +131,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryRe
             Value::of(&issuers::inviter(view, viewer.user).map(|user| names::shown_or_id(view.rows, user)))
         }
         PersonalQuery::Inbox(stable) => Value::of(&notifications::late::state(viewer, *stable)),
+        PersonalQuery::InboxPage(before, limit) => return Ok(notifications::read_for_app(viewer, *before, *limit)),
         PersonalQuery::HasRequest(id) => {
             let is_stored =
                 |owner| RequestRow::<Payload>::get(view.rows, owner, id).and_then(|row| row.first_in(view.upto));

@@ -114,7 +114,7 @@ pub(crate) async fn collect(
         if queries > 1 {
             caller.gateway.rate_limits.request(caller.principal)?;
         }
-        let batch = caller.client.notifications(ReadOnes::Included, before.and_then(first_of)).await?.0;
+        let batch = caller.client.inbox_page(before.and_then(first_of)).await?;
         let is_last = batch.len() < to_usize(limits::ANSWER_NOTIFICATIONS_MAX);
         before = batch.last().map(|last| last.timestamp.hlc);
         let is_in = |one: &Notification| one.timestamp.hlc > cleared && page.contains(one.timestamp.hlc);

@@ -264,7 +264,7 @@ pub enum PersonalQuery {
     #[n(230)]
     Inviter,
     /// The state of the caller's inbox, as a value. The primary fills in its stable timestamp. This query and the next
-    /// three are only for gateways, since cluster version 13.
+    /// four are only for gateways, since cluster version 13.
     #[n(250)]
     Inbox(#[n(0)] Hlc),
     /// Whether a request with this id is stored for the caller or the operators, as a value.
@@ -276,11 +276,15 @@ pub enum PersonalQuery {
     /// Whether the device with this id is known to be revoked, as a value.
     #[n(253)]
     IsRevoked(#[n(0)] UserId),
+    /// Up to so many of the caller's notifications before a position, without the late ones that have yet to move.
+    #[n(254)]
+    InboxPage(#[n(0)] Option<Hlc>, #[n(1)] u32),
 }
 
 impl PersonalQuery {
     /// Whether it serves the guarantees for apps. Only gateways send those, and they need cluster version 13.
     pub(crate) fn is_for_apps(&self) -> bool {
         matches!(self, Self::Inbox(_) | Self::HasRequest(_) | Self::DeletedBy(_) | Self::IsRevoked(_))
+            || matches!(self, Self::InboxPage(..))
     }
 }

@@ -522,7 +522,7 @@ impl Query {
                 matches!(
                     query,
                     PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications | PersonalQuery::DeletedBy(_)
-                )
+                ) || matches!(query, PersonalQuery::InboxPage(..))
             }
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,

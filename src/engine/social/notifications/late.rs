@@ -8,7 +8,7 @@
 //!    [checkpoint](InboxCheckpoint): the newest position, and the entries that its host holds.
 //! 2. An item that is below a checkpoint's position and not among its entries is *late*.
 //! 3. The next poll at any host finds it, and stores a *notice*. From then on the item is listed at the notice's timestamp,
-//!    which is above every id and read marker so far.
+//!    which is above every id and read marker so far. Until then, pages for apps leave it out.
 //!
 //! Checkpoints and notices are ordinary records, so all hosts agree on them. Hosts that notice one item at the same time use
 //! the same request id, and their notices merge. A notice can itself be late, and is then followed by another.
@@ -180,14 +180,23 @@ impl<'a> Inbox<'a> {
         conversation.into_iter().chain([notification]).collect()
     }
 
+    /// The moves of all late items.
+    fn late(&self) -> BTreeSet<Move> {
+        self.overtaken().flat_map(|(one, from)| self.late_for(one, from)).collect()
+    }
+
+    /// The positions that late items are about to leave.
+    pub(super) fn late_positions(&self) -> BTreeSet<Hlc> {
+        self.late().into_iter().map(|(position, ..)| position).collect()
+    }
+
     /// The notices of all late items with their request ids, the oldest item first.
     pub(crate) fn notices(&self) -> Vec<(RequestId, Record)> {
-        let late: BTreeSet<_> = self.overtaken().flat_map(|(one, from)| self.late_for(one, from)).collect();
         let notice = |(position, collection, key): Move| {
             let id = derived_id("late", key_of(rows::encode(&(position, key.subject(collection)))));
             (id, Record { collection, key, value: Value::On })
         };
-        late.into_iter().map(notice).collect()
+        self.late().into_iter().map(notice).collect()
     }
 }
 

@@ -4,7 +4,7 @@ pub(crate) mod late;
 mod policy;
 mod sources;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows;
@@ -28,23 +28,30 @@ use gaggle_base::time::Hlc;
 
 /// The viewer's notifications, the newest first. Hidden accounts and repeated toggles take no space among them.
 pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp>, limit: u32) -> QueryResponse {
-    select(viewer, Verdict::Accept, read, before, limit)
+    select(viewer, Verdict::Accept, read, before, limit, &BTreeSet::new())
+}
+
+/// [`read`] for an app that polls. A [late] item is left out until it has moved, or the app would get it at both positions.
+pub(crate) fn read_for_app(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
+    let late = late::Inbox::new(viewer).late_positions();
+    select(viewer, Verdict::Accept, ReadOnes::Included, before.and_then(Timestamp::first_of), limit, &late)
 }
 
 /// The newest notifications that the viewer's policy has filtered.
 pub(crate) fn read_filtered(viewer: &Viewer<'_>) -> QueryResponse {
     let may_filter = viewer.view.has_written(viewer.user, Collection::NotificationPolicy)
         || records::is_in_use(viewer.view.rows, Collection::Silence);
-    select(viewer, Verdict::Filter, ReadOnes::Included, None, if may_filter { u32::MAX } else { 0 })
+    select(viewer, Verdict::Filter, ReadOnes::Included, None, if may_filter { u32::MAX } else { 0 }, &BTreeSet::new())
 }
 
-/// The notifications with this verdict.
+/// The notifications with this verdict, except those at the omitted positions.
 fn select(
     viewer: &Viewer<'_>,
     wanted: Verdict,
     read: ReadOnes,
     before: Option<Timestamp>,
     limit: u32,
+    omitted: &BTreeSet<Hlc>,
 ) -> QueryResponse {
     let (view, user) = (viewer.view, viewer.user);
     let position = |collection| view.text(user, collection).parse().map_or(Hlc::ZERO, Hlc);
@@ -60,6 +67,7 @@ fn select(
         .take(limits::ANSWER_EFFECTS_MAX)
         .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
         .take_while(|item| item.timestamp.hlc > marker)
+        .filter(|item| !omitted.contains(&item.timestamp.hlc))
         .filter_map(|item| Some((item.timestamp, notices.shown_at(item)?)))
         // Of the viewer's own records, only the end of a poll notifies.
         .filter(|(_, item)| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))

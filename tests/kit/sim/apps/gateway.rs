@@ -280,7 +280,9 @@ impl World {
             Step::Checkpoint(state) => {
                 RequestBody::Perform { id, command: Action::CheckpointInbox(state.stable).into(), ack: None }
             }
-            Step::Page(_) => RequestBody::Query(Query::notifications(limits::ANSWER_NOTIFICATIONS_MAX)),
+            Step::Page(_) => {
+                RequestBody::Query(Query::Personal(PersonalQuery::InboxPage(None, limits::ANSWER_NOTIFICATIONS_MAX)))
+            }
         }
     }
 

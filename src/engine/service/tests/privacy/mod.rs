@@ -7,6 +7,7 @@ mod federation;
 mod follows;
 mod hiding;
 mod imported;
+mod late_items;
 mod leaks;
 mod live;
 mod moving;

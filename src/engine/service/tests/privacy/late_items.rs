@@ -1,0 +1,55 @@
+//! Notifications that arrive below the position from which an app polls.
+
+use super::*;
+use crate::social::commands::stored::CommandRequest;
+use crate::social::context::{AdmissionRules, Source};
+use crate::social::model::command::Action;
+use crate::social::model::personal::PersonalQuery;
+use gaggle_base::time::{Hlc, Wall};
+
+/// Three replicas. The first has the latest clock, and the last the earliest.
+fn hosts() -> [Host; 3] {
+    let mut first = club();
+    let mut others = [("b", 30_000), ("c", 20_000)].map(|(name, wall)| upgraded(name, wall));
+    for host in others.iter_mut().chain([&mut first]) {
+        host.write(Write::RaiseVersion(gaggle_base::limits::VERSION_13));
+    }
+    others.iter_mut().for_each(|other| other.pull(&first));
+    first.wall = Wall(40_000);
+    let [second, third] = others;
+    [first, second, third]
+}
+
+fn mention(host: &mut Host, id: &str) {
+    host.request(BOB, id, Operation::Post(new_post(Visibility::Public, "@ann hello"))).unwrap();
+}
+
+fn checkpoint(host: &mut Host) {
+    let (id, command) = (host.fresh_id().parse().unwrap(), Action::CheckpointInbox(Hlc::ZERO).into());
+    let rules = AdmissionRules { source: Source::Door, ..host.rules.clone() };
+    let outcome = host.write(Write::Command(CommandRequest { key: key(ANN), id, command, rules, terms: None }));
+    assert!(matches!(outcome, WriteOutcome::Command(Ok(_))), "{outcome:?}");
+}
+
+/// The request ids of the posts in Ann's notifications, the newest first.
+fn mentions(host: &Host, query: Query) -> Vec<String> {
+    let QueryResponse::Notifications { found, .. } = host.response(ANN, query) else { panic!("not notifications") };
+    found.into_iter().filter_map(|one| Some(one.post?.id.to_string())).collect()
+}
+
+fn app_page(host: &Host) -> Vec<String> {
+    mentions(host, Query::Personal(PersonalQuery::InboxPage(None, 40)))
+}
+
+#[test]
+fn an_item_that_arrives_between_a_checkpoint_and_its_page_is_shown_only_after_its_move() {
+    let [mut here, mut there, _] = hosts();
+    mention(&mut there, "late");
+    mention(&mut here, "first");
+    checkpoint(&mut here);
+    here.pull(&there);
+    assert_eq!(app_page(&here), ["first"]);
+    assert_eq!(mentions(&here, Query::notifications(40)), ["first", "late"], "other clients store no checkpoints");
+    checkpoint(&mut here);
+    assert_eq!(app_page(&here), ["late", "first"]);
+}
