@@ -24,14 +24,16 @@ use crate::social::model::collection::Collection;
 use crate::social::model::inbox::{InboxCheckpoint, InboxState};
 use crate::social::model::numbered::{ids_in, key};
 use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::Post;
+use crate::social::model::post::{Post, PostId};
 use crate::social::model::record::{Record, RecordKey, Value, key_of};
 use crate::social::model::response::Notification;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::posts;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
+use crate::social::timelines;
 use crate::social::viewer::Viewer;
 use gaggle_base::id::{EntryId, RequestId};
 use gaggle_base::limits;
@@ -57,15 +59,29 @@ impl<'a> Notices<'a> {
             return Some(listed);
         }
         let (view, user) = (self.viewer.view, self.viewer.user);
-        let position = |at: Hlc| view.record(user, Collection::LateNotification, &key(at.0, 0)).map(|(at, _)| at);
         let own = (listed.user == user).then(|| record_of(view, &listed)).flatten();
         let Some(at) =
             own.filter(|own| own.collection == Collection::LateNotification).and_then(|own| ids_in(&own.key))
         else {
-            return position(listed.timestamp.hlc).is_none().then_some(listed);
+            return self.last_notice(&listed).is_none().then_some(listed);
         };
-        let at = Some(Hlc(at.0)).filter(|at| position(*at) == Some(listed.timestamp))?;
-        Merged::new(view, self.sources, after(at)).next().filter(|item| item.timestamp.hlc == at)
+        let at = Hlc(at.0);
+        let item = Merged::new(view, self.sources, after(at)).next().filter(|item| item.timestamp.hlc == at);
+        let item = item.or_else(|| timelines::items_at(view, at).into_iter().find(|item| item.kind == Kind::Post));
+        item.filter(|item| self.last_notice(item) == Some(listed.timestamp))
+    }
+
+    /// The timestamp of an item's last notice. A post that two hosts have stored may have had its notice before its earlier
+    /// entry arrived, under the timestamp of the later one.
+    fn last_notice(&self, item: &Item) -> Option<Timestamp> {
+        let (view, user) = (self.viewer.view, self.viewer.user);
+        let is_retried = item.kind == Kind::Post && !item.entries.also.is_empty();
+        let request = is_retried
+            .then(|| posts::request(view.rows, &PostId { author: item.user, request: item.cause(view.rows)?.request }))
+            .flatten();
+        let retries = request.iter().flat_map(|request| &request.entries).map(|entry| entry.hlc);
+        let notice = |at: Hlc| view.record(user, Collection::LateNotification, &key(at.0, 0)).map(|(at, _)| at);
+        retries.chain([item.timestamp.hlc]).filter_map(notice).max()
     }
 
     /// A notification at its position, unless it was dismissed there. It keeps its date.

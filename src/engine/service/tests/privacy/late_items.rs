@@ -53,3 +53,18 @@ fn an_item_that_arrives_between_a_checkpoint_and_its_page_is_shown_only_after_it
     checkpoint(&mut here);
     assert_eq!(app_page(&here), ["late", "first"]);
 }
+
+#[test]
+fn a_moved_post_stays_at_its_notice_when_an_earlier_attempt_arrives() {
+    let [mut here, mut retried, mut abandoned] = hosts();
+    mention(&mut abandoned, "late");
+    mention(&mut retried, "late");
+    mention(&mut here, "first");
+    checkpoint(&mut here);
+    here.pull(&retried);
+    checkpoint(&mut here);
+    here.pull(&abandoned);
+    assert_eq!(app_page(&here), ["late", "first"]);
+    checkpoint(&mut here);
+    assert_eq!(app_page(&here), ["late", "first"]);
+}
