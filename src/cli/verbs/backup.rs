@@ -20,7 +20,7 @@ use gaggle_base::topology::BucketConfig;
 use gaggle_node::runtime::{BackupContents, create, remove_drafts, restore, verify};
 use gaggle_node::runtime::{BackupError, BackupHead, BackupSummary, HostPlace};
 use gaggle_ops::error::Error;
-use place::{check_has_its_data, host_place, local_host_place, report_crashes};
+use place::{host_place, local_host_place, report_crashes, wait_for_writes};
 
 const HELP: &str = "After `gaggle config set backup.to FOLDER-OR-URL`, the cluster backs itself up daily. `now`, `list` and `check` are for those backups, and `gaggle init --restore` restores them.\n\n`create`, `verify` and `restore` work on a single file with the data of one host. It lacks the processes' keys, so back up the folder `certs/private` as well.\n\nExamples:\n  gaggle backup list\n  gaggle backup create lenss3.backup --host lenss3\n  gaggle backup verify lenss3.backup\n  gaggle backup restore lenss3.backup --host lenss3";
 
@@ -78,7 +78,10 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         Action::Create { file, host } => {
             let topology = context.topology()?;
             let place = local_host_place(&topology, host)?;
-            interruptible(check_has_its_data(context, place.host)).await?;
+            // A file of a lagging host may be all that can be saved, and it replaces no other backup.
+            if let Err(error) = interruptible(wait_for_writes(context, place.host)).await?.check(place.host) {
+                context.output.notice("behind", &format!("{}, so the backup lacks them", error.message));
+            }
             let path = file.clone();
             report_crashes(context, &place, move || remove_drafts(&path))?;
             (Work::Create(place, file), topology.settings.bucket)

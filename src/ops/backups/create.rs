@@ -12,6 +12,7 @@ use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
 use super::catalog::Series;
+use super::coverage::{self, Coverage};
 use super::destination::{Destination, bucket_url, check_space, local_error};
 use super::format::{self, Backup, BackupId, Checksum, Inventory, Manifest};
 use super::format::{FORMAT, INDEX, INVENTORY, MANIFEST, PRUNING, ROWS};
@@ -27,7 +28,7 @@ use gaggle_base::topology::BackupTarget;
 use gaggle_base::topology::shared::{KEYS, Layers, Scope};
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_node::files::{Content, EventFolder, disk};
-use gaggle_node::runtime::{MediaSource, RowsBackup, create_rows};
+use gaggle_node::runtime::{BackupHead, MediaSource, RowsBackup, create_rows};
 
 /// The file in a host's data folder with the time of the newest backup that the host has made or seen.
 pub(super) const LAST: &str = "backup.last";
@@ -105,10 +106,11 @@ impl Job {
         Series { destination: &self.destination, name: &self.series }
     }
 
-    /// Whether the destination lacks a backup from the last day.
-    pub fn is_due(&self) -> Result<bool, Error> {
+    /// Whether the destination lacks a backup from the last day, with the writes of the hosts that this one reaches.
+    pub fn is_due(&self, coverage: &Coverage) -> Result<bool, Error> {
         let backups = self.series().backups()?;
-        let current = plan::current(&backups, self.encryption.label().as_deref(), unix_time().as_secs());
+        let current =
+            plan::current(&backups, self.encryption.label().as_deref(), &coverage.reached, unix_time().as_secs());
         let newest = backups.iter().rfind(|backup| backup.manifest.is_some()).map(|backup| backup.id);
         self.note_last(current.or(newest).map_or(0, |id| id.seconds))?;
         Ok(current.is_none())
@@ -120,13 +122,14 @@ impl Job {
     }
 
     /// Makes a backup, and then prunes.
-    pub fn run(self, cancel: &CancellationToken) -> Result<Created, Error> {
+    pub fn run(self, coverage: &Coverage, cancel: &CancellationToken) -> Result<Created, Error> {
         let number = self.series().files()?.keys().next_back().map_or(1, |id| id.number.saturating_add(1));
         let (place, path) = (self.file.place(self.host), self.scratch.path().join(ROWS));
         let mut inventory = settings_of(&self.file)?;
         let RowsBackup { summary, needed, source } =
             create_rows(&place, self.file.settings.bucket.as_ref(), &path, cancel)?;
         let id = BackupId { number, seconds: summary.head.made.0 / 1_000_000, host: self.host };
+        let head = self.describe(summary.head, coverage)?;
 
         let mut media: BTreeMap<_, _> = needed.iter().map(|one| (self.encryption.media_name(one.hash), *one)).collect();
         self.put(id, INDEX, &self.encode(&media.keys().collect::<Vec<_>>())?)?;
@@ -137,15 +140,12 @@ impl Job {
         inventory.media = media.iter().map(|(name, one)| (name.clone(), (one.hash.to_string(), one.bytes))).collect();
 
         let manifest = Manifest {
-            format: FORMAT,
-            cluster: summary.head.cluster,
-            encrypted_to: self.encryption.label(),
-            vector: summary.head.vector.iter().map(|(origin, seq)| (origin.to_string(), seq.0)).collect(),
             rows: self.put(id, ROWS, &self.seal(File::open(&path).map_err(local_error)?)?)?,
             inventory: self.put(id, INVENTORY, &self.seal(self.encode(&inventory)?)?)?,
             media_files: media.len() as u64,
             media_bytes: media.values().map(|one| one.bytes).sum(),
             missing_media_files: (needed.len() - media.len()) as u64,
+            ..head
         };
         self.check_whole(id, &media)?;
         self.put(id, MANIFEST, &self.encode(&manifest)?)?;
@@ -158,13 +158,36 @@ impl Job {
             needed.len(),
             manifest.missing_media_files
         );
-        let done = format!("saved and verified the backup {id} in {}", self.destination);
+        let mut done = format!("saved and verified the backup {id} in {}", self.destination);
+        if !manifest.unreached_hosts.is_empty() {
+            done = format!("{done}; it may lack writes of {}", coverage::list(&manifest.unreached_hosts));
+        }
         EventFolder::new(&place.folder(), self.host).record(&Event::new(EventKind::Backup, found, done), None);
         let pruned = self.prune(id, cancel).map_err(|error| Error {
             message: format!("the backup {id} is complete, but old ones were not deleted: {}", error.message),
             ..error
         })?;
         Ok(Created { backup: Backup { series: self.series, id, manifest: Some(manifest) }, new_media_files, pruned })
+    }
+
+    /// The part of the manifest that says which writes the rows have. Fails if they must not become the newest backup.
+    fn describe(&self, head: BackupHead, coverage: &Coverage) -> Result<Manifest, Error> {
+        let others = self.file.topology.hosts.iter().map(|host| host.id).filter(|host| *host != self.host);
+        let manifest = Manifest {
+            format: FORMAT,
+            cluster: head.cluster,
+            encrypted_to: self.encryption.label(),
+            vector: head.vector.iter().map(|(origin, seq)| (origin.to_string(), seq.0)).collect(),
+            unreached_hosts: others
+                .filter(|host| !coverage.reached.contains(host))
+                .map(|host| host.to_string())
+                .collect(),
+            ..Manifest::default()
+        };
+        let Some(better) = plan::much_better(&self.series().backups()?, &manifest) else { return Ok(manifest) };
+        let (host, unreached) = (self.host, coverage::list(&manifest.unreached_hosts));
+        Err(Error::failed(format!("{host} lacks most writes of the backup {better}, and cannot reach {unreached}"))
+            .hint("start the other hosts; if their data is lost, restore that backup"))
     }
 
     /// Uploads the files of which the destination has no good copy.

@@ -106,6 +106,9 @@ pub struct Manifest {
     pub media_bytes: u64,
     /// The needed media files that no reachable host had.
     pub missing_media_files: u64,
+    /// The hosts that were unreachable, and whose writes it may lack.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unreached_hosts: BTreeSet<String>,
 }
 
 impl Manifest {
@@ -117,6 +120,12 @@ impl Manifest {
     /// Whether it has every write of another backup.
     pub(super) fn covers(&self, other: &Self) -> bool {
         other.vector.iter().all(|(origin, seq)| self.vector.get(origin).is_some_and(|own| own >= seq))
+    }
+
+    /// Whether it has less than half of the writes of another backup.
+    pub(super) fn lacks_most_of(&self, other: &Self) -> bool {
+        let shared = other.vector.iter().map(|(origin, seq)| self.vector.get(origin).map_or(0, |own| *own.min(seq)));
+        shared.map(u128::from).sum::<u128>() * 2 < other.vector.values().copied().map(u128::from).sum()
     }
 }
 

@@ -5,6 +5,7 @@
 //! | [`format`](mod@format), [`keys`] | what is stored, and its encryption |
 //! | [`destination`], [`catalog`] | reads and writes a destination, and lists its backups |
 //! | [`plan`] | decides when to back up, what to prune and what to restore; pure |
+//! | [`coverage`] | finds out whether a host has the other hosts' writes |
 //! | [`create`], [`prune`], [`fetch`] | makes, deletes and reads backups |
 //! | [`parallel`] | transfers several media files at once |
 //! | [`scheduler`] | runs the daily backup in a child process, and raises alarms |
@@ -12,6 +13,7 @@
 //! `hosts::restore` sets a machine up from a backup. The tests on real processes are in `tests/it/setup/backups.rs`.
 
 mod catalog;
+mod coverage;
 mod create;
 mod destination;
 mod fetch;
@@ -25,6 +27,7 @@ pub mod scheduler;
 mod tests;
 
 pub use catalog::list;
+pub use coverage::Coverage;
 pub use create::{Created, Job};
 pub use destination::Destination;
 pub use fetch::{Fetched, OnDamagedMedia, Source};

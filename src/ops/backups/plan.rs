@@ -1,9 +1,10 @@
 //! Decides when to back up, what to prune and what to restore. Times are seconds since 1970.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::format::{Backup, BackupId};
+use super::format::{Backup, BackupId, Manifest};
+use gaggle_base::id::HostId;
 use gaggle_base::limits;
 
 /// The pause after the first failure. It doubles with each further one.
@@ -17,10 +18,29 @@ fn is_within(time: u64, now: u64, span: Duration) -> bool {
 }
 
 /// The backup that makes another one unnecessary for now. `label` is that of the present recipient.
-pub(super) fn current(backups: &[Backup], label: Option<&str>, now: u64) -> Option<BackupId> {
-    let is_usable = |backup: &&Backup| backup.manifest.as_ref().is_some_and(|one| one.encrypted_to.as_deref() == label);
+///
+/// One that was made without a host does not count once that host is among the `reached` ones, whose writes a new backup
+/// would have.
+pub(super) fn current(
+    backups: &[Backup],
+    label: Option<&str>,
+    reached: &BTreeSet<HostId>,
+    now: u64,
+) -> Option<BackupId> {
+    let is_complete = |one: &Manifest| !reached.iter().any(|host| one.unreached_hosts.contains(&host.to_string()));
+    let is_usable = |backup: &&Backup| {
+        backup.manifest.as_ref().is_some_and(|one| one.encrypted_to.as_deref() == label && is_complete(one))
+    };
     let ids = backups.iter().filter(is_usable).map(|backup| backup.id);
     ids.filter(|id| is_within(id.seconds, now, limits::BACKUP_INTERVAL)).max()
+}
+
+/// The earlier backup that shows that `new` is of a host that has not caught up. If every host was reached, the cluster
+/// has really gone back to an earlier state.
+pub(super) fn much_better(backups: &[Backup], new: &Manifest) -> Option<BackupId> {
+    let is_better = |backup: &&Backup| backup.manifest.as_ref().is_some_and(|old| new.lacks_most_of(old));
+    let newest = backups.iter().rfind(|backup| backup.manifest.is_some());
+    newest.filter(is_better).filter(|_| !new.unreached_hosts.is_empty()).map(|backup| backup.id)
 }
 
 /// The pause before a host checks the destination again.

@@ -93,6 +93,7 @@ impl Scheduler {
         let (status, mut failures) = (LocalStatus::get(), 0_u32);
         loop {
             self.wait_for_turn().await;
+            let mut reached = hosts_up().await;
             status.set_gauge(RUNNING_GAUGE, 1);
             let result = self.run_child().await;
             status.set_gauge(RUNNING_GAUGE, 0);
@@ -116,6 +117,11 @@ impl Scheduler {
             let newest = self.known().await.into_iter().max();
             while now() < until && (failures == 0 || self.known().await.into_iter().max() <= newest) {
                 sleep(POLL).await;
+                // The current backup may have been made without a host that has returned.
+                let before = std::mem::replace(&mut reached, hosts_up().await);
+                if reached.iter().any(|host| !before.contains(host)) {
+                    break;
+                }
             }
         }
     }
@@ -124,7 +130,7 @@ impl Scheduler {
     async fn wait_for_turn(&self) {
         let deadline = now() + limits::BACKUP_GRACE;
         loop {
-            let hosts = LocalStatus::get().cluster().await.unwrap_or_default().hosts_up;
+            let hosts = hosts_up().await;
             sleep(hosts.iter().filter(|host| **host < self.host).map(|_| TURN).sum()).await;
             if gauges(RUNNING_GAUGE).await.is_empty() || now() >= deadline {
                 return;
@@ -179,6 +185,11 @@ impl Scheduler {
     async fn known(&self) -> Vec<u64> {
         gauges(LAST_GAUGE).await.into_iter().chain(Some(self.last()).filter(|last| *last > 0)).collect()
     }
+}
+
+/// The hosts that this one reaches, including itself.
+async fn hosts_up() -> Vec<HostId> {
+    LocalStatus::get().cluster().await.unwrap_or_default().hosts_up
 }
 
 /// The values above zero that running processes report for a gauge.

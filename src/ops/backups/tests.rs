@@ -1,5 +1,6 @@
 //! The decisions, and pruning in each order with another host's backup.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -51,13 +52,29 @@ fn every_changed_bit_of_an_index_is_noticed() {
 #[test]
 fn a_backup_is_due_daily_and_after_a_new_key_whatever_a_wrong_clock_wrote() {
     let backups = series("s", &[(900, 1), (10, 2)]);
-    assert_eq!(plan::current(&backups, None, 11 * DAY - 1), Some(backups[1].id));
-    assert_eq!(plan::current(&backups, None, 11 * DAY), None);
-    assert_eq!(plan::current(&backups, Some("age1new"), 10 * DAY), None);
+    assert_eq!(plan::current(&backups, None, &BTreeSet::new(), 11 * DAY - 1), Some(backups[1].id));
+    assert_eq!(plan::current(&backups, None, &BTreeSet::new(), 11 * DAY), None);
+    assert_eq!(plan::current(&backups, Some("age1new"), &BTreeSet::new(), 10 * DAY), None);
     assert_eq!([0, 1, 2, 99].map(|failures| plan::pause(DAY, failures, 2 * DAY - 50).as_secs()), [50, 10, 20, 3_600]);
     let is_late = |hours: u64| plan::is_late(&[900 * DAY, DAY], Duration::ZERO, DAY + hours * 3_600);
     assert_eq!([25, 26].map(is_late), [false, true]);
     assert_eq!([60, 7_200].map(|seconds| plan::is_late(&[], Duration::from_secs(seconds), DAY)), [false, true]);
+}
+
+#[test]
+fn a_backup_without_a_host_is_current_only_while_that_host_is_unreachable() {
+    let mut backups = series("s", &[(1, 9), (5, 4), (5, 5)]);
+    for backup in &mut backups[1..] {
+        backup.manifest.as_mut().unwrap().unreached_hosts.insert("b".to_owned());
+    }
+    let current = |hosts: &[&str]| {
+        plan::current(&backups, None, &hosts.iter().map(|host| host.parse().unwrap()).collect(), 5 * DAY)
+    };
+    assert_eq!([current(&["a", "c"]), current(&["a", "b"])], [Some(backups[2].id), None]);
+
+    let better = |new: &Backup| plan::much_better(&backups[..1], new.manifest.as_ref().unwrap());
+    assert_eq!([better(&backups[1]), better(&backups[2])], [Some(backups[0].id), None]);
+    assert_eq!(better(&series("s", &[(5, 1)])[0]), None, "all hosts were restored");
 }
 
 #[test]

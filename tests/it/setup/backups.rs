@@ -16,7 +16,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::Ended;
 use gaggle_testkit::processes::garage::Garage;
 use gaggle_testkit::processes::ports::Ports;
-use gaggle_testkit::processes::site::eventually;
+use gaggle_testkit::processes::site::{Site, eventually};
 use gaggle_testkit::processes::{App, LOOK, PATIENCE, skip};
 
 const OPEN: &str = "[people]\nregistration = 'open'\n";
@@ -189,6 +189,46 @@ async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
     b.wait_for("events", "saved and verified the backup 4-").await;
     b.wait_healthy(&["b"]).await;
     assert_eq!(b.gaggle("backup check").await.json()["host"], "b");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_backup_of_a_host_that_has_not_caught_up_never_counts_for_the_day() {
+    let mut site = Site::new(&[("A1", None), ("B1", None)], &format!("{OPEN}[backup]\nto = '../to'"));
+    let gaggle = async |site: &Site, id, words: &str| {
+        site.gaggle(id, &words.split(' ').chain(["--json"]).collect::<Vec<_>>()).await
+    };
+    let (to, aside) = (site.path("to"), site.path("aside"));
+    site.start(&["A1", "B1"]).await;
+    site.wait("A1", "both hosts", |status| status["alarms"] == json!([])).await;
+    gaggle(&site, "B1", "login ann").await.json();
+    for number in 0..10 {
+        gaggle(&site, "B1", &format!("post {number} --ack all")).await.json();
+    }
+    let whole = gaggle(&site, "B1", "backup now --host b").await.json();
+
+    // a returns with an empty disk while b is down, and takes a write of its own.
+    ["A1", "B1"].into_iter().for_each(|id| site.kill(id));
+    fs::remove_dir_all(site.path("data/a")).unwrap();
+    site.start(&["A1"]).await;
+    gaggle(&site, "A1", "login bob").await.json();
+    site.wait("A1", "its write", |status| status["hosts"][0]["entries"].as_u64() > Some(0)).await;
+    let lacks = format!("a lacks most writes of the backup {}", text(&whole["id"]));
+    assert_fails(&gaggle(&site, "A1", "backup now --host a").await, 1, &lacks);
+
+    // Without an earlier backup, a cannot know what it lacks.
+    fs::rename(&to, aside).unwrap();
+    assert_eq!(gaggle(&site, "A1", "backup now --host a").await.json()["unreached_hosts"], json!(["b"]));
+    site.start(&["B1"]).await;
+    eventually("a backup with the writes of b", async || {
+        let newest = gaggle(&site, "A1", "backup check").await;
+        if newest.out.contains(r#""unreached_hosts":[]"#) { Ok(()) } else { Err(newest) }
+    })
+    .await;
+    ["A1", "B1"].into_iter().for_each(|id| site.kill(id));
+    let (ports, new) = (Ports::reserve(), Machine::new(1));
+    new.restore(&ports, &format!("{} --url http://localhost:{}", to.display(), ports.get(8))).await.json();
+    let _up = new.up();
+    assert_eq!(new.gaggle("export").await.out.matches(r#""text":"#).count(), 10);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::place::{check_has_its_data, local_host_place, report_crashes};
+use super::place::{local_host_place, report_crashes, wait_for_writes};
 use crate::arguments::typed_path;
 use crate::context::{Context, TopologyFile};
 use crate::escape::escape;
@@ -23,7 +23,7 @@ use gaggle_base::topology::BackupTarget;
 use gaggle_node::runtime::hosts_here;
 use gaggle_ops::backups::scheduler::{POSTPONED, become_child};
 use gaggle_ops::backups::{
-    self, Backup, BackupId, Created, Destination, Identities, Job, Manifest, OnDamagedMedia, Source,
+    self, Backup, BackupId, Coverage, Created, Destination, Identities, Job, Manifest, OnDamagedMedia, Source,
 };
 use gaggle_ops::hosts::restore::founder;
 
@@ -129,16 +129,17 @@ impl Now {
         file.backup()?;
         let host = self.host.or_else(|| hosts_here(&file.topology, &file.base()).first().copied());
         let place = local_host_place(&file, host)?;
-        let is_running = interruptible(check_has_its_data(context, place.host)).await;
-        if self.scheduled && !matches!(is_running, Ok(true)) {
+        let coverage = interruptible(wait_for_writes(context, place.host)).await;
+        let coverage = coverage.and_then(|coverage| Ok(coverage.check(place.host).map(|()| coverage)?));
+        if self.scheduled && !coverage.as_ref().is_ok_and(|coverage| coverage.is_running) {
             return print_skipped(output, POSTPONED);
         }
-        is_running?;
+        let coverage = coverage?;
         // The next backup removes the temporary files.
         report_crashes(context, &place, || {})?;
         cancellable(move |cancel| {
             let _owner = FolderOwner::assume(&place.folder().join("store"))?;
-            self.back_up(output, &file, place.host, cancel)
+            self.back_up(output, &file, place.host, &coverage, cancel)
         })
         .await
     }
@@ -148,6 +149,7 @@ impl Now {
         output: Output,
         file: &TopologyFile,
         host: HostId,
+        coverage: &Coverage,
         cancel: &CancellationToken,
     ) -> Result<(), Failure> {
         let job = loop {
@@ -160,10 +162,10 @@ impl Now {
             std::thread::sleep(BUSY_PAUSE);
         };
         output.progress("");
-        if self.scheduled && !job.is_due()? {
+        if self.scheduled && !job.is_due(coverage)? {
             return print_skipped(output, "not due");
         }
-        let Created { backup, new_media_files, pruned } = job.run(cancel)?;
+        let Created { backup, new_media_files, pruned } = job.run(coverage, cancel)?;
         let mut value = to_json(&backup);
         (value["new_media_files"], value["pruned"]) = (json!(new_media_files), json!(pruned));
         let text = format!(
@@ -236,6 +238,7 @@ fn to_json(Backup { series, id, manifest }: &Backup) -> Value {
         "media_files": manifest.map(|one| one.media_files),
         "media_bytes": manifest.map(|one| one.media_bytes),
         "missing_media_files": manifest.map(|one| one.missing_media_files),
+        "unreached_hosts": manifest.map(|one| &one.unreached_hosts),
     })
 }
 

@@ -9,21 +9,22 @@ use crate::failure::Failure;
 use crate::session::{Credentials, Session};
 use gaggle_base::id::HostId;
 use gaggle_node::runtime::{HostPlace, exit_on_crash, hosts_here};
+use gaggle_ops::backups::Coverage;
 use gaggle_ops::export::check_has_all_data;
 
 /// How long a running cluster may take to report its status.
 const STATUS_WAIT: Duration = Duration::from_secs(3);
 
-/// Rejects a host that started with an empty disk and waits for its data: its backup would be valid, and worthless. Its store
-/// does not show that. Returns whether the cluster reports the host as running.
-pub(super) async fn check_has_its_data(context: &Context, host: HostId) -> Result<bool, Failure> {
+/// Gives a running host a moment to receive the others' writes, and returns which it has. Rejects a host that lacks most of
+/// them: its backup would be valid, and worthless. Its store does not show that.
+pub(super) async fn wait_for_writes(context: &Context, host: HostId) -> Result<Coverage, Failure> {
     let ask = async {
         let session = Session::open(context, &context.target()?, Credentials::None).await?;
-        Ok::<_, Failure>(session.client().status().await?)
+        Ok::<_, Failure>((session.client().status().await?, session))
     };
-    let Ok(Ok(status)) = timeout(STATUS_WAIT, ask).await else { return Ok(false) };
+    let Ok(Ok((status, session))) = timeout(STATUS_WAIT, ask).await else { return Ok(Coverage::default()) };
     check_has_all_data(&status, host)?;
-    Ok(status.hosts.iter().any(|one| one.name == host && one.up))
+    Ok(Coverage::wait(session.client(), &status, host).await)
 }
 
 /// Turns a crash in the host's store into an error, after calling `clean_up`.
