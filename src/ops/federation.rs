@@ -39,6 +39,8 @@ pub enum State {
     Off,
     /// It is turned on, but this cluster is a drill.
     Drill,
+    /// It is turned on, but `web.url` is not the pinned URL.
+    OtherUrl,
     /// It is turned on, and no gateway has set it up yet.
     Starting,
     Ready,
@@ -74,6 +76,7 @@ impl Status {
         let state = match settings.federation {
             None => State::Off,
             Some(_) if settings.is_drill => State::Drill,
+            Some(config) if pinned_url.as_ref().is_some_and(|pinned| *pinned != config.url) => State::OtherUrl,
             Some(_) if is_federating => State::Ready,
             Some(_) => State::Starting,
         };

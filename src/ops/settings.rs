@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::backups::{self, Destination, Encryption};
 use crate::clock::now;
 use crate::error::Error;
-use crate::federation;
+use crate::federation::{self, State};
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits::DISK_RESERVE;
@@ -99,6 +99,7 @@ impl<'a> Proposal<'a> {
                 Loss::Bucket => self.abandoned_media().await,
                 Loss::ForeignFiles => Some(format!("this would {}", loss.effect())),
                 Loss::Writes => Some(self.full_store()),
+                Loss::Drill => Some(self.ended_drill().await?),
             });
         }
         found.dedup();
@@ -129,8 +130,27 @@ impl<'a> Proposal<'a> {
             return Ok(None);
         }
         Ok(self.pinned_url().await?.filter(|pinned| Some(pinned) != url.as_ref()).map(|pinned| {
-            format!("other servers know this site as {pinned} for good, and cannot reach it at another web.url")
+            format!("other servers know this site as {pinned} for good, and it does not federate at another web.url")
         }))
+    }
+
+    /// What the end of a drill sets off, including the activities that its tests have queued.
+    async fn ended_drill(&self) -> Result<String, Error> {
+        let effect = format!("this would {}, which must not run any more", Loss::Drill.effect());
+        let Some(client) = self.client else {
+            return Ok(format!("{effect}; the activities queued for other servers cannot be counted offline"));
+        };
+        let status = federation::Status::read(&self.layers, client).await?;
+        let Some(pinned) = status.pinned_url else { return Ok(effect) };
+        let when = match status.state {
+            State::Ready | State::Starting => "at once".to_owned(),
+            State::Off | State::Drill | State::OtherUrl => format!("once this cluster federates at {pinned}"),
+        };
+        let queued = status.outbox + status.delayed;
+        Ok(format!(
+            "{effect}; {queued} activities are queued for other servers, including any posts and deletions of the drill, \
+             and are sent {when}"
+        ))
     }
 
     /// Measures the first readable store on this machine.

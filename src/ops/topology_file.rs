@@ -66,7 +66,9 @@ impl TopologyFile {
     /// The `[backup]` table, for commands that need it.
     pub fn backup(&self) -> Result<&BackupConfig, Error> {
         let hint = match self.settings.is_drill {
-            true => "this cluster is a drill; to make it the real one: gaggle config unset backup.drill",
+            true => {
+                "this cluster is a drill, which makes none; `backup list` and `backup check` take the original's folder or URL"
+            }
             false => "turn them on: gaggle config set backup.to FOLDER-OR-URL",
         };
         self.settings.backup.as_ref().ok_or_else(|| Error::invalid("automatic backups are off").hint(hint))

@@ -211,6 +211,7 @@ fn print_status(output: Output, status: &Status) -> Result<(), Failure> {
     let state = match state {
         State::Off => "off; `gaggle config set federation.enabled true` turns it on",
         State::Drill => "paused, because this cluster is a drill",
+        State::OtherUrl => "paused, because web.url is not the pinned URL",
         State::Starting => "on, but not ready: it needs a gateway, most hosts up, and all of them upgraded",
         State::Ready => "on",
     };

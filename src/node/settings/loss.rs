@@ -1,4 +1,4 @@
-//! The changes of settings that delete data or put it out of reach.
+//! The changes of settings that delete data, put it out of reach, or let a drill act as the real site.
 //!
 //! An operator confirms each: `gaggle config set` asks, and an edit of a topology file waits for `gaggle restart`.
 
@@ -20,6 +20,8 @@ pub enum Loss {
     ForeignFiles,
     /// The store is full under its new limit.
     Writes,
+    /// A drill ends, and sends in the original's name.
+    Drill,
 }
 
 impl Loss {
@@ -44,6 +46,7 @@ impl Loss {
             (Self::Bucket, leaves_bucket),
             (Self::ForeignFiles, !leaves_bucket && (may_delete(old), may_delete(new)) == (Some(false), Some(true))),
             (Self::Writes, limit(new) < limit(old) && is_full()),
+            (Self::Drill, old.is_drill && !new.is_drill),
         ];
         found.into_iter().filter_map(|(loss, is_found)| is_found.then_some(loss)).collect()
     }
@@ -57,6 +60,7 @@ impl Loss {
             Self::Bucket => "media.s3",
             Self::ForeignFiles => "media.s3_delete",
             Self::Writes => "store.max_size",
+            Self::Drill => "backup.drill",
         }
     }
 
@@ -68,6 +72,7 @@ impl Loss {
             Self::Bucket => "make the files in the present media bucket unavailable",
             Self::ForeignFiles => "delete the bucket's files that this cluster does not use, even if another does",
             Self::Writes => "leave the store no space for new posts",
+            Self::Drill => "let this drill send e-mail, push messages, alerts and posts as the original site",
         }
     }
 }

@@ -39,8 +39,8 @@ const SCRATCH: &str = ".restore-";
 /// The setting with the URL of the media bucket.
 const MEDIA_BUCKET: &str = "media.s3";
 /// What a drill tells the operator.
-const DRILL_NOTICE: &str = "this is a drill: it sends no e-mail, push messages or alerts, and makes no backups, until \
-                            `gaggle config unset backup.drill`";
+const DRILL_NOTICE: &str =
+    "this is a drill: it sends no e-mail, push messages or alerts, does not federate, and makes no backups";
 
 /// What the operator's flags change in the backup's settings.
 #[derive(Debug, Default)]

@@ -13,9 +13,9 @@ use crate::server::federation::Federation;
 use crate::server::state::Gateway;
 use gaggle_base::id::ProcessId;
 use gaggle_base::time::{Hlc, Wall, micros};
-use gaggle_client::LocalStatus;
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, operator_id};
+use gaggle_client::{Alarm, LocalStatus};
 use gaggle_engine::jobs::Reach;
 use gaggle_federation::signature::SigningKey;
 use gaggle_net::tasks::spawn_blocking;
@@ -28,10 +28,15 @@ const RELOAD_PAUSE: Duration = Duration::from_secs(2);
 const PASS_PAUSE_MAX: Duration = Duration::from_secs(3_600);
 /// How long a gateway without the setting waits before it turns federation off. A host that was down gets it meanwhile.
 const TURN_OFF_WAIT: Duration = Duration::from_secs(20);
+/// The code of the alarm that the site's URL is not the pinned one.
+const URL_ALARM: &str = "federation_url";
 
-/// Runs until the process ends, or on a site that does not federate until the cluster has noted that.
+/// Runs until it is dropped, or on a site that does not federate until the cluster has noted that.
 pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
-    let Some(federation) = gateway.federation.clone() else { return turn_off(&gateway.client(), me).await };
+    let Some(federation) = gateway.federation.clone() else {
+        LocalStatus::get().set_alarms(URL_ALARM, Vec::new());
+        return turn_off(&gateway.client(), me).await;
+    };
     let lead = async {
         loop {
             until_leader_is(me, Leader::This).await;
@@ -79,6 +84,13 @@ async fn repeat<F: Future<Output = ApiResult<()>>>(problem: &'static str, step: 
 
 async fn reload(client: &Client, federation: &Federation, me: ProcessId) -> ApiResult<()> {
     if federation.reload(client).await? {
+        let alarm = federation.foreign_url().map(|pinned| {
+            let problem =
+                format!("federation is paused: other servers know this site as {pinned}, which is not web.url");
+            let next = "set web.url to that, or on a copy of the site run `gaggle config set federation.enabled false`";
+            Alarm::new(URL_ALARM, problem, next)
+        });
+        LocalStatus::get().set_alarms(URL_ALARM, alarm.into_iter().collect());
         let rules = federation.loaded().map_or(0, |loaded| loaded.rules.len());
         sleep(RELOAD_PAUSE * u32::try_from(1 + rules / 500).unwrap_or(1)).await;
     } else if is_leader(me).await {

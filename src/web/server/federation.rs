@@ -68,7 +68,8 @@ pub(crate) enum Work {
 pub struct Federation {
     pub config: FederationConfig,
     pub(crate) fetches: Semaphore,
-    loaded: watch::Sender<Option<Loaded>>,
+    /// `None` until the cluster has an identity. The error is the pinned URL, if that is not this site's.
+    loaded: watch::Sender<Option<Result<Loaded, String>>>,
     started: Instant,
     budgets: Mutex<[Budget<UserId>; 3]>,
 }
@@ -86,27 +87,36 @@ impl Federation {
         }
     }
 
-    /// `None` until the cluster has an identity, and marks new posts as federated.
+    /// `None` until the cluster has an identity, and marks new posts as federated. Also `None` with a [`Self::foreign_url`].
     pub fn loaded(&self) -> Option<Loaded> {
-        self.loaded.borrow().clone()
+        self.loaded.borrow().as_ref()?.as_ref().ok().cloned()
     }
 
-    /// Completes once [`Self::loaded`] has a value.
+    /// The pinned URL, if the site has another one. It may then be a copy of the site at that URL, and must not use its key.
+    pub(crate) fn foreign_url(&self) -> Option<String> {
+        self.loaded.borrow().as_ref()?.as_ref().err().cloned()
+    }
+
+    /// Completes once the cluster's identity has been read.
     pub(crate) async fn wait_until_loaded(&self) {
         let _ = self.loaded.subscribe().wait_for(Option::is_some).await;
     }
 
-    /// Reads the identity and the rules again. Returns whether the cluster is ready to federate.
+    /// Reads the identity and the rules again. Returns whether the cluster has an identity, and has turned federation on.
     pub async fn reload(&self, client: &Client) -> Result<bool, ClientError> {
         let is_on = client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? == Value::On;
         let Some(site) = client.record::<FederationSite>(SITE_KEY).await?.filter(|_| is_on) else { return Ok(false) };
+        if site.url != self.config.url {
+            self.loaded.send_replace(Some(Err(site.url)));
+            return Ok(true);
+        }
         let invalid = || ClientError::Protocol("the site's identity for federation is invalid".into());
         let key = SigningKey::from_pkcs8(&site.key).map_err(|_| invalid())?;
         let url = Url::parse(&site.url).map_err(|_| invalid())?;
         let identity = Arc::new(Identity { base: site.url.into(), url, public_pem: key.public_pem(), key });
         let rules =
             client.records::<DomainRule>().await?.into_iter().map(|rule| (rule.value.domain.clone(), rule.value));
-        self.loaded.send_replace(Some(Loaded { identity, rules: Arc::new(Rules(rules.collect())) }));
+        self.loaded.send_replace(Some(Ok(Loaded { identity, rules: Arc::new(Rules(rules.collect())) })));
         Ok(true)
     }
 

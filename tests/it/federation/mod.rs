@@ -2,6 +2,7 @@
 
 mod admin;
 mod command_line;
+mod drill;
 mod everyday;
 mod media;
 mod moves;
