@@ -19,8 +19,8 @@ use rustix::net::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long requests in progress may delay a restart. One may be waiting for a primary that has just restarted too.
-const DRAIN_WAIT: Duration = Duration::from_secs(10);
+/// How long a gateway may delay a restart. It limits each step of its drain itself, so only a stuck one takes this long.
+const DRAIN_WAIT: Duration = Duration::from_secs(40);
 
 /// The state that the gateway's thread and the restart share.
 #[derive(Debug, Default)]

@@ -69,6 +69,11 @@ impl LocalStatus {
         self.parts.send_if_modified(|parts| parts.gauges.insert(name, value) != Some(value));
     }
 
+    /// Withdraws a measurement.
+    pub fn remove_gauge(&self, name: &str) {
+        self.parts.send_if_modified(|parts| parts.gauges.remove(name).is_some());
+    }
+
     /// Replaces the peers of the gateway's connections to the floating address.
     pub fn set_floating_clients(&self, clients: &[SocketAddr]) {
         self.parts

@@ -1,9 +1,12 @@
-//! Resets the connections that a machine leaves behind when the floating address moves.
+//! Resets the connections that a machine leaves behind when the floating address moves. A restart leaves only
+//! streams behind: see [`handover`].
 //!
 //! A client that waits for a response or reads a stream sends nothing, so it would not notice the move until its own
 //! timeout. Each gateway therefore reports its connections to the floating address, and the address's next holder sends
 //! a SYN on each of them. The client responds with an ACK (RFC 5961), which the holder's kernel resets. Unlike a forged
 //! ACK, a SYN needs no raw socket. A connection that is still good ignores it.
+
+mod handover;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,6 +22,7 @@ use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_client::LocalStatus;
 use gaggle_net::tasks::spawn_blocking;
+pub(crate) use handover::hand_over;
 
 /// The pause between rounds. A connection that is younger than this when its machine dies may not have been reported.
 const ROUND_PAUSE: Duration = Duration::from_millis(250);
@@ -29,7 +33,7 @@ const TICKLES: u8 = 3;
 pub(super) async fn run(me: ProcessId, addr: SocketAddr) {
     let (mut orphans, mut has_clients) = (Orphans::default(), false);
     loop {
-        let is_holder = if_addrs::get_if_addrs().is_ok_and(|all| all.iter().any(|one| one.ip() == addr.ip()));
+        let is_holder = handover::is_local(addr.ip());
         LocalStatus::get().set_gauge(HOLDER_GAUGE, is_holder.into());
         // Connections outlive the address, and are then the next holder's to reset.
         if is_holder || has_clients {

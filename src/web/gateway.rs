@@ -1,28 +1,37 @@
 //! Starts a gateway: binds its address, connects to the cluster and assembles the router.
 
+use std::convert::Infallible;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use axum::http::Request;
 use axum::middleware::from_fn_with_state;
+use axum::response::Response;
+use axum::{Router, ServiceExt as _};
 use axum_server::Handle;
+use futures_util::TryFutureExt as _;
 use socket2::SockRef;
 use tokio::runtime::{Builder, Runtime};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tower::Service;
 
 use crate::acme::{self, AcmeService};
 use crate::readiness::{Readiness, no_primary};
 use crate::server::listener::{Port, bind, bind_problem, limited};
 use crate::server::middleware;
-use crate::server::restart::serve_until_restart;
+use crate::server::outages::Outages;
+use crate::server::restart::{Connections, close_if_draining};
+use crate::server::samples::Samples;
 use crate::server::state::{Gateway, Routes};
 use crate::server::tls::CurrentCertificate;
 use crate::{alerts, dns, federation, floating, jobs, media, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
-use gaggle_base::topology::{Settings, Topology};
+use gaggle_base::topology::{Settings, Topology, Web};
 use gaggle_client::v2::Client;
 use gaggle_client::{
     Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, ServerAddr, Standby,
@@ -31,6 +40,7 @@ use gaggle_node::certificate::Certificate;
 use gaggle_node::files::Files;
 use gaggle_node::runtime::cores;
 use gaggle_node::runtime::demo::DemoFolder;
+use gaggle_node::settings::live;
 
 /// The pause between attempts to bind the address and to load the certificate.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -153,50 +163,120 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let all = options.topology.processes().count();
     let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
-    let mut gateway = Gateway::new(client, options.topology.clone(), settings, options.file.clone(), files, addr);
-    gateway.demo = DemoFolder::find(&options.topology, options.base());
-    let gateway = Arc::new(gateway);
-    gateway.provide_time();
+    let (demo, samples) = (DemoFolder::find(&options.topology, options.base()), Samples::default());
+    let outages = Outages::new();
+    let build = |topology, settings: &Settings| {
+        let mut gateway = Gateway::new(client.clone(), topology, settings, options.file.clone(), files.clone(), addr);
+        (gateway.demo, gateway.samples, gateway.outages) = (demo.clone(), samples.clone(), outages.clone());
+        Arc::new(gateway)
+    };
+    // What starts here reads no setting that can change without a restart.
+    let first = build(options.topology.clone(), settings);
+    first.provide_time();
     let host = options.topology.process(options.id).map(|process| process.host);
-    let (tasks, readiness, handle) = (gateway.tasks.clone(), Readiness::new(host), Handle::<SocketAddr>::new());
-    tasks.spawn(watch_keys(gateway.client(), options.file.clone(), servers, all));
-    tasks.spawn(gateway.outages.clone().watch(options.topology.hosts.len()));
-    tasks.spawn(jobs::run(Arc::clone(&gateway), options.id));
-    tasks.spawn(gateway.samples.clone().collect(gateway.client(), gateway.files.events().samples_file(options.id)));
-    tasks.spawn(federation::upkeep::run(Arc::clone(&gateway), options.id));
-    tasks.spawn(alerts::run(Arc::clone(&gateway), options.id, certificate.clone()));
+    let (tasks, readiness, connections) = (&first.tasks, Readiness::new(host), Connections::default());
+    tasks.spawn(watch_keys(first.client(), options.file.clone(), servers, all));
+    tasks.spawn(outages.clone().watch(options.topology.hosts.len()));
+    tasks.spawn(samples.clone().collect(first.client(), files.events().samples_file(options.id)));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
         tasks.spawn(current.reload_on_change(files));
     }
     if let Some((settings, current)) = settings.acme.as_ref().zip(certificate.clone()) {
         let service = AcmeService { settings, base: options.base(), me: options.id, ip: addr.ip(), current };
-        service.start(&gateway, readiness.routes());
+        service.start(&first, readiness.routes());
     }
-    let pages =
-        ui::routes(&gateway.topology.web).layer(from_fn_with_state(Arc::clone(&gateway), federation::serve::negotiate));
     let host_folder = host.map(|host| options.base().join(&options.topology.data).join(host.to_string()));
     let remote_media = host_folder.as_deref().map(media::remote::routes).unwrap_or_default();
-    let routes = api().merge(oauth::routes()).merge(federation::routes()).merge(remote_media).merge(pages);
-    let routes = middleware::wrap(routes, Arc::clone(&gateway)).merge(readiness.routes());
-    let service = routes.into_make_service_with_connect_info::<SocketAddr>();
-    let connections = || handle.connection_count() + gateway.rate_limits.open_sockets();
-    let (web, tls) = (&options.topology.web, certificate.clone().map(CurrentCertificate::config));
-    let server = async {
-        let outages = Some(&gateway.outages);
-        match tls {
-            Some(tls) => {
-                limited(axum_server::from_tcp_rustls(listener, tls)?, web, outages)
-                    .handle(handle.clone())
-                    .serve(service)
-                    .await
-            }
-            None => limited(axum_server::from_tcp(listener)?, web, outages).handle(handle.clone()).serve(service).await,
+    let routes = api().merge(oauth::routes()).merge(federation::routes()).merge(remote_media);
+    let current = CurrentGateway::default();
+    let follow_settings = live::follow((options.topology.clone(), settings.clone()), |topology, settings| {
+        let is_unchanged = topology == first.topology && settings == first.settings && current.is_unset();
+        let gateway = if is_unchanged { Arc::clone(&first) } else { build(topology, &settings) };
+        current.set(&gateway, routes.clone(), readiness.routes());
+        run_services(gateway, options.id, certificate.clone())
+    });
+    let hand_over = async {
+        if let Some(floating) = settings.floating_address.zip(host) {
+            floating::hand_over(&listener, floating, &readiness, async || connections.drained().await).await;
         }
     };
+    let server = |handle| accept(&listener, &options.topology.web, certificate.clone(), &current, &outages, handle);
+    let load = || connections.count() + current.open_sockets();
     tokio::select! {
-        result = serve_until_restart(server, &handle, certificate.as_deref()) => result,
-        () = readiness.monitor(gateway.client(), certificate.clone(), connections) => Ok(()),
+        // The first sets the router before a connection is accepted.
+        biased;
+        never = follow_settings => match never {},
+        result = connections.serve_until_restart(server, hand_over, certificate.as_deref()) => result,
+        () = readiness.monitor(first.client(), certificate.clone(), load) => Ok(()),
     }
+}
+
+/// The state and the router for the current settings. A change replaces both, and open connections use the new ones for
+/// their next request.
+#[derive(Default)]
+struct CurrentGateway {
+    router: watch::Sender<Router>,
+    /// The current state, and earlier ones that streams still use.
+    states: watch::Sender<Vec<Weak<Gateway>>>,
+}
+
+impl CurrentGateway {
+    fn is_unset(&self) -> bool {
+        self.states.borrow().is_empty()
+    }
+
+    /// `health` bypasses the middleware.
+    fn set(&self, gateway: &Arc<Gateway>, routes: Routes, health: Router) {
+        let negotiate = from_fn_with_state(Arc::clone(gateway), federation::serve::negotiate);
+        let routes = routes.merge(ui::routes(&gateway.topology.web).layer(negotiate));
+        let router = middleware::wrap(routes, Arc::clone(gateway)).merge(health).with_state(());
+        drop(self.router.send_replace(router));
+        self.states.send_modify(|states| {
+            states.retain(|state| state.strong_count() > 0);
+            states.push(Arc::downgrade(gateway));
+        });
+    }
+
+    fn open_sockets(&self) -> usize {
+        self.states.borrow().iter().filter_map(Weak::upgrade).map(|state| state.rate_limits.open_sockets()).sum()
+    }
+}
+
+/// Runs the background work that depends on the settings, until it is dropped.
+async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
+    let mut services = JoinSet::new();
+    services.spawn(jobs::run(Arc::clone(&gateway), me));
+    services.spawn(federation::upkeep::run(Arc::clone(&gateway), me));
+    services.spawn(alerts::run(gateway, me, certificate));
+    while services.join_next().await.is_some() {}
+}
+
+/// Accepts connections until it is dropped or fails.
+async fn accept(
+    listener: &TcpListener,
+    web: &Web,
+    certificate: Option<Arc<CurrentCertificate>>,
+    current: &CurrentGateway,
+    outages: &Outages,
+    handle: Handle<SocketAddr>,
+) -> std::io::Result<()> {
+    let (listener, routers) = (listener.try_clone()?, current.router.subscribe());
+    let service = tower::service_fn(move |request| respond(routers.borrow().clone(), request));
+    let service = service.into_make_service_with_connect_info::<SocketAddr>();
+    let outages = Some(outages);
+    match certificate.map(CurrentCertificate::config) {
+        Some(tls) => {
+            limited(axum_server::from_tcp_rustls(listener, tls)?, web, outages).handle(handle).serve(service).await
+        }
+        None => limited(axum_server::from_tcp(listener)?, web, outages).handle(handle).serve(service).await,
+    }
+}
+
+fn respond<B>(mut router: Router, request: Request<B>) -> impl Future<Output = Result<Response, Infallible>>
+where
+    Router: Service<Request<B>, Response = Response, Error = Infallible>,
+{
+    router.call(request).map_ok(close_if_draining)
 }
 
 /// Retries until the cluster is reachable, because it may start after its gateways.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use axum::Router;
@@ -27,9 +28,11 @@ const FAILOVER_GRACE: Duration = Duration::from_secs(1);
 
 /// The result of the last check of a listening gateway.
 #[derive(Debug, Clone)]
-pub(super) struct Readiness {
+pub(crate) struct Readiness {
     problem: watch::Sender<Option<Alarm>>,
     host: Option<HostId>,
+    /// Whether it hands the floating address over.
+    is_leaving: Arc<AtomicBool>,
 }
 
 /// The problem of a gateway without a connection to a primary.
@@ -43,12 +46,17 @@ fn starting() -> Alarm {
 
 impl Readiness {
     pub(super) fn new(host: Option<HostId>) -> Self {
-        Self { problem: watch::Sender::new(Some(no_primary())), host }
+        Self { problem: watch::Sender::new(Some(no_primary())), host, is_leaving: Arc::default() }
+    }
+
+    /// Fails `/readyz` from now on, so that keepalived moves the floating address. It is no problem in the status.
+    pub(crate) fn leave(&self) {
+        self.is_leaving.store(true, Ordering::Relaxed);
     }
 
     /// Checks the gateway again and again. `certificate` is `None` for plain HTTP.
     pub(super) async fn monitor(
-        self,
+        &self,
         client: Client,
         certificate: Option<Arc<CurrentCertificate>>,
         connections: impl Fn() -> usize,
@@ -99,6 +107,9 @@ async fn readyz(
         } else if readiness.host.is_some_and(|host| is_unreachable(host, &health)) {
             code = Some("gateway_blocked".to_owned());
         }
+    } else if code.is_none() && readiness.is_leaving.load(Ordering::Relaxed) {
+        // keepalived's check with `?peers` takes five seconds to recover, and the address may have to return sooner.
+        code = Some("restarting".to_owned());
     }
     let status = if code.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, [(header::CACHE_CONTROL, "no-store")], format!("{}\n", code.as_deref().unwrap_or("ok")))

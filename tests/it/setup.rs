@@ -1,6 +1,7 @@
 //! Machines that `gaggle init` and `gaggle host` set up. Each has its own home folder and loopback address.
 
 mod backups;
+mod restarts;
 mod settings;
 
 use std::fs;

@@ -4,9 +4,10 @@ Prints the longest time without a post for each client. Fails if a post is lost 
 Needs root, the programs in TOOLS, and a Python with tests/clients/requirements.txt:
 
     python3 -m venv /tmp/venv && /tmp/venv/bin/pip install -r tests/clients/requirements.txt
-    sudo /tmp/venv/bin/python -B tests/outage target/debug/gaggle floating dns firewall
+    sudo /tmp/venv/bin/python -B tests/outage target/debug/gaggle floating dns firewall restarts
 
-`firewall` instead puts a cluster with a floating address behind firewalls: see firewall.py.
+`firewall` instead puts a cluster with a floating address behind firewalls: see firewall.py. `restarts` restarts its
+hosts and changes its settings: see restarts.py.
 """
 
 import argparse
@@ -24,10 +25,13 @@ from clients import Attempt, Browser, first_post, listen, posters
 from cluster import Cluster
 from firewall import check_firewalls
 from network import MACHINES, Failure, Network, run_scenario, wait_for
+from restarts import check_restarts
 
 TOOLS = "chromedriver curl ip keepalived nft node nsenter openssl pebble ss unbound unshare".split()
 # Seconds for a machine to stay away, and to settle after its return. With DNS, both must exceed the TTL.
 SECONDS = {"floating": 12, "dns": 25}
+# The scenarios that cut no machine off. They use a floating address.
+CHECKS = {"firewall": check_firewalls, "restarts": check_restarts}
 
 
 @dataclass
@@ -141,7 +145,7 @@ def measure(cluster: Cluster, seconds: float, without: list[str]) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", type=Path, help="the gaggle program")
-    parser.add_argument("ways", nargs="+", choices=[*SECONDS, "firewall"], help="the scenarios to run")
+    parser.add_argument("ways", nargs="+", choices=[*SECONDS, *CHECKS], help="the scenarios to run")
     parser.add_argument("--seconds", type=int, help="how long each machine stays away (default: 12, with DNS 25)")
     parser.add_argument("--without", action="append", default=[], metavar="CLIENT", help="leave a client out")
     options = parser.parse_args()
@@ -156,8 +160,8 @@ def main() -> int:
         again = [sys.executable, "-B", sys.argv[0], str(options.binary), *seconds, *without]
         return int(any([subprocess.run([*again, way]).returncode for way in options.ways]))
     [way], binary = options.ways, options.binary.absolute()
-    if way == "firewall":
-        return run_scenario(way, lambda network: check_firewalls(Cluster(network, binary, "floating")))
+    if way in CHECKS:
+        return run_scenario(way, lambda network: CHECKS[way](Cluster(network, binary, "floating")))
     seconds = options.seconds or SECONDS[way]
     return run_scenario(way, lambda network: measure(Cluster(network, binary, way), seconds, options.without))
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use crate::core::clones::CLONED;
 use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
-use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
+use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport, RESTART_GAUGE};
 use crate::wire::heartbeat::Life;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits::{self, VERSION_5};
@@ -38,8 +38,8 @@ pub(crate) struct ProcessReports {
     clones: Vec<Alarm>,
 }
 
-fn version_in(report: &ProcessReport) -> Option<u64> {
-    report.gauges.iter().find(|gauge| gauge.name == VERSION_GAUGE).map(|gauge| gauge.value)
+fn gauge_in(report: &ProcessReport, name: &str) -> Option<u64> {
+    report.gauges.iter().find(|gauge| gauge.name == name).map(|gauge| gauge.value)
 }
 
 /// Whether two reports agree in all that is urgent.
@@ -48,7 +48,7 @@ fn is_alike(one: &ProcessReport, other: &ProcessReport) -> bool {
     state(one) == state(other)
         && one.alarms == other.alarms
         && one.floating_clients == other.floating_clients
-        && version_in(one) == version_in(other)
+        && [VERSION_GAUGE, RESTART_GAUGE].iter().all(|name| gauge_in(one, name) == gauge_in(other, name))
 }
 
 impl ProcessReports {
@@ -93,7 +93,7 @@ impl ProcessReports {
 
     /// The version that a primary has reported for its store.
     pub(crate) fn store_version(&self, now: Instant, primary: ProcessId) -> Option<u64> {
-        version_in(self.get(now, primary)?)
+        gauge_in(self.get(now, primary)?, VERSION_GAUGE)
     }
 
     /// Stores another process's report. Returns whether it must be passed on at once.

@@ -12,6 +12,9 @@ use gaggle_base::id::{HostId, ProcessId};
 
 /// The characters of each text of an alarm, which may quote a CA's whole error. The rest is cut off.
 const ALARM_CHARS_MAX: usize = 4_000;
+/// The gauge that is one while a process claims the cluster's turn to restart. A change of it spreads at once.
+#[doc(hidden)]
+pub const RESTART_GAUGE: &str = "restarting";
 
 /// A problem that needs an operator.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]

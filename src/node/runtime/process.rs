@@ -34,6 +34,7 @@ use super::supervise::{ChildMessage, PARENT};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::files::{FileServer, Files};
+use crate::settings::live;
 use crate::settings::report::compare_gateways;
 use crate::store::{LmdbStore, Store};
 use gaggle_base::id::{HostId, ProcessId};
@@ -325,10 +326,12 @@ fn start_settings(
     settings: &Settings,
     process: &LocalProcess,
 ) {
-    tracker.spawn(cancel.clone().run_until_cancelled_owned(sync.run()));
     if process.spec.http.is_some() {
-        tracker.spawn(cancel.clone().run_until_cancelled_owned(compare_gateways(settings.clone())));
+        let start = (sync.place.topology.clone(), settings.clone());
+        let compare = live::follow(start, |_, settings| compare_gateways(settings));
+        tracker.spawn(cancel.clone().run_until_cancelled_owned(compare));
     }
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(sync.run()));
 }
 
 /// Starts everything that checks and repairs the open store.

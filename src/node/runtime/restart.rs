@@ -1,13 +1,16 @@
-//! Starts this process again in its place: when its topology file or a setting has changed, or when `gaggle restart` asks for it,
-//! for example because there is a new program.
+//! Restarts this process in place: when its topology file or a setting has changed, or when `gaggle restart` asks for it.
+//! A change of only [`live`] settings is applied without a restart.
 //!
-//! The process hands its duties over as at its end, closes the store, and becomes its successor (`exec`). It keeps its pid, so
-//! nobody needs to know who started it. The processes of a host take turns: who holds the lock on `run/turn` may go. The
-//! successor inherits the lock as its standard input, and the kernel releases it if the successor fails. So the file also has the id of
-//! who went last: while that one does not run, nobody else goes, as all might fail alike.
+//! The process hands its duties over as at a shutdown, closes the store, and executes its successor. It keeps its pid, so
+//! its supervisor notices nothing. The processes of a host take turns by the lock on `run/turn`. The successor inherits
+//! the lock as its standard input, and the kernel releases it if the successor fails. The file also names the process that
+//! restarted last: while that one does not run, no other restarts, because all might fail alike. Hosts take turns too
+//! ([`cluster_turn`]).
 //!
-//! A topology file or a program with which the successor could not start changes nothing. The log says why, and a file beside the pid file
-//! tells `gaggle restart`.
+//! A topology file or a program with which the successor could not start changes nothing. The log says why, and a file
+//! beside the pid file reports it to `gaggle restart`.
+
+mod cluster_turn;
 
 use std::fs::{File, TryLockError};
 use std::io::{self, ErrorKind};
@@ -27,8 +30,9 @@ use tokio_util::sync::CancellationToken;
 use super::clock::sleep_until_beat;
 use super::event::Event;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
-use crate::settings::{Loss, report};
+use crate::settings::{Loss, live, report};
 use crate::store::LmdbStore;
+use cluster_turn::ClusterTurn;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::shared::{Key, Layers, Origin, Resolved};
 use gaggle_base::topology::{ProcessSpec, Settings, Topology, TopologyError};
@@ -65,6 +69,8 @@ enum Change {
     Nothing,
     /// Not known yet: half a file may be a topology, too. So it must look the same twice.
     Unsettled,
+    /// Only settings that need no restart.
+    Live,
     Something,
     /// It does not have this process any more.
     Removed,
@@ -103,11 +109,11 @@ pub(super) struct Restart {
     pub(super) me: ProcessId,
     /// The topology file.
     pub(super) file: PathBuf,
-    /// What it said when this process started.
+    /// The topology that this process runs with.
     pub(super) topology: Topology,
-    /// The file's other settings at that time.
+    /// The other settings that it runs with.
     pub(super) settings: Settings,
-    /// The file and the cluster's settings at that time, if they could be read.
+    /// The file and the cluster's settings that gave both, if they could be read.
     pub(super) layers: Option<Layers>,
     /// The host's store.
     pub(super) store: Weak<LmdbStore>,
@@ -125,7 +131,7 @@ pub(super) fn asked() -> io::Result<Signal> {
 impl Restart {
     /// Has the process end when it must start again.
     pub(super) async fn run(
-        self,
+        mut self,
         asked: Signal,
         applied: Applied,
         cancel: CancellationToken,
@@ -140,25 +146,26 @@ impl Restart {
         }
     }
 
-    /// Lets the next process of the host go, once this one has found the others.
-    async fn settle(&self) {
-        tokio::time::sleep(SETTLE).await;
+    /// Lets the next process restart, once this one has found the others.
+    async fn settle(&self, cluster: &mut ClusterTurn) {
         if std::fs::read_to_string(&self.turn).is_ok_and(|last| last == self.me.to_string()) {
-            // The next one is free to go, whatever becomes of this one later.
+            cluster.finish(SETTLE).await;
+            // The next one may restart, whatever becomes of this one later.
             let _ = std::fs::write(&self.turn, "");
+        } else {
+            tokio::time::sleep(SETTLE).await;
         }
         release_turn();
     }
 
-    async fn wait(&self, mut signal: Signal, applied: &Applied) -> Successor {
+    async fn wait(&mut self, mut signal: Signal, applied: &Applied) -> Successor {
         let pid_path = self.turn.with_file_name(self.me.to_string());
         let _ = std::fs::remove_file(outdated_path(&pid_path));
-        let mut last = self.layers.clone();
-        self.settle().await;
+        let (mut last, mut cluster) = (self.layers.clone(), ClusterTurn::new(&self.topology, self.me));
+        self.settle(&mut cluster).await;
         let (mut refused, mut asked, mut has_moved) = (String::new(), false, false);
-        let gateway = self.topology.process(self.me).and_then(|process| process.http);
         let mut pause = LOOK;
-        let mut moved = std::pin::pin!(self.moved().fuse());
+        let mut moved = std::pin::pin!(moved(self.topology.clone(), self.settings.clone()).fuse());
         loop {
             tokio::select! {
                 () = sleep_until_beat(pause) => {}
@@ -170,8 +177,9 @@ impl Restart {
             let change = self.look(&mut last, applied);
             let is_changed = !matches!(change, Ok(Change::Nothing));
             let reason = match change {
-                Ok(Change::Unsettled) => continue,
+                Ok(Change::Unsettled | Change::Live) => continue,
                 Ok(Change::Nothing) if !asked && !has_moved => {
+                    cluster.release();
                     if !std::mem::take(&mut refused).is_empty() {
                         let _ = std::fs::remove_file(outdated_path(&pid_path));
                     }
@@ -179,16 +187,10 @@ impl Restart {
                 }
                 Ok(Change::Costs(losses)) if !asked => confirmation_request(&losses),
                 Ok(change) => match self.try_turn(last.as_ref()) {
-                    Ok(lock) if change == Change::Removed => {
-                        drop(lock);
-                        return Successor::None;
-                    }
-                    Ok(lock) => match try_program(&self.program, gateway).await {
-                        Ok(()) => {
-                            // On a full disk the next one goes, whatever becomes of this one.
-                            let _ = std::fs::write(&self.turn, self.me.to_string());
-                            return Successor::Itself(lock);
-                        }
+                    Ok(_) if change == Change::Removed => return Successor::None,
+                    Ok(lock) => match self.try_leave(lock, &mut cluster).await {
+                        Ok(Some(successor)) => return successor,
+                        Ok(None) => continue,
                         Err(error) => {
                             pause = LOOK_AFTER_TRIAL;
                             error.to_string()
@@ -202,6 +204,7 @@ impl Restart {
                 },
                 Err(error) => error.to_string(),
             };
+            cluster.release();
             if reason != refused {
                 tracing::warn!(file = %self.file.display(), reason, "not restarting: the process keeps running unchanged");
                 let _ = is_changed.then(|| std::fs::write(outdated_path(&pid_path), &reason));
@@ -216,20 +219,24 @@ impl Restart {
         }
     }
 
-    /// Returns when the DNS name of a process resolves to a new address.
-    async fn moved(&self) {
-        while self.settings.has_names() {
-            tokio::time::sleep(RESOLVE_INTERVAL).await;
-            if self.settings.resolved(&self.topology, lookup) != self.topology {
-                return tracing::info!("the DNS name of a process has a new address: restarting");
-            }
+    /// The last steps before a restart, under the host's lock. Returns `None` while another host has the turn.
+    async fn try_leave(&self, lock: File, cluster: &mut ClusterTurn) -> Result<Option<Successor>, RestartError> {
+        if !cluster.try_take().await {
+            return Ok(None);
         }
-        std::future::pending().await
+        try_program(&self.program, self.topology.process(self.me).and_then(|process| process.http)).await?;
+        // Another host's claim may have been late.
+        if !cluster.try_take().await {
+            return Ok(None);
+        }
+        // On a full disk the next process restarts, whatever becomes of this one.
+        let _ = std::fs::write(&self.turn, self.me.to_string());
+        Ok(Some(Successor::Itself(lock)))
     }
 
     /// What the file and the cluster's settings mean now. `last` is what they were at the previous read, and `applied` is
     /// known to change nothing: parsing them each time would be a twelfth of an idle process's work.
-    fn look(&self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, RestartError> {
+    fn look(&mut self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, RestartError> {
         let Some(layers) = last.as_ref().filter(|layers| layers.is_current()) else {
             *last = Some(Layers::read(&self.file)?);
             return Ok(Change::Unsettled);
@@ -238,6 +245,14 @@ impl Restart {
             return Ok(Change::Nothing);
         }
         let change = self.change(layers)?;
+        // The next read finds nothing to change, and reports the layers as applied.
+        if change == Change::Live {
+            let new = layers.resolve(&self.file.to_string_lossy())?;
+            live::update((&mut self.topology, &mut self.settings), (&new.topology, &new.settings));
+            live::publish(&self.topology, &self.settings);
+            self.layers = Some(layers.clone());
+            tracing::info!("applied new settings without a restart");
+        }
         if let Some(process) = self.topology.process(self.me).filter(|_| change == Change::Nothing) {
             report::applied(layers, process.host);
             applied.send_replace(Some(layers.clone()));
@@ -248,10 +263,12 @@ impl Restart {
     /// What these layers mean for this process, or why it could not start with them.
     fn change(&self, layers: &Layers) -> Result<Change, RestartError> {
         let Resolved { topology, settings, .. } = layers.resolve(&self.file.to_string_lossy())?;
-        let is_alike = topology.process(self.me).is_some_and(|me| settings.is_alike_for(&self.settings, me));
-        if is_alike && topology == self.settings.unresolved(&self.topology) {
+        let mut running = (self.settings.unresolved(&self.topology), self.settings.clone());
+        if running.0 == topology && running.1 == settings {
             return Ok(Change::Nothing);
         }
+        live::update((&mut running.0, &mut running.1), (&topology, &settings));
+        let needed = if running.0 == topology && running.1 == settings { Change::Live } else { Change::Something };
         let fixed = |topology: &Topology| (topology.cluster.clone(), topology.data.clone(), topology.certs.clone());
         if fixed(&topology) != fixed(&self.topology) {
             return Err(RestartError::FixedKey);
@@ -289,7 +306,7 @@ impl Restart {
         let mut losses = Loss::of((&self.topology, &self.settings), (&topology, &settings), store_bytes);
         // `gaggle config` has asked for confirmation already.
         losses.retain(|loss| Key::named(loss.key()).is_none_or(|key| self.is_typed(layers, key)));
-        Ok(if losses.is_empty() { Change::Something } else { Change::Costs(losses) })
+        Ok(if losses.is_empty() { needed } else { Change::Costs(losses) })
     }
 
     /// Whether the file decides the new value of a key: it has the value, or its line was deleted.
@@ -328,6 +345,17 @@ impl Restart {
             PidFile::Process(_) | PidFile::Missing | PidFile::Left => Ok(()),
         }
     }
+}
+
+/// Returns when the DNS name of a process resolves to a new address.
+async fn moved(topology: Topology, settings: Settings) {
+    while settings.has_names() {
+        tokio::time::sleep(RESOLVE_INTERVAL).await;
+        if settings.resolved(&topology, lookup) != topology {
+            return tracing::info!("the DNS name of a process has a new address: restarting");
+        }
+    }
+    std::future::pending().await
 }
 
 /// Why an edit is not applied, and how to apply it.

@@ -1,6 +1,6 @@
 //! Keeps a machine's copy of the cluster's settings in step with its store. The host's primary does that.
 //!
-//! Processes notice a changed copy as they notice a changed topology file, and restart one at a time.
+//! Processes notice a changed copy as they notice a changed topology file. They apply it, or restart one at a time.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -2,6 +2,7 @@
 //!
 //! `gaggle_base::topology::shared` decides which value counts, and `runtime::settings` keeps both in step.
 
+pub mod live;
 pub mod local;
 mod loss;
 pub mod records;

@@ -24,6 +24,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_client::{Alarm, LocalStatus};
 use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_node::settings::live;
 use gaggle_node::settings::local::replace_file;
 
 /// What a scheduled backup prints as `backup` if its host is catching up, or is being backed up already.
@@ -39,15 +40,35 @@ const POLL: Duration = Duration::from_secs(3);
 /// The time between two hosts' turns, in which a gauge reaches the others.
 const TURN: Duration = Duration::from_secs(20);
 
-/// Starts the scheduler on a thread of its own, if backups are configured. A process restarts when that changes.
+/// Starts a thread that runs the scheduler whenever backups are configured.
 pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
-    let Some((process, config)) = file.topology.process(id).zip(file.settings.backup.as_ref()) else { return Ok(()) };
-    let folder = file.place(process.host).folder();
-    let scheduler = Scheduler { topology: file.path.clone(), host: process.host, folder, keep: config.keep };
+    let Some(host) = file.topology.process(id).map(|process| process.host) else { return Ok(()) };
+    let (path, folder, mut was_on) = (file.path.clone(), file.place(host).folder(), false);
+    let work = live::follow((file.topology.clone(), file.settings.clone()), move |_, settings| {
+        if std::mem::replace(&mut was_on, settings.backup.is_some()) {
+            clear_status();
+        }
+        let scheduler = settings.backup.map(|config| Scheduler {
+            topology: path.clone(),
+            host,
+            folder: folder.clone(),
+            keep: config.keep,
+        });
+        async { Some(scheduler?.run().await) }
+    });
     let failed = |error| Error::failed(format!("cannot start the backup scheduler: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
     let thread = std::thread::Builder::new().name("backups".to_owned());
-    thread.spawn(move || runtime.block_on(scheduler.run())).map(drop).map_err(failed)
+    thread.spawn(move || runtime.block_on(work)).map(drop).map_err(failed)
+}
+
+/// Withdraws what a scheduler with earlier settings has reported.
+fn clear_status() {
+    let status = LocalStatus::get();
+    for (gauge, alarm) in [(RUNNING_GAUGE, "backup_failed"), (LAST_GAUGE, "backup_late")] {
+        status.remove_gauge(gauge);
+        status.set_alarms(alarm, Vec::new());
+    }
 }
 
 /// Makes this process end with the scheduler that started it.
@@ -61,7 +82,7 @@ struct Scheduler {
     host: HostId,
     /// The host's data folder.
     folder: PathBuf,
-    /// The `backup.keep` that this process started with.
+    /// The `backup.keep` that this process runs with.
     keep: usize,
 }
 

@@ -38,7 +38,7 @@ struct Monitor {
     unstored: BTreeMap<String, Incident>,
 }
 
-/// Runs until the process ends.
+/// Runs until it is dropped.
 pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let Some(host) = gateway.topology.process(me).map(|process| process.host) else { return };
     let (after, started) = (gateway.settings.alerts.after, Instant::now());

@@ -44,7 +44,7 @@ struct Runner {
     pusher: Arc<Pusher>,
 }
 
-/// Runs jobs until the process ends.
+/// Runs jobs until it is dropped.
 pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
     let (client, mut scheduler) = (gateway.client(), Scheduler::new(Turns::new(&gateway.topology, me)));
     let runner = Runner { gateway, me, slots: Arc::new(Semaphore::new(RUNNING_MAX)), pusher: Arc::new(Pusher::new()) };

@@ -50,7 +50,7 @@ pub type Routes = Router<Arc<Gateway>>;
 pub struct Gateway {
     client: Client,
     pub topology: Topology,
-    /// The settings in effect. The process restarts in place when they change.
+    /// The settings in effect. When they change, another `Gateway` replaces this one.
     pub settings: Settings,
     /// The path of the topology file.
     pub topology_file: PathBuf,

@@ -104,7 +104,8 @@ fn a_file_with_which_the_process_could_not_start_is_refused() {
 }
 
 /// Settings before and after an edit, and what that costs.
-const COSTLY: [(&str, &str, Loss); 8] = [
+const COSTLY: [(&str, &str, Loss); 9] = [
+    ("backup.drill = true", "", Loss::Drill),
     ("posts.max_count = 100", "posts.max_count = 10", Loss::SurplusPosts),
     ("", "posts.max_age = '9d'", Loss::OldPosts),
     ("backup.to = 'b'", "backup = { to = 'b', keep = 6 }", Loss::Backups),
@@ -124,9 +125,19 @@ fn an_edit_that_costs_data_needs_confirmation() {
     let change = |old, new| restart_with(file_with(old), PathBuf::new()).change(&file_with(new));
     for (old, new, loss) in COSTLY {
         assert_eq!(change(old, new).unwrap(), Change::Costs(vec![loss]), "{new}");
-        assert!(new.contains("s3://b/c") || change(new, old).unwrap() == Change::Something, "{old}");
+        let is_free = matches!(change(new, old).unwrap(), Change::Something | Change::Live);
+        assert!(new.contains("s3://b/c") || is_free, "{old}");
     }
     assert_eq!(change("media.s3 = 's3://b'", "media = { s3 = 's3://b/', cache = '1 GB' }").unwrap(), Change::Something);
+}
+
+#[test]
+fn only_settings_of_the_node_restart_a_process() {
+    let change = |new: &str| restart_with(file_with(""), PathBuf::new()).change(&file_with(new)).unwrap();
+    for live in ["web.contact = 'ann'", "alerts.after = '1m'", "backup.to = 'b'", "outbound.allow_private = true"] {
+        assert_eq!(change(live), Change::Live, "{live}");
+        assert_eq!(change(&format!("ack = 'all'\n{live}")), Change::Something, "{live}");
+    }
 }
 
 #[test]
@@ -138,7 +149,7 @@ fn a_command_is_not_confirmed_twice() {
     for before in [many, managed] {
         for command in [Command::set(keep, "2").unwrap(), Command::unset(keep)] {
             let after = changed(&before, command);
-            assert_eq!(restart_with(before.clone(), PathBuf::new()).change(&after).unwrap(), Change::Something);
+            assert_eq!(restart_with(before.clone(), PathBuf::new()).change(&after).unwrap(), Change::Live);
         }
     }
 }
