@@ -45,7 +45,7 @@ class Story:
         self.cluster.examples |= {
             "https://social.example": f"{URL} {acme}",
             "https://s3.example": S3,
-            "smtps://mail.example.org": f"smtp://{CLIENT}",
+            "smtp://mail.example.org:587": f"smtp://{CLIENT}",
             "email.password -": f"email.password - <<<{self.mailbox.password}",
         }
         self.printed, self.tokens = "", []
