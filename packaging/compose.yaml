@@ -7,6 +7,10 @@
 # On each further machine, run the `init` that the last command prints, with --listen 0.0.0.0, and then `up`.
 #
 # With `init --dns`, also write DNS_ADDRESS=192.0.2.1 into the file .env in this folder.
+#
+# Backups to /var/backups/gaggle go to the volume `backups`, which outlives the container but not this machine:
+#
+#   docker compose exec gaggle gaggle config set backup.to /var/backups/gaggle
 name: gaggle
 
 services:
@@ -28,6 +32,8 @@ services:
       - "6101-6104:6101-6104/udp"
     volumes:
       - host:/var/lib/gaggle
+      - backups:/var/backups/gaggle
 
 volumes:
   host:
+  backups:

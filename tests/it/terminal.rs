@@ -2,16 +2,19 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Write};
+use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{LocalModes, OptionalActions, Winsize, tcgetattr, tcsetattr, tcsetwinsize};
+use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Child;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::private_posts::Site;
-use gaggle_testkit::processes::{Chat, Cluster, HOSTS, PATIENCE, Ups, cli};
+use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::processes::{Chat, Cluster, HOSTS, PATIENCE, Status, Ups, cli};
 
 /// A terminal that shows, and answers nothing.
 struct Terminal {
@@ -92,6 +95,38 @@ fn read(screen: &mut File, sender: &mpsc::UnboundedSender<Vec<u8>>) {
             return;
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_terminal_shows_elections_only_with_all() {
+    let mut cluster = Cluster::prepare_one_process();
+    cluster.start_host("lenss3");
+    cluster.wait("healthy", Status::is_healthy).await;
+    cluster.gaggle(&["backup", "create", "file", "--json"]).await.json();
+    Terminal::start(&cluster, &["events", "--all", "--follow"]).shows("was elected").await;
+    assert!(cluster.gaggle(&["events"]).await.out.contains("was elected"));
+    let mut brief = Terminal::start(&cluster, &["events"]);
+    while !brief.text.contains("a backup was requested") {
+        let shown = timeout(PATIENCE, brief.shown.recv()).await.unwrap().unwrap();
+        brief.text.push_str(&String::from_utf8_lossy(&shown));
+    }
+    assert!(!brief.text.contains("was elected"), "{}", brief.text);
+}
+
+#[tokio::test]
+async fn without_a_terminal_up_prints_its_url_before_the_routine_log() {
+    let site = Single::prepare();
+    let mut command = site.program("sh");
+    let mut up = command.args(["-c", "exec \"$0\" up 2>&1", cli::binary()]).stdout(Stdio::piped()).spawn().unwrap();
+    let (mut lines, mut has_url) = (BufReader::new(up.stdout.take().unwrap()).lines(), false);
+    loop {
+        let line = timeout(PATIENCE, lines.next_line()).await.unwrap().unwrap().unwrap();
+        has_url |= line.starts_with("open http://");
+        if line.contains("started as pid") || line.contains(" INFO ") {
+            break;
+        }
+    }
+    assert!(has_url);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

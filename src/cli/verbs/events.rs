@@ -1,5 +1,6 @@
 //! `events`: prints the cluster's history.
 
+use std::io::{IsTerminal, stdout};
 use std::time::Duration;
 
 use clap::Args;
@@ -22,10 +23,14 @@ const POLL: Duration = Duration::from_secs(1);
 #[command(
     after_help = "Run it on a machine of the cluster, as the user that runs the processes. It also works while the cluster is down.\n\nExample:\n  gaggle events --follow"
 )]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Events {
     /// Keep printing new events until interrupted
     #[arg(long, short)]
     follow: bool,
+    /// Include elections, which are otherwise left out on a terminal
+    #[arg(long)]
+    all: bool,
 }
 
 impl Verb for Events {
@@ -34,6 +39,8 @@ impl Verb for Events {
             Failure::identity("this command needs the private key of a cluster process")
                 .hint("run it on a cluster machine, as the user that runs Gaggle, with --topology FILE")
         })?;
+        let shows_all = self.all || context.output.is_json() || !stdout().is_terminal();
+        let is_shown = |event: &&Recorded| shows_all || event.kind != "election";
         on_one_thread(interruptible(async {
             let mut responded = None;
             loop {
@@ -43,7 +50,7 @@ impl Verb for Events {
                         .output
                         .notice("local-events", "no host responds: showing the events stored on this machine");
                 }
-                events.iter().try_for_each(|event| print(context.output, event))?;
+                events.iter().filter(is_shown).try_for_each(|event| print(context.output, event))?;
                 if !self.follow {
                     return Ok(());
                 }

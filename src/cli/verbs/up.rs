@@ -46,6 +46,8 @@ const END_WAIT: Duration = Duration::from_secs(1);
 const LOOK_AGAIN: Duration = Duration::from_millis(10);
 /// Who waits for longer wants to know why.
 const START_USUAL: Duration = Duration::from_secs(3);
+/// How long routine log lines may wait for the site's URL.
+const HOLD_MAX: Duration = Duration::from_secs(30);
 /// Lines below the table, where there is room for them.
 const LINES_SHOWN: usize = 10;
 
@@ -84,6 +86,8 @@ struct View {
     started: Instant,
     screen: Option<Screen>,
     lines: Vec<String>,
+    /// In plain output, the routine log lines that wait until the site's URL is printed. `None` once they do not.
+    held: Option<Vec<String>>,
     ready: Option<String>,
     /// The link of the page, once it is known.
     link: Option<String>,
@@ -246,12 +250,19 @@ async fn watch(
                 }
                 view.look(&file.topology, hosts)?;
                 view.draw()?;
+                if started.elapsed() > HOLD_MAX {
+                    view.release_log();
+                }
             }
-            link = &mut link, if view.ready.is_some() => view.link(link)?,
+            link = &mut link, if view.ready.is_some() => {
+                view.link(link)?;
+                view.release_log();
+            }
             () = &mut stop => break Ok(()),
         }
     };
     asking.abort();
+    view.release_log();
     result
 }
 
@@ -323,6 +334,7 @@ impl View {
             started,
             screen: Screen::of(context.output),
             lines: Vec::new(),
+            held: (Screen::of(context.output).is_none() && !context.output.is_json()).then(Vec::new),
             ready: None,
             link: None,
             removals: file.retention_warnings(),
@@ -349,7 +361,17 @@ impl View {
             ChildEvent::Line { id, text } => format!("{id} | {text}"),
             ChildEvent::Failed { id, message, .. } => format!("{id} failed: {message}"),
         };
+        let is_routine = matches!(event, ChildEvent::Started { .. }) || line.contains(" INFO ");
+        if let Some(held) = self.held.as_mut().filter(|_| is_routine) {
+            held.push(line);
+            return Ok(());
+        }
         self.tell(&line)
+    }
+
+    /// Prints the lines that were held back, and holds no more.
+    fn release_log(&mut self) {
+        self.held.take().into_iter().flatten().for_each(|line| self.context.output.notice("log", &line));
     }
 
     fn tell(&mut self, line: &str) -> Result<(), Failure> {
