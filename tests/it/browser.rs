@@ -34,6 +34,7 @@ mod pictures;
 mod polls;
 mod privacy;
 mod readers;
+mod retries;
 mod second_thoughts;
 mod silence;
 

@@ -6,6 +6,7 @@
 import { t } from "./lib/i18n.js";
 import { Signal } from "./signal.js";
 import { checkGateway, gateway } from "./lib/gateways.js";
+import { headersFor, inOrder, isWrite } from "./lib/writes.js";
 
 /** A refusal: the service has answered, and repeating would not help. */
 export class Refusal extends Error {
@@ -26,7 +27,7 @@ const LATER = new Set([429, 500, 502, 503, 504]);
 const SILENCE_MIN = 5_000;
 const SILENCE_MAX = 20_000;
 export const silenceAt = (attempt) => Math.min(SILENCE_MAX, SILENCE_MIN * 2 ** attempt);
-/** The first attempt of a read, or of a post with an idempotency key, waits less for the headers: repeating those costs little. */
+/** The first attempt of a read, or of a new post, waits less for the headers: repeating those costs little. */
 const SILENCE_FIRST = 2_000;
 
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -73,7 +74,7 @@ async function attempt(count, method, path, body, headers, until) {
   // A name is taken once. So that waits for its answer, on a connection that lives.
   const isOnce = path === "/signup";
   if (isOnce) await leaveDead();
-  const isCheap = method === "GET" || "Idempotency-Key" in headers;
+  const isCheap = method === "GET" || path === "/api/v1/statuses";
   const { signal, hear } = limitSilence(isOnce ? SILENCE_MAX : silenceAt(count), until);
   if (isCheap && count === 0) hear(SILENCE_FIRST);
   const response = await fetch(gateway.value + path, {
@@ -104,12 +105,14 @@ let asking = null;
  */
 export const leaveDead = () => (asking ??= Promise.all(Array.from({ length: 6 }, askHealth)).finally(() => (asking = null)));
 
-/**
- * Sends a request until it is answered, or `until` is aborted: then nobody waits for the answer. A write must have one effect however
- * often it is sent.
- */
+/** Sends a request until it is answered, or `until` is aborted: then nobody waits for the answer. */
 async function request(method, path, body, headers, until) {
-  const all = { "X-Account": account, ...headers };
+  const all = { ...headersFor(method, path, account), ...headers };
+  const send = () => repeat(method, path, body, all, until);
+  return (await (isWrite(method, path) ? inOrder(path, send) : send())) ?? new Promise(() => {});
+}
+
+async function repeat(method, path, body, all, until) {
   for (let count = 0; !until?.aborted; count++) {
     try {
       const answered = await attempt(count, method, path, body, all, until);
@@ -130,7 +133,6 @@ async function request(method, path, body, headers, until) {
       await sleep(Math.max(error.wait || 0, pause(count)));
     }
   }
-  return new Promise(() => {});
 }
 
 /** The address, on this service, at which a list goes on. */

@@ -1,20 +1,21 @@
 // What one does, on its way. It is kept in the browser until the service has answered, whatever happens to the page, the browser or
-// the service. Each post has a key with which the service knows it again, so it is posted once, however often it is sent. Likes and
-// the like may be repeated, until one tab has the answer.
+// the service. Each item has a key with which the service knows it again, so it has one effect, however often and by whichever tab it
+// is sent.
 
 import { Refusal, post, remove } from "./api.js";
 import { defaultVisibility } from "./components/visibility.js";
 import { t } from "./lib/i18n.js";
 import { mentionsIn, noSuchAccount, unknownAmong, unknownRecipient } from "./lib/mentions.js";
 import { mediaParams, sweep } from "./lib/uploads.js";
+import { newKey } from "./lib/writes.js";
 import { findMe, me } from "./me.js";
 import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
-const KEPT = "outbox3 ";
-/** A tab that still runs an earlier release sends whatever it finds under these prefixes, without its visibility or `localOnly`. */
-const KEPT_BEFORE = /^outbox2? /;
+const KEPT = "outbox4 ";
+/** A tab that still runs an earlier release sends whatever it finds under these prefixes, without its visibility, `localOnly` or `body`. */
+const KEPT_BEFORE = /^outbox[23]? /;
 
 const store = (item) => localStorage.setItem(KEPT + item.key, JSON.stringify(item));
 
@@ -58,8 +59,11 @@ function discard(key) {
 export const discardRefused = (key) => read().some((item) => item.key === key && item.refusal) && discard(key);
 
 function add(item) {
-  const key = crypto.randomUUID?.() ?? `${Date.now()}-${Math.random()}`;
-  keep({ key, at: Date.now(), by: me.value.id, ...item });
+  // The key of a post has no time, so the server knows it for ever: the post may wait here for longer than a week.
+  const key = item.path ? newKey() : (crypto.randomUUID?.() ?? `${Date.now()}-${Math.random()}`);
+  // The order must hold within a millisecond, and when the clock is set back.
+  const at = Math.max(Date.now(), (read().at(-1)?.at ?? 0) + 1);
+  keep({ key, at, by: me.value.id, ...item });
   return key;
 }
 
@@ -73,9 +77,9 @@ export function send({ text, warning, reply, visibility, media, poll, quote, lan
   deliver();
 }
 
-/** Sends a request that needs no body, such as a like. Returns the answer; null if it was refused, which people are told. */
-export function act(path, method = "POST") {
-  const key = add({ path, method });
+/** Sends a request, such as a like. Returns the answer; null if it was refused, which people are told. */
+export function act(path, method = "POST", body = undefined) {
+  const key = add({ path, method, body });
   const answer = new Promise((done) => waiting.set(key, done));
   deliver();
   return answer;
@@ -134,9 +138,9 @@ async function deliverPost({ key, by, text, warning, reply, visibility, media, p
   if (media) sweep();
 }
 
-async function deliverAct({ key, by, path, method }, until) {
-  const whose = { "X-Account": by };
-  const answer = await (method === "DELETE" ? remove(path, whose, undefined, until) : post(path, {}, whose, until));
+async function deliverAct({ key, by, path, method, body }, until) {
+  const whose = { "X-Account": by, "Idempotency-Key": key };
+  const answer = await (method === "DELETE" ? remove(path, whose, undefined, until) : post(path, body, whose, until));
   finish(key, answer, method);
 }
 

@@ -2,10 +2,10 @@
 
 import { html, useState } from "../vendor/preact-htm.js";
 import { useLoaded } from "./parts.js";
-import { account, patch } from "../api.js";
+import { patch } from "../api.js";
 import { useForm } from "../dialog.js";
+import { requestOnce } from "../federation/remote.js";
 import { federates } from "../lib/federation.js";
-import { gateway } from "../lib/gateways.js";
 import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { useSignal } from "../signal.js";
@@ -123,13 +123,7 @@ function Group({ id, fields, loaded }) {
 function TestEmail() {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     // The usual client repeats a slow request, and each repeat would send another message.
-    const response = await fetch(`${gateway.value}${CONFIG}/test_email`, {
-      method: "POST",
-      credentials: "include",
-      headers: { "X-Account": account },
-      body: new FormData(form),
-    });
-    if (!response.ok) throw new Error((await response.json()).error);
+    await requestOnce(`${CONFIG}/test_email`, Object.fromEntries(new FormData(form)));
     notice.set(t("The SMTP server has accepted the e-mail."));
   });
   return html`<form class="form admin-form" onSubmit=${onSubmit}>

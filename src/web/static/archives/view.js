@@ -5,6 +5,7 @@ import { federates } from "../lib/federation.js";
 import { gateway } from "../lib/gateways.js";
 import { account, pause, query, sleep } from "../api.js";
 import { t } from "../lib/i18n.js";
+import { headersFor } from "../lib/writes.js";
 import { forgetLists } from "../lists.js";
 import { Save } from "../save.js";
 import { Signal, useSignal } from "../signal.js";
@@ -49,9 +50,10 @@ const DOWNLOADS = [
  * @param {string} path
  * @param {File} file
  * @param {string} owner
+ * @param {Record<string, string>} headers
  * @returns {Promise<State | null>} The final state, or null if another attempt may succeed.
  */
-function send(path, file, owner) {
+function send(path, file, owner, headers) {
   const request = new XMLHttpRequest();
   let timer = 0;
   /** @param {State} state */
@@ -81,7 +83,7 @@ function send(path, file, owner) {
     };
     request.open("POST", gateway.value + path);
     request.withCredentials = true;
-    request.setRequestHeader("X-Account", owner);
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
     request.setRequestHeader("Content-Type", "application/octet-stream");
     request.send(file);
     show({ sent: 0 });
@@ -94,10 +96,11 @@ async function start(event) {
   const { list, visibility, ...fields } = Object.fromEntries(new FormData(event.target));
   const file = /** @type {File} */ (fields.file);
   const [path, owner] = [`/api/gaggle/import?${query({ name: file.name, list, visibility })}`, account];
-  let result = await send(path, file, owner);
+  const headers = headersFor("POST", path, owner);
+  let result = await send(path, file, owner, headers);
   for (let attempt = 1; !result && attempt < ATTEMPTS; attempt++) {
     await sleep(pause(attempt + 2));
-    result = await send(path, file, owner);
+    result = await send(path, file, owner, headers);
   }
   forgetLists();
   current.set({ ...(result ?? { finished: true, error: INTERRUPTED }), owner });

@@ -5,6 +5,7 @@ import { Refusal, account, get, leaveDead, pause, remove, sleep } from "../api.j
 import { gateway } from "./gateways.js";
 import { Signal } from "../signal.js";
 import { t } from "./i18n.js";
+import { headersFor, inOrder } from "./writes.js";
 
 /** @typedef {import("./entities.js").Attachment} Attachment */
 
@@ -64,10 +65,10 @@ async function stored(action) {
  * @param {string} method
  * @param {string} path
  * @param {FormData} form
- * @param {{ by: string, onProgress?: (sent: number) => void, until?: AbortSignal }} options
+ * @param {{ headers: Record<string, string>, onProgress?: (sent: number) => void, until?: AbortSignal }} options
  * @returns {Promise<XMLHttpRequest>}
  */
-function attempt(method, path, form, { by, onProgress, until }) {
+function attempt(method, path, form, { headers, onProgress, until }) {
   // Unlike fetch, XMLHttpRequest reports progress in every browser.
   const request = new XMLHttpRequest();
   const abort = () => request.abort();
@@ -81,7 +82,7 @@ function attempt(method, path, form, { by, onProgress, until }) {
   request.open(method, gateway.value + path);
   request.withCredentials = true;
   request.responseType = "json";
-  request.setRequestHeader("X-Account", by);
+  for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
   request.send(form);
   return new Promise((resolve) => {
     request.onloadend = () => {
@@ -99,22 +100,27 @@ function attempt(method, path, form, { by, onProgress, until }) {
  * @param {{ onProgress?: (sent: number) => void, until?: AbortSignal }} [options]
  * @returns {Promise<any>} The response. It rejects with a `Refusal`.
  */
-export async function sendFile(method, path, [name, file], options = {}) {
-  const [form, by] = [new FormData(), account];
+export function sendFile(method, path, [name, file], options = {}) {
+  const [form, headers] = [new FormData(), headersFor(method, path, account)];
   form.set(name, file, "upload");
-  for (let count = 0; !options.until?.aborted; count++) {
-    // A file that cannot be read would look like a network error, and be retried for ever.
-    await file
-      .slice(0, 1)
-      .arrayBuffer()
-      .catch(() => Promise.reject(new Refusal(400, t("The file can no longer be read. Attach it again."))));
-    const { status, response } = await attempt(method, path, form, { ...options, by });
-    if (status >= 200 && status < 300 && response) return response;
-    if (status >= 300 && !TEMPORARY.includes(status)) throw new Refusal(status, response?.error ?? t("The upload failed."));
-    if (status === 0) await leaveDead();
-    await sleep(pause(count));
-  }
-  throw new Refusal(400, t("The upload was cancelled."));
+  const send = async () => {
+    for (let count = 0; !options.until?.aborted; count++) {
+      // A file that cannot be read would look like a network error, and be retried for ever.
+      await file
+        .slice(0, 1)
+        .arrayBuffer()
+        .catch(() => Promise.reject(new Refusal(400, t("The file can no longer be read. Attach it again."))));
+      const request = await attempt(method, path, form, { ...options, headers });
+      const { status, response } = request;
+      if (status >= 200 && status < 300 && response) return response;
+      if (status >= 300 && !TEMPORARY.includes(status)) throw new Refusal(status, response?.error ?? t("The upload failed."));
+      if (status === 0) await leaveDead();
+      await sleep(Math.max(Number(request.getResponseHeader("Retry-After")) * 1_000 || 0, pause(count)));
+    }
+    throw new Refusal(400, t("The upload was cancelled."));
+  };
+  // New attachments replace nothing, so they are sent in parallel.
+  return method === "POST" ? send() : inOrder(path, send);
 }
 
 /** @type {Map<string, { progress: Signal, done: Promise<Attachment>, control: AbortController }>} */

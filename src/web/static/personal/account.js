@@ -5,6 +5,7 @@ import { get, post, remove } from "../api.js";
 import { openAnswer, openDialog } from "../dialog.js";
 import { t } from "../lib/i18n.js";
 import { invalidateListsOf } from "../lists.js";
+import { act } from "../outbox.js";
 import { changed } from "../people.js";
 import { forgetPostsOf, notice } from "../posts.js";
 import { Check, DURATIONS, Form, Select, report } from "./forms.js";
@@ -14,8 +15,13 @@ import { Check, DURATIONS, Form, Select, report } from "./forms.js";
  * @typedef {{ following: boolean, showing_reblogs: boolean, notifying: boolean, endorsed: boolean, languages: string[] | null, note: string }} Relation
  */
 
-/** @type {(account: Account, action: string, body?: object) => Promise<void>} */
-const change = async ({ id }, action, body) => changed.set(await post(`/api/v1/accounts/${id}/${action}`, body));
+/** @type {(account: Account, action: string, body?: any) => Promise<void>} It uses the outbox, where an unfollow or an unmute may still wait. */
+async function change({ id }, action, body) {
+  const relation = await act(`/api/v1/accounts/${id}/${action}`, "POST", body);
+  // The outbox has put the reason into the notice.
+  if (!relation) throw new Error(notice.value);
+  changed.set(relation);
+}
 
 /** @param {Account} account */
 export function editLists(account) {

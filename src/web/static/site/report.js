@@ -21,12 +21,11 @@ export function ReportForm({ account, status }) {
   /** @type {Rule[]} */
   const rules = useSignal(site).rules;
   const [category, setCategory] = useState("other");
-  const [key] = useState(() => crypto.getRandomValues(new Uint32Array(4)).join("-"));
   useEffect(() => void loadSite(), []);
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form, /** @type {AbortSignal} */ until) => {
     const data = new FormData(form);
     const report = { account_id: account.id, status_ids: status ? [status.id] : [], category, rule_ids: data.getAll("rule"), comment: data.get("comment"), forward: data.has("forward") };
-    await post("/api/v1/reports", report, { "Idempotency-Key": key }, until);
+    await post("/api/v1/reports", report, {}, until);
     closeDialog();
     notice.set(t("Thank you. The moderators have your report."));
   });
