@@ -29,6 +29,7 @@ mod jobs;
 mod late;
 mod length;
 mod mistakes;
+mod partitions;
 mod phone;
 mod pictures;
 mod polls;

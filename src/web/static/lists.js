@@ -5,7 +5,7 @@ import { getPage } from "./api.js";
 import { Placeholders } from "./components/placeholders.js";
 import { t } from "./lib/i18n.js";
 import { follow } from "./live.js";
-import { forgetPost, keepPost, originalOf, recount, written } from "./posts.js";
+import { forgetPost, keepPost, originalOf, recount, signalOf, written } from "./posts.js";
 import { isCalm, isReturn, place } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 
@@ -27,6 +27,11 @@ const isHeld = () =>
 /** Ids of posts and notifications are numbers, beyond those that JavaScript counts, in the order of time. */
 const isNumber = (id) => /^\d+$/.test(id);
 export const isBefore = (id, other) => isNumber(id) && isNumber(other) && BigInt(id) < BigInt(other);
+const newestFirst = (one, other) => (isBefore(one, other) ? 1 : isBefore(other, one) ? -1 : 0);
+/** The `max_id` of a page: it has the items below that. */
+const cursorOf = (path) => new URLSearchParams(path?.split("?")[1]).get("max_id");
+/** The lowest `max_id` at which paging finds these items, and what lies below `cursor`. */
+const cursorAbove = (ids, cursor) => [cursor, ...ids.filter(isNumber).map((id) => String(BigInt(id) + 1n))].filter(isNumber).sort(newestFirst)[0];
 
 export class List {
   /** Ids of what came while the list was on the screen. */
@@ -39,6 +44,10 @@ export class List {
   #reading = null;
   /** Own posts that no stream and no page has told yet: something may be missing below them. */
   #ahead = new Set();
+  /** Own posts that were shown while others waited. */
+  #passed = new Set();
+  /** While `isApart`, the `max_id` of what is missing. */
+  #gap = null;
 
   /** `keep` takes over an item as the service tells it, and returns its id. */
   constructor(path, keep = keepPost) {
@@ -106,25 +115,39 @@ export class List {
     }
   }
 
-  /** Adds what is new since the list was read. */
-  async refresh() {
+  /** Reads the first page. With `isWhole` it reads on to the list's end, unless that page has nothing in common with the list. */
+  async #readAgain(known, isWhole) {
+    let { answer, next } = await getPage(this.path);
+    // An item that has moved up under a new id does not show that the page reaches the list.
+    const isApart = !answer.map(this.keep).some((id, at) => known.has(id) && !isBefore(id, answer[at].id));
+    const isShort = () => !this.state.value.next || isBefore(cursorOf(this.state.value.next), cursorOf(next));
+    while (isWhole && !isApart && next && isShort() && answer.length < known.size + ITEMS_MAX) {
+      const page = await getPage(next);
+      [answer, next] = [[...answer, ...page.answer], page.next];
+    }
+    return { read: answer.map(this.keep), oldest: answer.at(-1)?.id, next, isApart };
+  }
+
+  /** Adds what is new since the list was read. After a gap in its stream, that may be anywhere: a post from across a partition has an old id. */
+  async refresh({ isAfterGap = false } = {}) {
     if (!this.isBegun) this.more();
     // What is being read may have been answered before the latest came.
     await this.#reading;
     const known = new Set([...this.state.value.ids, ...this.state.value.waiting].filter((id) => !this.#ahead.has(id)));
     const wasStale = this.#isStale;
-    const page = await getPage(this.path).catch(() => null);
+    const page = await this.#readAgain(known, isAfterGap).catch(() => null);
     if (!page) return;
-    const read = page.answer.map(this.keep);
+    const { read, isApart } = page;
     for (const id of read) this.#ahead.delete(id);
-    // What follows the last post that was known is older, and comes with the next page: it moved up as another one went.
-    const last = this.state.value.next ? read.findLastIndex((id) => known.has(id)) : read.length;
-    const fresh = this.#unknown(read.slice(0, Math.max(last, 0)));
+    // What lies below the list's end comes with the next page: it moved up as another one went.
+    const { next } = this.state.value;
+    const last = next ? read.findLastIndex((id) => known.has(id)) : read.length;
+    const fresh = this.#unknown(read.filter((id, at) => at < last || isBefore(cursorOf(next), id)));
+    const top = [...known].sort(newestFirst)[0];
     // It was hidden: its author was muted, or not followed. Whoever reads further down keeps the place.
     const isFree = !this.isShown || scrollY <= TOP;
-    const isBack = isFree && (wasStale || fresh.some((id) => isBefore(id, this.state.value.ids[0])));
+    const isBack = isFree && (wasStale || (!isAfterGap && fresh.some((id) => isBefore(id, top))));
     if (isBack && wasStale) this.#isStale = false;
-    const isApart = !read.some((id) => known.has(id));
     if (isBack || isApart) {
       // The list was empty, or more is new than a page holds. What came meanwhile stays, because the answer may be older.
       const { ids, waiting } = this.state.value;
@@ -132,17 +155,16 @@ export class List {
       // Whoever reads further down, or comes back to there, keeps the place. The list begins anew once what waits is shown.
       const mustWait = isApart && !this.#isAtTop && ids.length > 0 && read.length > 0;
       const all = this.#unknown([...late, ...read], { ids: mustWait ? ids : [], waiting: [] });
-      this.#change(mustWait ? { waiting: all, isApart } : { ids: all, waiting: [], isApart: false, next: page.next, error: null });
+      this.#gap = page.oldest;
+      this.#change(mustWait ? { waiting: all, isApart: all.length > 0 } : { ids: all, waiting: [], isApart: false, next: page.next, error: null });
     } else {
-      this.#dropGone(read, known);
-      const top = this.state.value.ids.find((id) => known.has(id));
-      for (const id of [...fresh].reverse()) if (!isBefore(id, top)) this.add(id);
+      this.#dropGone(page, known);
+      for (const id of [...fresh].reverse()) if (!wasStale || !isBefore(id, top)) this.add(id);
     }
   }
 
-  /** Takes out what was known and is not in the newest page any more, though older things are. */
-  #dropGone(read, known) {
-    const oldest = read.at(-1);
+  /** Takes out what was known and is not in the newest pages any more, though older things are. */
+  #dropGone({ read, oldest }, known) {
     if (!isNumber(oldest)) return;
     const isThere = (id) => !known.has(id) || read.includes(id) || !isNumber(id) || isBefore(id, oldest);
     const { ids, waiting } = this.state.value;
@@ -158,11 +180,15 @@ export class List {
     const waiting = this.state.value.waiting.filter((other) => !isOwn || other !== id);
     if (this.#unknown([id], { ids, waiting }).length === 0) return;
     if (!isOwn && (!this.#isAtTop || isHeld())) {
-      this.#change({ waiting: [id, ...waiting].slice(0, ITEMS_MAX) });
+      const { isApart } = this.state.value;
+      const dropped = waiting.splice(ITEMS_MAX - 1);
+      this.#gap = cursorAbove(dropped, isApart ? this.#gap : null);
+      this.#change({ waiting: [id, ...waiting], isApart: isApart || dropped.length > 0 });
       if (this.#isAtTop) this.#settle();
       return;
     }
     this.arrived.add(id);
+    if (isOwn && waiting.length > 0) this.#passed.add(id);
     // What the stream tells of the time offline stands below an own post that was faster.
     const place = ids.findLastIndex((other) => this.#ahead.has(other) && isBefore(id, other)) + 1;
     this.#change({ ...this.#cut([...ids.slice(0, place), id, ...ids.slice(place)]), waiting });
@@ -183,34 +209,35 @@ export class List {
   #cut(ids) {
     const kept = ids.slice(0, ITEMS_MAX);
     const isCut = kept.length < ids.length && isNumber(kept.at(-1));
-    return isCut ? { ids: kept, next: this.#after(kept.at(-1)) } : { ids };
+    return isCut ? { ids: kept, next: this.#after(cursorAbove(ids.slice(ITEMS_MAX), cursorOf(this.state.value.next))) } : { ids };
   }
 
   #after(id) {
     return `${this.path}${this.path.includes("?") ? "&" : "?"}max_id=${id}`;
   }
 
-  /** Shows what has waited. If something is missing below it, the list goes on from there. */
+  /** Shows what has waited, on top even if it is old: in its place, nobody would find it. If something is missing below it, the list goes on from there. */
   reveal() {
     const { ids, waiting, isApart } = this.state.value;
     if (waiting.length === 0) return;
-    const newestFirst = (one, other) => (isBefore(one, other) ? 1 : isBefore(other, one) ? -1 : 0);
-    const all = [...waiting, ...ids].sort(newestFirst);
-    const last = waiting.at(-1);
-    const anew = { ids: all.slice(0, all.indexOf(last) + 1), next: this.#after(last), error: null };
+    const own = ids.filter((id) => this.#ahead.has(id) || this.#passed.has(id) || (isApart && !isBefore(id, this.#gap)));
+    this.#passed.clear();
+    const top = [...waiting, ...own].sort(newestFirst);
+    const all = [...top, ...ids.filter((id) => !own.includes(id))];
+    const anew = { ids: top, next: this.#after(this.#gap), error: null };
     this.#change({ ...(isApart ? anew : this.#cut(all)), waiting: [], isApart: false });
   }
 
   /** Takes over an event of a stream. */
   take(event, payload) {
-    if (event === "open") this.refresh();
+    if (event === "open") this.refresh({ isAfterGap: true });
     else if (event === "update") {
       this.add(this.keep(payload));
       recount(payload.in_reply_to_id);
     } else if (event === "status.update") keepPost(payload);
     else if (event === "delete") {
       forgetPost(payload);
-      this.#change({ waiting: this.state.value.waiting.filter((id) => id !== payload) });
+      this.#change({ waiting: this.state.value.waiting.filter((id) => signalOf(id).value) });
     }
   }
 }

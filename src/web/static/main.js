@@ -296,7 +296,7 @@ function useLive(account) {
       if (event === "notification") takeNotification(payload);
       else home.take(event, payload);
       takeAnnouncementEvent(event);
-      if (event === "open" || (event === "delete" && isNoted(payload))) countUnread().catch(() => {});
+      if (event === "open" || (event === "delete" && isNoted(payload))) countUnread(event === "open").catch(() => {});
     });
     // They may have been read elsewhere meanwhile.
     const look = () => countUnread().catch(() => {});

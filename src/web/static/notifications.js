@@ -1,7 +1,7 @@
 // What concerns oneself: mentions, replies, likes, boosts and new followers.
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
-import { get, post } from "./api.js";
+import { account as owner, get, post } from "./api.js";
 import { ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { attachmentSummary } from "./components/gallery.js";
@@ -23,7 +23,14 @@ const PAGE = 30;
 const ALL = `/api/v1/notifications?limit=${PAGE}`;
 const MENTIONS = `${ALL}&types[]=mention`;
 
+/** By the id under which the lists have them. One that arrived late is listed again under a higher id, which its value then has. */
 const notifications = new Map();
+/** Those ids, by what makes a notification the same. */
+const firstIds = new Map();
+/** The notifications that were marked as read in this tab, under whichever id. */
+const seen = new WeakSet();
+
+const latestId = (id) => notifications.get(id).id;
 
 /** How many are new since one last looked. */
 export const unread = new Signal(0);
@@ -33,24 +40,29 @@ export const shownCount = (count) => (count > 99 ? "99+" : count);
 
 function keep(notification) {
   keepPerson(notification.account);
-  if (notification.status) keepPost(notification.status);
-  notifications.set(notification.id, notification);
-  return notification.id;
+  const { type, account, status, created_at: at } = notification;
+  const identity = [owner, type, account.id, status && keepPost(status), at].join();
+  const id = firstIds.get(identity) ?? notification.id;
+  const known = firstIds.has(identity) && notifications.get(id);
+  firstIds.set(identity, id);
+  if (!known) notifications.set(id, notification);
+  else if (!isBefore(notification.id, known.id)) Object.assign(known, notification);
+  return id;
 }
 
 /** Reads how many are unread, from the moment on at which the stream begins. */
-export async function countUnread() {
+export async function countUnread(isAfterGap = false) {
   const [list, mentions] = [listAt(ALL, keep), listAt(MENTIONS, keep)];
   // After a long sleep, the stream does not tell what was missed.
-  if (mentions.isBegun) mentions.refresh();
-  const [{ notifications: marker }] = await Promise.all([get("/api/v1/markers?timeline[]=notifications"), list.refresh()]);
+  if (mentions.isBegun) mentions.refresh({ isAfterGap });
+  const [{ notifications: marker }] = await Promise.all([get("/api/v1/markers?timeline[]=notifications"), list.refresh({ isAfterGap })]);
   const last = marker?.last_read_id || "0";
   const { ids, waiting } = list.state.value;
-  const known = [...waiting, ...ids].filter((id) => isBefore(last, id)).length;
+  const newer = [...waiting, ...ids].map((id) => notifications.get(id)).filter(({ id }) => isBefore(last, id));
   // The list may have only the newest, and some of people who are muted since. The service knows, but may count what the stream tells later.
-  const isSure = known < PAGE && shunned.value.length === 0;
-  const count = isSure ? known : (await get("/api/v1/notifications/unread_count")).count;
-  if (isSeen(list)) return markRead(list);
+  const isSure = newer.length < PAGE && shunned.value.length === 0;
+  const count = isSure ? newer.filter((one) => !seen.has(one)).length : (await get("/api/v1/notifications/unread_count")).count;
+  if (isSeen(list) || (newer.length > 0 && newer.every((one) => seen.has(one)) && count === 0)) return markRead(list);
   unread.set(count);
 }
 
@@ -60,8 +72,9 @@ export const isNoted = (id) => [...notifications.values()].some(({ status }) => 
 /** Takes over what the stream tells. */
 export function takeNotification(notification) {
   const list = listAt(ALL, keep);
-  const isKnown = notifications.has(notification.id);
+  const count = firstIds.size;
   const id = keep(notification);
+  const isKnown = firstIds.size === count;
   list.add(id);
   const mentions = listAt(MENTIONS, keep);
   // In a list that was never read, it would stand above newer ones.
@@ -78,7 +91,9 @@ function markRead(list) {
   unread.set(0);
   const { ids, waiting } = list.state.value;
   // What was done behind a split comes late, and is not the newest.
-  const newest = [...waiting, ...ids].reduce((one, other) => (isBefore(one, other) ? other : one), waiting[0] ?? ids[0]);
+  const all = [...waiting, ...ids];
+  const newest = all.map(latestId).reduce((one, other) => (isBefore(one, other) ? other : one), all[0]);
+  for (const id of all) seen.add(notifications.get(id));
   if (newest) post("/api/v1/markers", { notifications: { last_read_id: newest } }).catch(() => {});
 }
 
@@ -127,7 +142,7 @@ function Notification({ ids }) {
   const [isDismissed, setDismissed] = useState(dismissed.has(ids[0]));
   if ((status && !isThere) || isDismissed) return null;
   const dismiss = () =>
-    Promise.all(ids.map((id) => post(`/api/v1/notifications/${id}/dismiss`))).then(
+    Promise.all(ids.map((id) => post(`/api/v1/notifications/${latestId(id)}/dismiss`))).then(
       () => (document.querySelector("main h1")?.focus({ preventScroll: true }), ids.forEach((id) => dismissed.add(id)), setDismissed(true)),
       (error) => notice.set(error.message),
     );

@@ -128,11 +128,11 @@ async function deliverPost({ key, by, text, warning, reply, visibility, media, p
   if (unknown) throw new Refusal(422, noSuchAccount(unknown));
   const item = { status: text, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, local_only: localOnly, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
-  keepPost(status);
+  const id = keepPost(status);
   recount(reply);
   recount(quote);
   discard(key);
-  written.set(status);
+  written.set({ ...status, id });
   // Home hides messages by default.
   if (visibility === "direct" && location.pathname === "/") notice.set(t("Sent. You can find it under Messages."));
   if (media) sweep();

@@ -51,21 +51,22 @@ function Answer({ id }) {
 /** Leaves known posts alone: the response may be older than a like or a delete. */
 const keepIfNew = (status) => (isKnownPost(status.id) ? status.id : keepPost(status));
 
-const entry = (status, keep = keepPost) => ({ id: keep(status), parent: status.in_reply_to_id });
+const entry = (status, keep = keepPost) => (keep(status), { id: status.id, parent: status.in_reply_to_id });
 
 export function Thread({ id }) {
   const [{ above, below, isRead, error }, setThread] = useAnswer("thread", { above: [], below: [], isRead: false });
   const add = (one) =>
     setThread((thread) => {
       const belongs = one.parent === id || thread.below.some((other) => other.id === one.parent);
-      const isKnown = thread.below.some((other) => other.id === one.id);
+      const isKnown = thread.below.some((other) => signalOf(other.id) === signalOf(one.id));
       return belongs && !isKnown ? { ...thread, below: [...thread.below, one] } : thread;
     });
   useEffect(() => {
     let isLeft = false;
     const arrived = [];
     const take = (status) => {
-      if (!status.in_reply_to_id) return;
+      // The post itself may come again, under another id.
+      if (!status.in_reply_to_id) return keepIfNew(status);
       arrived.push(entry(status));
       add(arrived.at(-1));
     };
@@ -75,7 +76,8 @@ export function Thread({ id }) {
         const [context, post] = await Promise.all([get(`/api/v1/statuses/${id}/context`), get(`/api/v1/statuses/${id}`)]);
         if (isLeft) return;
         // A post that two hosts took has the earlier id of the two, once they know of each other.
-        if (keep(post) !== id && !isBegun(id)) return go(`/@${post.account.acct}/${post.id}`, { replace: true });
+        keep(post);
+        if (post.id !== id && !isBegun(id)) return go(`/@${post.account.acct}/${post.id}`, { replace: true });
         setThread({ above: context.ancestors.map(keep), below: context.descendants.map((one) => entry(one, keep)), isRead: true });
         // What was read may be older than what came meanwhile.
         arrived.slice(length).forEach(add);

@@ -48,7 +48,7 @@ const ownReplies = new Set();
 written.watch((/** @type {any} */ status) => status.in_reply_to_id && ownReplies.add(status.id));
 
 /** @type {(id: string) => string} */
-const parentOf = (id) => signalOf(id).value?.in_reply_to_id;
+const parentOf = (id) => originalOf(signalOf(id).value?.in_reply_to_id);
 
 /** The posts outside the timeline that may appear above their replies. */
 const shownParents = new Set();
