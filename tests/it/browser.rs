@@ -28,6 +28,7 @@ mod first_day;
 mod jobs;
 mod late;
 mod length;
+mod members;
 mod mistakes;
 mod partitions;
 mod phone;

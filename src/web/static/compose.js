@@ -17,7 +17,7 @@ import { icon } from "./icons.js";
 import { federates, isLocalOnly, serverIn } from "./lib/federation.js";
 import { locale, t } from "./lib/i18n.js";
 import { CHARS_MAX, postLength } from "./lib/length.js";
-import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames } from "./lib/mentions.js";
+import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames, withoutMentions } from "./lib/mentions.js";
 import { onDemand } from "./lib/on-demand.js";
 import { mediaParams, sweep } from "./lib/uploads.js";
 import { draftKey, me } from "./me.js";
@@ -33,6 +33,7 @@ const WARNING_CHARS_MAX = 200;
 const CHARS_FEW = [0, 20, 100];
 
 const EmojiPicker = onDemand(() => import("./composer/emoji-picker.js"));
+const Outsiders = onDemand(() => import("./composer/outsiders.js"));
 
 const drafts = new Map();
 
@@ -279,17 +280,30 @@ export function Compose({
 
   // The service makes spaces of a tab, and counts them, and the warning, too.
   const body = text.trim().replaceAll("\t", "    ");
-  const written = [...(to ?? []).map(({ acct }) => `@${acct}`), body].join(" ").trim();
+  const addressed = (words) => [...(to ?? []).map(({ acct }) => `@${acct}`), words].join(" ").trim();
+  const written = addressed(body);
   const unknown = useUnknownNames(text === start ? "" : text);
   const unreached = localOnly || mustStay ? mentionsIn(written).filter(serverIn) : [];
   const isMisaddressed = visibility === "direct" && !changed && (unreached.length > 0 || (!parent && unknownRecipient(written, unknown)));
-  const outsiders = to ? mentionsIn(body).filter((name) => !unknown.includes(name) && ![...to, me.value].some(({ acct }) => acct.toLowerCase() === name)) : [];
   const shown = isWarning ? warning.trim() : "";
+  const members = to ?? (repliedTo?.visibility === "direct" && [repliedTo.account, ...repliedTo.mentions]);
+  const outsiders = members ? mentionsIn(body).filter((name) => !unknown.includes(name) && ![...members, me.value].some(({ acct }) => acct.toLowerCase() === name)) : [];
+  const [isAsking, setAsking] = useState(false);
+  useLayoutEffect(() => setAsking(false), [text]);
+  const stopAsking = () => {
+    setAsking(false);
+    area.current.focus();
+  };
   const length = postLength(written, shown);
   const canSend = (hasMedia || (body ? body !== start.trim() : shown && !parent)) && length <= CHARS_MAX && isSendable(poll) && !isBusy && !isMisaddressed;
-  const submit = async (event) => {
+  const submit = (event) => {
     event.preventDefault();
+    if (canSend && outsiders.length > 0) setAsking(true);
+    else publish(written, event.submitter);
+  };
+  const publish = async (written, submitter) => {
     if (!canSend) return;
+    setAsking(false);
     if (changed) {
       const { id } = changed;
       const until = untilClosed();
@@ -331,7 +345,7 @@ export function Compose({
     setWarning(Boolean(kept));
     setCursor(0);
     // The button cannot be pressed again before there is a text.
-    if (to || event.submitter?.matches(":focus-visible")) area.current.focus();
+    if (to || submitter?.matches(":focus-visible")) area.current.focus();
     onDone?.();
   };
   const onKeyDown = (event) => {
@@ -410,7 +424,7 @@ export function Compose({
       ${time && html`<${ScheduleField} draft=${timeDraft} />`}
       ${isPicking && html`<${EmojiPicker} onPick=${insertEmoji} onClose=${closePicker} />`}
       ${unknown.length > 0 && html`<p class="audience-hint widened" role="status" data-about="unknown">${unknown.map(noSuchAccount).join(" ")}</p>`}
-      ${outsiders.map((name) => html`<p class="audience-hint widened" role="status">${t("@{name} will get this message too, in a separate conversation.", { name })}</p>`)}
+      ${isAsking && outsiders.length > 0 && html`<${Outsiders} names=${outsiders} onAdd=${() => publish(written)} onOmit=${() => publish(addressed(withoutMentions(body, outsiders)))} onCancel=${stopAsking} />`}
       ${unreached.map((name) => html`<p class="audience-hint widened" role="status">${t("@{name} is on another server, and will not get this post.", { name })}</p>`)}
       ${hasLocalSwitch && (localOnly || mustStay) && html`<p class="audience-hint" role="status">${t("This post is not sent to other servers.")}</p>`}
       ${!to && html`<${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />`}

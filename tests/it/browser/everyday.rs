@@ -43,8 +43,7 @@ impl Scene {
 
     /// Waits until the matching elements have exactly these texts.
     fn wait_for_texts(&self, selector: &str, texts: &[&str]) {
-        let shown = format!("[...document.querySelectorAll({selector:?})].map((one) => one.textContent.trim())");
-        self.ann.wait_until(&format!("{shown}.join('|') === {}", json!(texts.join("|"))));
+        self.ann.wait_for_texts(selector, texts);
     }
 
     /// Reads from the API as Ann.

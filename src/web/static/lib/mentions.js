@@ -13,6 +13,10 @@ const PAUSE = 400;
 /** @type {(text: string) => string[]} In lowercase, without the `@`. */
 export const mentionsIn = (text) => [...new Set([...text.replace(/https?:\/\/\S+/gi, " ").matchAll(MENTION)].map((found) => found[1].toLowerCase()))];
 
+/** @type {(text: string, names: string[]) => string} Removes the `@` before these names, which makes them plain words. */
+export const withoutMentions = (text, names) =>
+  text.replace(new RegExp(`https?://\\S+|${MENTION.source}`, "gi"), (all, name) => (names.includes(name?.toLowerCase()) ? all.replace("@", "") : all));
+
 /** @type {(name: string) => Promise<boolean>} A final hyphen may be punctuation. The server checks a remote account when the post is sent. */
 const exists = async (name) =>
   serverIn(name) !== "" ||

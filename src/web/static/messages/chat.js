@@ -96,9 +96,15 @@ export function Chat({ query }) {
   const scroller = useRef();
   useEffect(() => void (ids && Promise.all(ids.map((id) => get(`/api/v1/accounts/${id}`))).then(setNamed, (failure) => setError(failure.message))), []);
   useEffect(() => void (!conversation && next && loadMoreConversations()), [next]);
-  useEffect(() => written.watch(() => scroller.current?.scrollTo(0, 0)), []);
   /** @type {Account[] | null} */
   const people = conversation?.accounts ?? named;
+  /** @param {import("../lib/entities.js").Status} status A message that adds somebody leads to its own conversation. */
+  const onWritten = ({ visibility, mentions }) => {
+    const isWider = visibility === "direct" && people && chatWith([...people, ...mentions]) === chatWith(mentions) && chatWith(mentions) !== chatWith(people);
+    if (isWider) go(chatWith(mentions));
+    else scroller.current?.scrollTo(0, 0);
+  };
+  useEffect(() => written.watch(onWritten), [people]);
   if (!people) {
     const isMissing = error || (!ids && isLoaded && !next);
     return isMissing ? html`<${Top} title=${t("Messages")} hasBack /><p class="empty">${t("This conversation is not available.")}</p>` : html`<${ViewPlaceholder} />`;

@@ -60,8 +60,6 @@ fn check_picker(scene: &Scene) {
     send(&scene.cat, "@ann @bob Hello");
     scene.wait_for_texts(TEXTS, &["Hello both", "Hello"]);
     ann.wait_until("(await (await fetch('/api/v1/conversations')).json()).every((one) => !one.unread)");
-    ann.write("main textarea", "Ask @dan ");
-    ann.wait_for_text("@dan will get this message too");
     scene.audit("chat");
 }
 

@@ -23,7 +23,6 @@ export default {
   "{time} left": "المتبقي: {time}",
   "@{name} is blocked. You can undo this in Settings.": "تم حظر @{name}. يمكنك التراجع من الإعدادات.",
   "@{name} is muted. You can undo this in Settings.": "تم كتم @{name}. يمكنك التراجع من الإعدادات.",
-  "@{name} will get this message too, in a separate conversation.": "ستصل هذه الرسالة إلى @{name} أيضًا في محادثة منفصلة.",
   "@mention people and write your message": "اذكر الأشخاص بعلامة @ واكتب رسالتك",
   "A microblog that does not go down.": "منصة تدوين مصغّر لا تتوقف.",
   "A post can have up to {count} pictures, or one video or audio file.": "يتسع المنشور لـ{count} صور، أو لملف فيديو أو صوت واحد.",

@@ -502,4 +502,7 @@ export default {
   "{by} imported domain blocks": "استورد {by} نطاقات محظورة",
   "{by} changed a domain block": "غيّر {by} حظر نطاق",
   "Remove the notice": "إزالة الإشعار",
+  "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "هل تريد إرسال هذه الرسالة إلى {names} أيضًا؟ سيبدأ ذلك محادثة منفصلة. من دون @ يبقى الاسم نصًا فقط.",
+  "Add {names}": "إضافة {names}",
+  "Send without the @": "إرسال من دون @",
 };

@@ -23,7 +23,6 @@ export default {
   "{time} left": "Noch {time}",
   "@{name} is blocked. You can undo this in Settings.": "@{name} ist blockiert. In den Einstellungen kannst du das aufheben.",
   "@{name} is muted. You can undo this in Settings.": "@{name} ist stummgeschaltet. In den Einstellungen kannst du das aufheben.",
-  "@{name} will get this message too, in a separate conversation.": "Auch @{name} erhält diese Nachricht, in einer eigenen Unterhaltung.",
   "@mention people and write your message": "Erwähne Personen mit @ und schreibe deine Nachricht",
   "A microblog that does not go down.": "Ein Mikroblog, das nicht ausfällt.",
   "A post can have up to {count} pictures, or one video or audio file.": "Ein Beitrag kann bis zu {count} Bilder oder eine Video- oder Audiodatei haben.",

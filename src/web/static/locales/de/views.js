@@ -502,4 +502,7 @@ export default {
   "{by} imported domain blocks": "{by} hat blockierte Domains importiert",
   "{by} changed a domain block": "{by} hat die Blockierung einer Domain geändert",
   "Remove the notice": "Hinweis entfernen",
+  "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "Diese Nachricht auch an {names} senden? Damit beginnt eine eigene Unterhaltung. Ohne das @ ist ein Name nur Text.",
+  "Add {names}": "{names} hinzufügen",
+  "Send without the @": "Ohne @ senden",
 };

@@ -23,7 +23,6 @@ export default {
   "{time} left": "Termina en {time}",
   "@{name} is blocked. You can undo this in Settings.": "Has bloqueado a @{name}. Puedes deshacerlo en Ajustes.",
   "@{name} is muted. You can undo this in Settings.": "Has silenciado a @{name}. Puedes deshacerlo en Ajustes.",
-  "@{name} will get this message too, in a separate conversation.": "@{name} también recibirá este mensaje, en otra conversación.",
   "@mention people and write your message": "Menciona a alguien con @ y escribe tu mensaje",
   "A microblog that does not go down.": "Un microblog que no se cae.",
   "A post can have up to {count} pictures, or one video or audio file.": "Una publicación admite hasta {count} imágenes, o un vídeo o audio.",

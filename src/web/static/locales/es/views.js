@@ -502,4 +502,7 @@ export default {
   "{by} imported domain blocks": "{by} importó bloqueos de dominios",
   "{by} changed a domain block": "{by} cambió el bloqueo de un dominio",
   "Remove the notice": "Quitar el aviso",
+  "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "¿Enviar este mensaje también a {names}? Se iniciará otra conversación. Sin la @, un nombre es solo texto.",
+  "Add {names}": "Añadir a {names}",
+  "Send without the @": "Enviar sin la @",
 };

@@ -23,7 +23,6 @@ export default {
   "{time} left": "Encore {time}",
   "@{name} is blocked. You can undo this in Settings.": "Vous avez bloqué @{name}. C’est réversible dans Paramètres.",
   "@{name} is muted. You can undo this in Settings.": "Vous avez masqué @{name}. C’est réversible dans Paramètres.",
-  "@{name} will get this message too, in a separate conversation.": "@{name} recevra aussi ce message, dans une autre conversation.",
   "@mention people and write your message": "Mentionnez avec @ et écrivez votre message",
   "A microblog that does not go down.": "Un microblog qui ne tombe pas en panne.",
   "A post can have up to {count} pictures, or one video or audio file.": "Une publication peut contenir {count} images, ou un fichier vidéo ou audio.",

@@ -502,4 +502,7 @@ export default {
   "{by} imported domain blocks": "{by} a importé des blocages de domaines",
   "{by} changed a domain block": "{by} a modifié le blocage d’un domaine",
   "Remove the notice": "Retirer l’avis",
+  "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "Envoyer aussi ce message à {names} ? Cela ouvre une autre conversation. Sans le @, un nom n’est que du texte.",
+  "Add {names}": "Ajouter {names}",
+  "Send without the @": "Envoyer sans le @",
 };

@@ -23,7 +23,6 @@ export default {
   "{time} left": "残り{time}",
   "@{name} is blocked. You can undo this in Settings.": "@{name} をブロックしました。設定で解除できます。",
   "@{name} is muted. You can undo this in Settings.": "@{name} をミュートしました。設定で解除できます。",
-  "@{name} will get this message too, in a separate conversation.": "このメッセージは別の会話として @{name} にも届きます。",
   "@mention people and write your message": "@で宛先を指定してメッセージを入力",
   "A microblog that does not go down.": "落ちないマイクロブログ。",
   "A post can have up to {count} pictures, or one video or audio file.": "添付できるのは画像{count}枚まで、または動画か音声1つです。",

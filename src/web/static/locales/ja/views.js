@@ -502,4 +502,7 @@ export default {
   "{by} imported domain blocks": "{by} がドメインブロックをインポート",
   "{by} changed a domain block": "{by} がドメインブロックを変更",
   "Remove the notice": "お知らせを削除",
+  "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "このメッセージを {names} にも送信しますか？別の会話が始まります。@ を外すと、名前はただの文字になります。",
+  "Add {names}": "{names} を追加",
+  "Send without the @": "@ を外して送信",
 };
