@@ -1,7 +1,7 @@
 // What concerns oneself: mentions, replies, likes, boosts and new followers.
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
-import { account as owner, get, post } from "./api.js";
+import { account as owner, get, getPage, post } from "./api.js";
 import { ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { attachmentSummary } from "./components/gallery.js";
@@ -35,7 +35,7 @@ const latestId = (id) => notifications.get(id).id;
 /** How many are new since one last looked. */
 export const unread = new Signal(0);
 
-/** The service counts no further than to 100. */
+/** Nothing is counted further than to 100. */
 export const shownCount = (count) => (count > 99 ? "99+" : count);
 
 function keep(notification) {
@@ -50,6 +50,24 @@ function keep(notification) {
   return id;
 }
 
+/** Direct messages appear under Messages, which has its own badge. */
+const isWanted = ({ type, status }) => type !== "mention" || status.visibility !== "direct";
+
+/** The most pages that are read for a count. */
+const COUNTED_PAGES_MAX = 5;
+
+/** Counts the notifications after an id. The server's own count would include direct messages. */
+async function countAfter(last) {
+  let [count, next] = [0, `/api/v1/notifications?limit=80&since_id=${last}`];
+  for (let pages = 0; next && count < 100 && pages < COUNTED_PAGES_MAX; pages++) {
+    const page = await getPage(next);
+    const newer = page.answer.filter(({ id }) => isBefore(last, id));
+    count += newer.filter(isWanted).length;
+    next = newer.length === page.answer.length && page.next;
+  }
+  return count;
+}
+
 /** Reads how many are unread, from the moment on at which the stream begins. */
 export async function countUnread(isAfterGap = false) {
   const [list, mentions] = [listAt(ALL, keep), listAt(MENTIONS, keep)];
@@ -61,7 +79,7 @@ export async function countUnread(isAfterGap = false) {
   const newer = [...waiting, ...ids].map((id) => notifications.get(id)).filter(({ id }) => isBefore(last, id));
   // The list may have only the newest, and some of people who are muted since. The service knows, but may count what the stream tells later.
   const isSure = newer.length < PAGE && shunned.value.length === 0;
-  const count = isSure ? newer.filter((one) => !seen.has(one)).length : (await get("/api/v1/notifications/unread_count")).count;
+  const count = isSure ? newer.filter((one) => isWanted(one) && !seen.has(one)).length : await countAfter(last);
   if (isSeen(list) || (newer.length > 0 && newer.every((one) => seen.has(one)) && count === 0)) return markRead(list);
   unread.set(count);
 }
@@ -82,7 +100,7 @@ export function takeNotification(notification) {
   if (isKnown) return;
   recount(notification.status?.in_reply_to_id);
   if (isSeen(list)) markRead(list);
-  else unread.set(unread.value + 1);
+  else if (isWanted(notification)) unread.set(unread.value + 1);
 }
 
 const isSeen = (list) => list.isShown && !document.hidden;
@@ -209,6 +227,7 @@ export function Notifications() {
       list=${list}
       label=${t("Notifications")}
       noun="notification"
+      isWanted=${(id) => isWanted(notifications.get(id))}
       render=${(id) => groups.has(id) && html`<${Notification} ids=${groups.get(id)} />`}
       empty=${t("No notifications yet. Mentions, replies, likes, boosts and new followers appear here.")}
     />

@@ -20,7 +20,7 @@ import { Avatar, BotMark, FollowButton, LockMark, PersonOf, confirmBlock, nameOf
 import { Featured, accountItems, timedMuteItem } from "./personal/actions.js";
 import { RequestButtons } from "./personal/requests.js";
 import { Post } from "./post.js";
-import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf } from "./posts.js";
+import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { ProfilePictures, isUploaded } from "./settings/profile-pictures.js";
 import { useSignal } from "./signal.js";
@@ -213,6 +213,9 @@ function Head({ account, setAccount, relation, setRelation }) {
   </section>`;
 }
 
+/** Direct messages appear under Messages. */
+const isPost = (id) => signalOf(id).value?.visibility !== "direct";
+
 function Posts({ account, withReplies, onlyMedia, tagged }) {
   const path = `/api/v1/accounts/${account.id}/statuses`;
   const list = useList(`${path}?${query({ exclude_replies: withReplies ? undefined : true, only_media: onlyMedia || undefined, tagged, limit: 20 })}`, { isKept: true });
@@ -234,7 +237,7 @@ function Posts({ account, withReplies, onlyMedia, tagged }) {
         ${pinned.map((id) => html`<div key=${id} class="item"><${Post} id=${id} isPinned /></div>`)}
       </div>`
     }
-    <${Feed} key=${list.path} list=${list} label=${t("Posts by {name}", { name: nameOf(account) })} render=${render} empty=${t("No posts yet.")} />
+    <${Feed} key=${list.path} list=${list} label=${t("Posts by {name}", { name: nameOf(account) })} render=${render} isWanted=${isPost} empty=${t("No posts yet.")} />
   `;
 }
 

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{PASSWORD, Page, in_browser};
-use crate::polls::users;
+use crate::polls::{post, users};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 
@@ -38,12 +38,33 @@ fn check_outsiders(ann: &Page, dora: &App, gateway: &str) {
     assert!(text(&inbox(dora)[0]["last_status"]["content"]).contains("Welcome"));
 }
 
+/// Messages are neither notifications nor posts on a profile. More of them arrive than a page of notifications holds.
+fn check_messages_stay(ann: &Page, bob: &App, gateway: &str) {
+    const BADGE: &str = "[href='/notifications'] .badge";
+    ann.open(gateway);
+    ann.post("For everybody");
+    bob.post("Hello @ann");
+    ann.wait_for_texts(BADGE, &["1"]);
+    for number in 0..31 {
+        post(bob, &json!({"status": format!("@ann {number}"), "visibility": "direct"}));
+    }
+    bob.post("Goodbye @ann");
+    ann.wait_for_texts(BADGE, &["2"]);
+    ann.check(&["For everybody".into()]);
+    ann.open(&format!("{gateway}/@ann/with_replies"));
+    ann.wait_for_texts("main article .text", &["For everybody"]);
+    ann.wait_for_texts(BADGE, &["2"]);
+    ann.follow_link("/notifications");
+    ann.wait_for_texts("main article .text", &["Goodbye @ann", "Hello @ann"]);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
-        let [_bob, dora] = users(gateway, ["bob", "dora"]);
+        let [bob, dora] = users(gateway, ["bob", "dora"]);
         check_outsiders(&ann, &dora, gateway);
+        check_messages_stay(&ann, &bob, gateway);
     })
     .await;
 }
