@@ -53,6 +53,9 @@ const IMPORT_PATH: &str = "/api/gaggle/import";
 /// The response headers that a web app at another origin may read.
 const EXPOSED_HEADERS: &str =
     "Link, Retry-After, WWW-Authenticate, X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset";
+/// The content security policy.
+pub(crate) const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
+    media-src 'self'; connect-src 'self'; manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'";
 
 /// Wraps the routes in all middleware.
 pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
@@ -247,8 +250,6 @@ pub(crate) fn with_security_headers(path: &str, mut response: Response) -> Respo
     } else if path.starts_with("/avatars/") || path == "/header.png" {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     }
-    const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
-                  media-src 'self'; connect-src 'self'; manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'";
     // Uploads have a stricter policy of their own.
     headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(const { HeaderValue::from_static(POLICY) });
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));

@@ -18,6 +18,7 @@ use maud::html;
 
 use crate::error::ApiError;
 use crate::server::browser::has_cookie;
+use crate::server::middleware::POLICY;
 
 macro_rules! embed {
     ($($name:literal),*) => {
@@ -90,6 +91,10 @@ const VERSION_MARK: &str = "{version}";
 const SESSION_MARK: &str = "{session}";
 /// The placeholder for preload links to the modules of the first view, which save a round trip for each level of imports.
 const MODULES_MARK: &str = "{modules}";
+/// The placeholder for [`BOOT`].
+const BOOT_MARK: &str = "{boot}";
+/// The script that recovers from a failed request for the others. It is inlined, because its own request could fail too.
+const BOOT: &str = "lib/boot.js";
 
 /// Keeps a page out of search engines.
 pub(super) const NO_INDEX: &str = r#"<meta name="robots" content="noindex">"#;
@@ -108,7 +113,7 @@ static PAGE: LazyLock<String> = LazyLock::new(|| {
     let text = String::from_utf8_lossy(find("index.html").unwrap_or_default());
     let first = static_imports("main.js");
     let is_on_demand = |name: &&str| {
-        let is_first = first.contains(*name) || ["main.js", "page.css", "service.js"].contains(name);
+        let is_first = first.contains(*name) || [BOOT, "main.js", "page.css", "service.js"].contains(name);
         is_own_code(name) && !is_first && !name.starts_with("locales/")
     };
     let links = html! {
@@ -120,7 +125,15 @@ static PAGE: LazyLock<String> = LazyLock::new(|| {
             }
         }
     };
-    text.replace(MODULES_MARK, &links.into_string()).replace(VERSION_MARK, &VERSION)
+    let boot = String::from_utf8_lossy(find(BOOT).unwrap_or_default());
+    text.replace(MODULES_MARK, &links.into_string()).replace(VERSION_MARK, &VERSION).replace(BOOT_MARK, &boot)
+});
+
+/// The page's content security policy, which also allows [`BOOT`].
+static PAGE_POLICY: LazyLock<String> = LazyLock::new(|| {
+    let hash = ring::digest::digest(&ring::digest::SHA256, find(BOOT).unwrap_or_default());
+    let sources = format!("script-src 'self' 'sha256-{}'", data_encoding::BASE64.encode(hash.as_ref()));
+    POLICY.replace("script-src 'self'", &sources)
 });
 
 /// The modules that a module imports, directly or not. Those that it loads on demand with `import()` are not among them.
@@ -256,7 +269,8 @@ pub(super) fn page_with(method: &Method, uri: &Uri, headers: &HeaderMap, head: &
     let robots = if is_remote_path(uri.path()) { NO_INDEX } else { "" };
     let text = PAGE.replace(SESSION_MARK, session).replacen("</head>", &format!("{robots}{head}</head>"), 1);
     let status = if is_ui_path(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
-    (status, respond("index.html", text, &Cache::Never)).into_response()
+    let policy = [(header::CONTENT_SECURITY_POLICY, PAGE_POLICY.as_str())];
+    (status, policy, respond("index.html", text, &Cache::Never)).into_response()
 }
 
 /// Whether a path is below a handle with a domain, such as `/@bob@example.org/media`.

@@ -46,6 +46,17 @@ fn check_guards(page: &Page, gateway: &str) {
     }
 }
 
+/// A page whose gateway stops before the code has arrived moves to another gateway.
+fn check_failed_load(page: &Page, gateway: &str) {
+    page.devtools("Network.enable", &json!({}));
+    page.devtools("Network.setBypassServiceWorker", &json!({"bypass": true}));
+    let urls = ["static", "api"].map(|folder| format!("http://{gateway}/{folder}/*"));
+    page.devtools("Network.setBlockedURLs", &json!({"urls": urls}));
+    page.open(&format!("{gateway}/everybody"));
+    page.wait_across_reloads("document.querySelector('main[data-place=\"/everybody\"] article')");
+    assert_ne!(page.ask("return location.host"), gateway);
+}
+
 #[test]
 fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     let Some(driver) = Driver::start() else { return };
@@ -94,6 +105,7 @@ fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     for count in ["lost", "doubled"] {
         shows(&page, &format!("[data-count={count}]"), "^0$");
     }
+    check_failed_load(&page, link.split('/').next().unwrap());
     up.signal(Signal::INT);
     assert_eq!(up.wait(PATIENCE), Some(0));
     assert!(!Path::new(&topology).parent().unwrap().exists());

@@ -3,16 +3,42 @@
 use serde_json::{Value, json};
 
 use super::{PASSWORD, Page, in_browser};
-use crate::polls::{post, users};
+use crate::polls::{eventually, post, users};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 
 impl Page {
+    pub(super) fn devtools(&self, command: &str, params: &Value) -> Value {
+        self.send("/goog/cdp/execute", &json!({"cmd": command, "params": params}))
+    }
+
+    /// Waits until a condition holds. A check that a reload interrupts is repeated.
+    pub(super) fn wait_across_reloads(&self, condition: &str) {
+        let script = json!({"script": format!("return Boolean({condition})"), "args": []}).to_string();
+        eventually(condition, || {
+            let request = self.agent.post(format!("{}/execute/sync", self.session)).content_type("application/json");
+            let response = request.send(&script).unwrap().body_mut().read_to_string().unwrap();
+            (response.parse::<Value>().unwrap()["value"] == true).then_some(())
+        });
+    }
+
     /// Waits until the matching elements have exactly these texts.
     pub(super) fn wait_for_texts(&self, selector: &str, texts: &[&str]) {
         let shown = format!("[...document.querySelectorAll({selector:?})].map((one) => one.textContent.trim())");
         self.wait_until(&format!("{shown}.join('|') === {}", json!(texts.join("|"))));
     }
+}
+
+/// The page reloads itself until its code arrives.
+fn check_failed_load(ann: &Page, gateway: &str) {
+    ann.devtools("Network.enable", &json!({}));
+    ann.devtools("Network.setBypassServiceWorker", &json!({"bypass": true}));
+    ann.devtools("Network.setBlockedURLs", &json!({"urls": ["*/main.js"]}));
+    ann.open(gateway);
+    ann.devtools("Network.setBlockedURLs", &json!({"urls": []}));
+    ann.wait_across_reloads("document.querySelector('.compose-here textarea')");
+    ann.devtools("Network.setBypassServiceWorker", &json!({"bypass": false}));
+    ann.devtools("Network.disable", &json!({}));
 }
 
 fn inbox(app: &App) -> Vec<Value> {
@@ -63,6 +89,7 @@ async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let [bob, dora] = users(gateway, ["bob", "dora"]);
+        check_failed_load(&ann, gateway);
         check_outsiders(&ann, &dora, gateway);
         check_messages_stay(&ann, &bob, gateway);
     })
