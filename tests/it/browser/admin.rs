@@ -99,6 +99,13 @@ fn moderate(ann: &Page) {
     ann.check_accessibility("admin-reports");
     ann.click("[data-action=remove]");
     ann.wait_for("[data-action=restore]");
+    ann.click("main [data-action=warn]");
+    ann.write("dialog [name=reason]", "No advertising");
+    ann.wait_for("dialog [name=resolve]:not(:checked)");
+    ann.check_accessibility("admin-warn");
+    ann.click("[data-action=confirm]");
+    ann.wait_for_text("@cat has been warned");
+    assert_eq!(ann.ask("return fetch('/api/v1/admin/reports').then((open) => open.json())")[0]["action_taken"], false);
     ann.click("[data-action=suspend]");
     ann.write("dialog [name=reason]", "advertising");
     ann.click("[data-action=confirm]");

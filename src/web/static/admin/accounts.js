@@ -38,9 +38,10 @@ const rankOf = ({ role }) => ["", "Moderator", "Admin"].indexOf(role.name);
  * @property {string} sign The icon.
  * @property {string} label
  * @property {string} done
- * @property {(text?: unknown) => Promise<unknown>} send
+ * @property {(text?: unknown, resolves?: boolean) => Promise<unknown>} send
  * @property {string} [effect] The explanation in the dialog. A measure without one applies at once.
  * @property {string} [field] The label of the dialog's text.
+ * @property {boolean} [resolves] Whether it resolves the open report, unless the moderator chooses otherwise. Absent without a report.
  */
 
 /** @type {(account: AdminAccount) => boolean} */
@@ -51,14 +52,15 @@ function measuresFor({ of, reportId }) {
   if (!outranks(of)) return [];
   const [path, name] = [`/api/v1/admin/accounts/${of.id}`, of.account.acct];
   /** @type {(type: string) => Measure["send"]} */
-  const action = (type) => (text) => post(`${path}/action`, { type, text, warn: type === "none", report_id: reportId });
+  const action = (type) => (text, resolves) => post(`${path}/action`, { type, text, warn: type === "none", report_id: resolves ? reportId : undefined });
   const warn = {
     name: "warn",
     sign: "warning",
     label: t("Warn @{name}", { name }),
-    effect: t("The user gets your message as a notification. Nothing else changes."),
+    effect: t("The user gets your message as a notification. The account is not restricted."),
     field: t("Message to the user"),
     done: t("@{name} has been warned.", { name }),
+    resolves: reportId ? false : undefined,
     send: action("none"),
   };
   const silence = {
@@ -68,6 +70,7 @@ function measuresFor({ of, reportId }) {
     effect: t("The account's posts leave the public timelines. Its followers still see them. You can undo this."),
     field: t("Message to the user"),
     done: t("@{name} is silenced.", { name }),
+    resolves: reportId ? true : undefined,
     send: action("silence"),
   };
   const suspend = {
@@ -77,6 +80,7 @@ function measuresFor({ of, reportId }) {
     effect: t("The account can no longer be used, and its posts are hidden. You can undo this. An admin can then delete it."),
     field: t("Reason for the log (optional)"),
     done: t("@{name} is suspended.", { name }),
+    resolves: reportId ? true : undefined,
     send: action("suspend"),
   };
   const erase = {
@@ -94,9 +98,10 @@ function measuresFor({ of, reportId }) {
 }
 
 /** @param {{ measure: Measure, onChange: () => unknown }} props */
-function MeasureForm({ measure: { name, label, effect, field, done, send }, onChange }) {
+function MeasureForm({ measure: { name, label, effect, field, resolves, done, send }, onChange }) {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
-    await send(new FormData(form).get("reason"));
+    const data = new FormData(form);
+    await send(data.get("reason"), data.has("resolve"));
     closeDialog();
     focusTitle();
     notice.set(done);
@@ -105,6 +110,7 @@ function MeasureForm({ measure: { name, label, effect, field, done, send }, onCh
   return html`<form class="form" onSubmit=${onSubmit}>
     <p>${effect}</p>
     ${field && html`<label>${field} <input name="reason" maxlength="500" dir="auto" required=${name === "warn"} /></label>`}
+    ${resolves !== undefined && html`<label class="check"><input type="checkbox" name="resolve" defaultChecked=${resolves} /> ${t("Also mark the report as resolved")}</label>`}
     ${error && html`<p role="alert">${error}</p>`}
     <button class="button danger" data-action="confirm" disabled=${isBusy}>${label}</button>
   </form>`;

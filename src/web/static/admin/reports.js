@@ -59,7 +59,7 @@ function render(report, reload) {
         !report.action_taken &&
         (assigned?.id === me.value.id ? step("unassign", t("Unassign"), t("Report unassigned.")) : step("assign_to_self", t("Assign to me"), t("Report assigned to you.")))
       }
-      <${AccountButtons} of=${target} reportId=${id} onChange=${reload} />
+      <${AccountButtons} of=${target} reportId=${report.action_taken ? undefined : id} onChange=${reload} />
     </div>`;
 }
 

@@ -390,7 +390,6 @@ export default {
   "The role of @{name} is saved.": "حُفظ دور @{name}.",
   "The server may already have received this request. If so, Cancel will not undo it.": "ربما استلم الخادم هذا الطلب، وعندها لن يفيد الإلغاء.",
   "The server rejected the file (status {status}).": "رفض الخادم الملف (الحالة {status}).",
-  "The user gets your message as a notification. Nothing else changes.": "تصل رسالتك إلى المستخدم كإشعار، ولا يتغير شيء آخر.",
   "There are no open invites.": "لا دعوات سارية.",
   "There are no open reports.": "لا بلاغات مفتوحة.",
   "These browsers, apps and devices have access to your account.": "يمكن لهذه المتصفحات والتطبيقات والأجهزة الوصول إلى حسابك.",
@@ -505,4 +504,6 @@ export default {
   "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "هل تريد إرسال هذه الرسالة إلى {names} أيضًا؟ سيبدأ ذلك محادثة منفصلة. من دون @ يبقى الاسم نصًا فقط.",
   "Add {names}": "إضافة {names}",
   "Send without the @": "إرسال من دون @",
+  "The user gets your message as a notification. The account is not restricted.": "تصل رسالتك إلى المستخدم كإشعار. لا يُقيَّد الحساب.",
+  "Also mark the report as resolved": "وضع علامة على البلاغ بأنه محلول أيضًا",
 };

@@ -390,7 +390,6 @@ export default {
   "The role of @{name} is saved.": "Die Rolle von @{name} ist gespeichert.",
   "The server may already have received this request. If so, Cancel will not undo it.": "Der Server hat die Anfrage vielleicht schon erhalten. Dann macht Abbrechen sie nicht rückgängig.",
   "The server rejected the file (status {status}).": "Der Server hat die Datei abgelehnt (Status {status}).",
-  "The user gets your message as a notification. Nothing else changes.": "Die Person erhält deine Nachricht als Mitteilung. Sonst ändert sich nichts.",
   "There are no open invites.": "Es gibt keine offenen Einladungen.",
   "There are no open reports.": "Es gibt keine offenen Meldungen.",
   "These browsers, apps and devices have access to your account.": "Diese Browser, Apps und Geräte haben Zugriff auf dein Konto.",
@@ -505,4 +504,6 @@ export default {
   "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "Diese Nachricht auch an {names} senden? Damit beginnt eine eigene Unterhaltung. Ohne das @ ist ein Name nur Text.",
   "Add {names}": "{names} hinzufügen",
   "Send without the @": "Ohne @ senden",
+  "The user gets your message as a notification. The account is not restricted.": "Die Person erhält deine Nachricht als Mitteilung. Das Konto wird nicht eingeschränkt.",
+  "Also mark the report as resolved": "Die Meldung auch als erledigt markieren",
 };

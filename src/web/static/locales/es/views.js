@@ -390,7 +390,6 @@ export default {
   "The role of @{name} is saved.": "Rol de @{name} guardado.",
   "The server may already have received this request. If so, Cancel will not undo it.": "Puede que el servidor ya haya recibido la solicitud. En ese caso, Cancelar no la deshará.",
   "The server rejected the file (status {status}).": "El servidor rechazó el archivo (estado {status}).",
-  "The user gets your message as a notification. Nothing else changes.": "Recibirá tu mensaje como notificación. No cambia nada más.",
   "There are no open invites.": "No hay invitaciones vigentes.",
   "There are no open reports.": "No hay denuncias abiertas.",
   "These browsers, apps and devices have access to your account.": "Estos navegadores, aplicaciones y dispositivos tienen acceso a tu cuenta.",
@@ -505,4 +504,6 @@ export default {
   "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "¿Enviar este mensaje también a {names}? Se iniciará otra conversación. Sin la @, un nombre es solo texto.",
   "Add {names}": "Añadir a {names}",
   "Send without the @": "Enviar sin la @",
+  "The user gets your message as a notification. The account is not restricted.": "La persona recibe tu mensaje como notificación. La cuenta no se restringe.",
+  "Also mark the report as resolved": "Marcar también la denuncia como resuelta",
 };

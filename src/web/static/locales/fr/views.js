@@ -390,7 +390,6 @@ export default {
   "The role of @{name} is saved.": "Rôle de @{name} enregistré.",
   "The server may already have received this request. If so, Cancel will not undo it.": "Le serveur a peut-être déjà reçu la demande. Dans ce cas, Annuler sera sans effet.",
   "The server rejected the file (status {status}).": "Le serveur a refusé le fichier (code {status}).",
-  "The user gets your message as a notification. Nothing else changes.": "La personne reçoit votre message en notification. Rien d’autre ne change.",
   "There are no open invites.": "Aucune invitation en cours.",
   "There are no open reports.": "Aucun signalement ouvert.",
   "These browsers, apps and devices have access to your account.": "Ces navigateurs, applis et appareils ont accès à votre compte.",
@@ -505,4 +504,6 @@ export default {
   "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "Envoyer aussi ce message à {names} ? Cela ouvre une autre conversation. Sans le @, un nom n’est que du texte.",
   "Add {names}": "Ajouter {names}",
   "Send without the @": "Envoyer sans le @",
+  "The user gets your message as a notification. The account is not restricted.": "La personne reçoit votre message en notification. Le compte n’est pas restreint.",
+  "Also mark the report as resolved": "Marquer aussi le signalement comme résolu",
 };

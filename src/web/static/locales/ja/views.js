@@ -390,7 +390,6 @@ export default {
   "The role of @{name} is saved.": "@{name} の役割を保存しました。",
   "The server may already have received this request. If so, Cancel will not undo it.": "サーバーがすでに受け付けている場合、キャンセルしても元に戻りません。",
   "The server rejected the file (status {status}).": "サーバーがファイルを拒否しました（ステータス {status}）。",
-  "The user gets your message as a notification. Nothing else changes.": "メッセージが通知として届きます。それ以外は変わりません。",
   "There are no open invites.": "有効な招待はありません。",
   "There are no open reports.": "未解決の通報はありません。",
   "These browsers, apps and devices have access to your account.": "これらのブラウザー、アプリ、端末がアカウントにアクセスできます。",
@@ -505,4 +504,6 @@ export default {
   "Send this message to {names} too? That starts a separate conversation. Without the @, a name is only text.": "このメッセージを {names} にも送信しますか？別の会話が始まります。@ を外すと、名前はただの文字になります。",
   "Add {names}": "{names} を追加",
   "Send without the @": "@ を外して送信",
+  "The user gets your message as a notification. The account is not restricted.": "メッセージは通知としてユーザーに届きます。アカウントは制限されません。",
+  "Also mark the report as resolved": "通報も解決済みにする",
 };
