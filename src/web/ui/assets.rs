@@ -16,6 +16,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use maud::html;
 
+use super::emoji;
 use crate::error::ApiError;
 use crate::server::browser::has_cookie;
 use crate::server::middleware::POLICY;
@@ -35,7 +36,7 @@ static FILES: LazyLock<Vec<(&str, Vec<u8>)>> = LazyLock::new(|| {
         Ok(code) if is_own_code(name) => (name, without_comments(code).into_bytes()),
         Ok(_) | Err(_) => (name, bytes.to_vec()),
     };
-    SOURCES.iter().map(served).collect()
+    SOURCES.iter().map(served).chain([(emoji::NAME, emoji::catalogue())]).collect()
 });
 
 fn is_own_code(name: &str) -> bool {
@@ -114,7 +115,7 @@ static PAGE: LazyLock<String> = LazyLock::new(|| {
     let first = static_imports("main.js");
     let is_on_demand = |name: &&str| {
         let is_first = first.contains(*name) || [BOOT, "main.js", "page.css", "service.js"].contains(name);
-        is_own_code(name) && !is_first && !name.starts_with("locales/")
+        (is_own_code(name) || *name == emoji::NAME) && !is_first && !name.starts_with("locales/")
     };
     let links = html! {
         @for name in &first { link rel="modulepreload" href={ "/static/" (VERSION_MARK) "/" (name) }; }
@@ -200,6 +201,7 @@ fn content_type(name: &str) -> &'static str {
         "css" => "text/css; charset=utf-8",
         "html" => "text/html; charset=utf-8",
         "js" => "text/javascript; charset=utf-8",
+        "json" => "application/json",
         "png" => "image/png",
         "svg" => "image/svg+xml",
         "webmanifest" => "application/manifest+json",

@@ -2,6 +2,7 @@
 
 mod assets;
 mod avatars;
+mod emoji;
 mod icon;
 mod manifest;
 pub mod previews;

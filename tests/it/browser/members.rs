@@ -84,6 +84,23 @@ fn check_messages_stay(ann: &Page, bob: &App, gateway: &str) {
     ann.wait_for_texts("main article .text", &["Goodbye @ann", "Hello @ann"]);
 }
 
+fn check_emoji(ann: &Page, gateway: &str) {
+    ann.open(gateway);
+    ann.click("[data-action=write]");
+    for name in ["chess", "flag japan", "thumbs up"] {
+        ann.click("dialog [data-action=emoji]");
+        ann.wait_for(".emoji-grid button");
+        ann.write(".emoji-picker input", name);
+        ann.click(".emoji-picker [name=tone] [value='5']");
+        if name == "flag japan" {
+            ann.check_accessibility("emoji-flags");
+        }
+        ann.click(".emoji-grid button");
+    }
+    ann.click("dialog [data-action=send]");
+    ann.check(&["♟\u{fe0f}🇯🇵👍🏿".into()]);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
@@ -92,6 +109,7 @@ async fn a_member_chats_reads_and_writes() {
         check_failed_load(&ann, gateway);
         check_outsiders(&ann, &dora, gateway);
         check_messages_stay(&ann, &bob, gateway);
+        check_emoji(&ann, gateway);
     })
     .await;
 }

@@ -3,17 +3,44 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js";
 import { get } from "../api.js";
 import { t } from "../lib/i18n.js";
+import { NOT_LOADED } from "../lib/on-demand.js";
 import { preference } from "../lib/preferences.js";
-import { GROUPS } from "./emoji-names.js";
+import { useSignal } from "../signal.js";
 
-/** @typedef {{ name: string, insert: string, url?: string }} Choice */
+/** @typedef {{ name: string, insert: string, url?: string, words?: string, tones?: string[] }} Choice `words` has its other names. */
+/** @typedef {[string, Choice[]]} Group */
 
 const RECENT_MAX = 16;
 /** What was inserted, the latest first and separated by spaces. */
 const recent = preference("recent-emoji");
 
-/** @type {[string, Choice[]][]} */
-const STANDARD = GROUPS.map(([title, list]) => [title, [...list.matchAll(/([^\w\s]+)(\w+)/g)].map(([, insert, name]) => ({ name, insert }))]);
+/** The index of the skin tone in `HANDS`. */
+const tone = preference("emoji-tone");
+const HANDS = ["✋", "✋🏻", "✋🏼", "✋🏽", "✋🏾", "✋🏿"];
+
+/** The titles of Unicode's groups. */
+const TITLES = [t("Faces"), t("People"), t("Nature"), t("Food and drink"), t("Travel and places"), t("Activities"), t("Objects"), t("Symbols"), t("Flags")];
+
+/** @type {(name: string) => string} `cote_d_ivoire` for "Côte d’Ivoire". */
+const codeOf = (name) => name.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().replace(/[^\p{L}\d+-]+/gu, "_").replace(/^_|_$/g, "");
+
+/** @type {Promise<Group[]> | undefined} */
+let standard;
+
+/** @returns {Promise<Group[]>} Unicode's emoji. If they fail to load, the next call tries again. */
+function loadStandard() {
+  /** @type {(item: [string, string, string[], string[]]) => Choice} */
+  const choice = ([insert, title, codes, tones]) => ({ name: codes.find((code) => /^\w+$/.test(code)) ?? codeOf(title), insert, words: [codeOf(title), ...codes].join(" "), tones });
+  /** @type {(groups: any[][]) => Group[]} */
+  const titled = (groups) => groups.map((items, at) => [TITLES[at], items.map(choice)]);
+  return (standard ??= fetch(new URL("emoji.json", import.meta.url).href)
+    .then((response) => response.json())
+    .then(titled)
+    .catch(() => ((standard = undefined), [])));
+}
+
+/** @type {(choice: Choice) => Choice} */
+const withTone = (choice) => ({ ...choice, insert: choice.tones?.[Number(tone.value) - 1] ?? choice.insert });
 
 /** @returns {Promise<Choice[]>} */
 async function loadCustom() {
@@ -22,16 +49,24 @@ async function loadCustom() {
   return all.map(({ shortcode: name, static_url: url }) => ({ name, insert: `:${name}:`, url }));
 }
 
-/** @type {(custom: Choice[], text: string) => Choice[]} An exact name comes first, then names that start with the text. */
-function matching(custom, text) {
-  const word = text.trim().toLowerCase().replaceAll(":", "").replaceAll(" ", "_");
+/** @returns {Promise<Group[]>} */
+async function loadGroups() {
+  const [custom, others] = await Promise.all([loadCustom(), loadStandard()]);
+  return [[t("Custom emoji"), custom], ...others];
+}
+
+/** @type {(groups: Group[], text: string) => Choice[]} An exact name comes first, then names that start with the text. */
+function matching(groups, text) {
+  const code = codeOf(text);
+  /** @type {(choice: Choice) => boolean} */
+  const isMatch = ({ name, words = name }) => code.split("_").every((word) => words.includes(word));
   /** @type {(choice: Choice) => number} */
-  const rank = ({ name }) => (name === word ? 0 : name.startsWith(word) ? 1 : 2);
-  return [...custom, ...STANDARD.flatMap(([, all]) => all)].filter(({ name }) => name.includes(word)).sort((one, other) => rank(one) - rank(other));
+  const rank = ({ name }) => (name === code ? 0 : name.startsWith(code) ? 1 : 2);
+  return groups.flatMap(([, all]) => all.filter(isMatch)).sort((one, other) => rank(one) - rank(other));
 }
 
 /** @type {(word: string) => Promise<Choice[]>} */
-export const findEmoji = async (word) => matching(await loadCustom(), word);
+export const findEmoji = async (word) => matching(await loadGroups(), word).map(withTone);
 
 /** The grid is one tab stop, and the arrow keys move inside it. @param {KeyboardEvent & { currentTarget: HTMLElement, target: HTMLButtonElement }} event */
 function moveFocus(event) {
@@ -48,21 +83,22 @@ function moveFocus(event) {
 
 /** @param {{ onPick: (text: string) => void, onClose: () => void }} props */
 export default function EmojiPicker({ onPick, onClose }) {
-  const [custom, setCustom] = useState([]);
+  const [loaded, setLoaded] = useState(null);
+  const chosenTone = useSignal(tone);
   const [text, setText] = useState("");
   const field = useRef();
-  useEffect(() => void loadCustom().then(setCustom), []);
+  useEffect(() => void loadGroups().then(setLoaded), []);
   // A phone's keyboard would cover the grid.
   useLayoutEffect(() => void (matchMedia("(pointer: coarse)").matches || field.current.focus()), []);
-  const found = matching(custom, text);
+  const found = matching(loaded ?? [], text);
   /** @type {string[]} */
   const used = recent.value.split(" ");
-  /** @type {[string, Choice[]][]} */
-  const groups = text ? [["", found]] : [[t("Recently used"), used.flatMap((one) => found.filter(({ insert }) => insert === one))], [t("Custom emoji"), custom], ...STANDARD];
+  /** @type {Group[]} */
+  const groups = text ? [["", found]] : [[t("Recently used"), used.flatMap((one) => found.filter(({ insert }) => insert === one))], ...(loaded ?? [])];
   /** @param {Choice} choice */
-  const pick = ({ insert }) => {
-    recent.set([...new Set([insert, ...used])].slice(0, RECENT_MAX).join(" "));
-    onPick(insert);
+  const pick = (choice) => {
+    recent.set([...new Set([choice.insert, ...used])].slice(0, RECENT_MAX).join(" "));
+    onPick(withTone(choice).insert);
   };
   /** @param {KeyboardEvent} event */
   const onKeyDown = (event) => {
@@ -76,15 +112,18 @@ export default function EmojiPicker({ onPick, onClose }) {
   /** @type {(choice: Choice, isFirst: boolean) => unknown} */
   const button = (choice, isFirst) =>
     html`<button type="button" key=${choice.insert} tabindex=${isFirst ? "0" : "-1"} title=":${choice.name}:" onClick=${() => pick(choice)}>
-      ${choice.url ? html`<img class="emoji" src=${choice.url} alt=${choice.name} loading="lazy" />` : choice.insert}
+      ${choice.url ? html`<img class="emoji" src=${choice.url} alt=${choice.name} loading="lazy" />` : withTone(choice).insert}
     </button>`;
-  /** @type {(group: [string, Choice[]], index: number) => unknown} */
+  /** @type {(group: Group, index: number) => unknown} */
   const group = ([title, all], index) => html`<div key=${title}><p class="hint">${title}</p>${all.map((choice, at) => button(choice, index + at === 0))}</div>`;
   return html`<div class="emoji-picker" role="group" aria-label=${t("Emoji")} onKeyDown=${onKeyDown}>
     <input ref=${field} placeholder=${t("Search by English name")} aria-label=${t("Search by English name")} autocapitalize="none" onInput=${() => setText(field.current.value)} />
+    <select name="tone" aria-label=${t("Skin tone")} value=${chosenTone || "0"} onChange=${(/** @type {any} */ event) => tone.set(event.target.value)}>
+      ${HANDS.map((hand, at) => html`<option value=${at}>${hand}</option>`)}
+    </select>
     <div class="emoji-grid" onKeyDown=${moveFocus}>
       ${groups.filter(([, all]) => all.length > 0).map(group)}
-      ${found.length === 0 && html`<p class="hint" role="status">${t("No results for “{text}”.", { text })}</p>`}
+      ${found.length === 0 && html`<p class="hint" role="status">${!loaded ? t("Loading…") : text ? t("No results for “{text}”.", { text }) : NOT_LOADED}</p>`}
     </div>
   </div>`;
 }

@@ -57,7 +57,6 @@ export default {
   "Accounts created in the last 30 days": "حسابات أُنشئت في آخر 30 يومًا",
   "Accounts that moderators have silenced": "حسابات قيّدها المشرفون",
   "Actions for @{name}": "إجراءات @{name}",
-  "Activities and things": "أنشطة وأشياء",
   "Add address": "إضافة عنوان",
   "Add an address to reset a forgotten password. Other users cannot see it.": "أضف عنوانًا لاستعادة كلمة المرور المنسية. لا يراه الآخرون.",
   "Add emoji": "إضافة رمز تعبيري",
@@ -506,4 +505,9 @@ export default {
   "Send without the @": "إرسال من دون @",
   "The user gets your message as a notification. The account is not restricted.": "تصل رسالتك إلى المستخدم كإشعار. لا يُقيَّد الحساب.",
   "Also mark the report as resolved": "وضع علامة على البلاغ بأنه محلول أيضًا",
+  "Travel and places": "السفر والأماكن",
+  "Activities": "الأنشطة",
+  "Objects": "الأشياء",
+  "Flags": "الأعلام",
+  "Skin tone": "لون البشرة",
 };

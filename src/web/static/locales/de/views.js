@@ -57,7 +57,6 @@ export default {
   "Accounts created in the last 30 days": "Konten, die jünger als 30 Tage sind",
   "Accounts that moderators have silenced": "Von der Moderation eingeschränkte Konten",
   "Actions for @{name}": "Aktionen für @{name}",
-  "Activities and things": "Aktivitäten und Dinge",
   "Add address": "Adresse hinzufügen",
   "Add an address to reset a forgotten password. Other users cannot see it.": "Mit einer Adresse kannst du ein vergessenes Passwort zurücksetzen. Andere sehen sie nicht.",
   "Add emoji": "Emoji hinzufügen",
@@ -506,4 +505,9 @@ export default {
   "Send without the @": "Ohne @ senden",
   "The user gets your message as a notification. The account is not restricted.": "Die Person erhält deine Nachricht als Mitteilung. Das Konto wird nicht eingeschränkt.",
   "Also mark the report as resolved": "Die Meldung auch als erledigt markieren",
+  "Travel and places": "Reisen und Orte",
+  "Activities": "Aktivitäten",
+  "Objects": "Objekte",
+  "Flags": "Flaggen",
+  "Skin tone": "Hautfarbe",
 };

@@ -57,7 +57,6 @@ export default {
   "Accounts created in the last 30 days": "Cuentas creadas en los últimos 30 días",
   "Accounts that moderators have silenced": "Cuentas limitadas por los moderadores",
   "Actions for @{name}": "Acciones para @{name}",
-  "Activities and things": "Actividades y objetos",
   "Add address": "Añadir dirección",
   "Add an address to reset a forgotten password. Other users cannot see it.": "Añade una dirección para recuperar tu contraseña. Los demás no la ven.",
   "Add emoji": "Añadir emoji",
@@ -506,4 +505,9 @@ export default {
   "Send without the @": "Enviar sin la @",
   "The user gets your message as a notification. The account is not restricted.": "La persona recibe tu mensaje como notificación. La cuenta no se restringe.",
   "Also mark the report as resolved": "Marcar también la denuncia como resuelta",
+  "Travel and places": "Viajes y lugares",
+  "Activities": "Actividades",
+  "Objects": "Objetos",
+  "Flags": "Banderas",
+  "Skin tone": "Tono de piel",
 };

@@ -57,7 +57,6 @@ export default {
   "Accounts created in the last 30 days": "Comptes créés depuis moins de 30 jours",
   "Accounts that moderators have silenced": "Comptes limités par la modération",
   "Actions for @{name}": "Actions pour @{name}",
-  "Activities and things": "Activités et objets",
   "Add address": "Ajouter une adresse",
   "Add an address to reset a forgotten password. Other users cannot see it.": "Ajoutez une adresse pour réinitialiser un mot de passe oublié. Les autres ne la voient pas.",
   "Add emoji": "Ajouter l’émoji",
@@ -506,4 +505,9 @@ export default {
   "Send without the @": "Envoyer sans le @",
   "The user gets your message as a notification. The account is not restricted.": "La personne reçoit votre message en notification. Le compte n’est pas restreint.",
   "Also mark the report as resolved": "Marquer aussi le signalement comme résolu",
+  "Travel and places": "Voyages et lieux",
+  "Activities": "Activités",
+  "Objects": "Objets",
+  "Flags": "Drapeaux",
+  "Skin tone": "Couleur de peau",
 };

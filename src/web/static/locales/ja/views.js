@@ -57,7 +57,6 @@ export default {
   "Accounts created in the last 30 days": "作成から30日以内のアカウント",
   "Accounts that moderators have silenced": "モデレーターが制限したアカウント",
   "Actions for @{name}": "@{name} への操作",
-  "Activities and things": "活動ともの",
   "Add address": "アドレスを追加",
   "Add an address to reset a forgotten password. Other users cannot see it.": "アドレスを追加するとパスワードを再設定できます。他のユーザーには見えません。",
   "Add emoji": "絵文字を追加",
@@ -506,4 +505,9 @@ export default {
   "Send without the @": "@ を外して送信",
   "The user gets your message as a notification. The account is not restricted.": "メッセージは通知としてユーザーに届きます。アカウントは制限されません。",
   "Also mark the report as resolved": "通報も解決済みにする",
+  "Travel and places": "旅行と場所",
+  "Activities": "アクティビティ",
+  "Objects": "もの",
+  "Flags": "旗",
+  "Skin tone": "肌の色",
 };
