@@ -26,6 +26,7 @@ import { useUnreadConversations, watchConversations } from "./messages/conversat
 import { Notifications, countUnread, isNoted, shownCount, takeNotification, unread } from "./notifications.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
+import { HoverCards } from "./personal/hover.js";
 import { FollowRequests } from "./personal/requests.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
@@ -351,7 +352,7 @@ function App() {
       ${mayRead && here.path !== "/search" && html`<${SearchField} />`} ${account && html`<${Suggestions} key=${account.id} isBeside />`}
       <footer><a href="/about">${t("About")}</a> · <button class="plain" onClick=${showAppearance}>${t("Theme and language")}</button> · <button class="plain" onClick=${showKeys}>${t("Keyboard shortcuts")}</button>${account && html` · <a href="/mesh">${t("Cluster status")}</a>`}</footer>
     </aside>
-    <${SessionCheck} /><${Dialogs}><${Connection} /><${Notice} /><//>
+    <${SessionCheck} /><${HoverCards} /><${Dialogs}><${Connection} /><${Notice} /><//>
   `;
 }
 

@@ -101,6 +101,23 @@ fn check_emoji(ann: &Page, gateway: &str) {
     ann.check(&["♟\u{fe0f}🇯🇵👍🏿".into()]);
 }
 
+fn check_hover_card(ann: &Page, bob: &App, gateway: &str) {
+    bob.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"note": "Keeps <b>geese</b>"}));
+    ann.open(&format!("{gateway}/everybody"));
+    let name = "document.querySelector('[data-author=bob] .name')";
+    ann.wait_until(name);
+    let [x, y]: [f64; 2] =
+        serde_json::from_value(ann.ask(&format!("const {{ x, y }} = {name}.getBoundingClientRect(); return [x, y]")))
+            .unwrap();
+    ann.devtools("Input.dispatchMouseEvent", &json!({"type": "mouseMoved", "x": x + 5.0, "y": y + 5.0}));
+    ann.wait_for_texts(".hover-card .excerpt", &["Keeps <b>geese</b>"]);
+    ann.click(".hover-card [aria-label='Follow bob']");
+    ann.wait_until("(await (await fetch('/api/v1/accounts/verify_credentials')).json()).following_count === 1");
+    ann.check_accessibility("hover-card");
+    ann.press(" ");
+    ann.wait_until("!document.querySelector('.hover-card')");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
@@ -110,6 +127,7 @@ async fn a_member_chats_reads_and_writes() {
         check_outsiders(&ann, &dora, gateway);
         check_messages_stay(&ann, &bob, gateway);
         check_emoji(&ann, gateway);
+        check_hover_card(&ann, &bob, gateway);
     })
     .await;
 }
