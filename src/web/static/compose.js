@@ -18,7 +18,7 @@ import { federates, isLocalOnly, serverIn } from "./lib/federation.js";
 import { locale, t } from "./lib/i18n.js";
 import { CHARS_MAX, postLength } from "./lib/length.js";
 import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames, withoutMentions } from "./lib/mentions.js";
-import { onDemand } from "./lib/on-demand.js";
+import { loadModule, onDemand } from "./lib/on-demand.js";
 import { mediaParams, sweep } from "./lib/uploads.js";
 import { draftKey, me } from "./me.js";
 import { discardRefused, send } from "./outbox.js";
@@ -112,12 +112,13 @@ export function dropRefused(item) {
 
 /**
  * Opens what was refused, as it was: behind its warning, and as a reply if what it answered is still there. It stands apart from what else was
- * begun, and is kept until it is sent.
+ * begun, and is kept until it is sent. `loading` is the item, or a promise of it.
  */
-export function writeAgain(item) {
-  const { text, warning, visibility, reply: parent } = item;
-  const reading = parent ? get(`/api/v1/statuses/${parent}`).then(keepPost, () => null) : Promise.resolve();
-  openAnswer(t("Edit and retry"), reading, (question) => {
+export function writeAgain(loading) {
+  const readPost = (id) => id && get(`/api/v1/statuses/${id}`).then(keepPost, () => null);
+  const reading = Promise.resolve(loading).then(async (item) => [item, await readPost(item.reply)]);
+  openAnswer(loading.isRedraft || loading instanceof Promise ? t("New post") : t("Edit and retry"), reading, ([item, question]) => {
+    const { text, warning, visibility } = item;
     beginWith(changeOf(item), text, warning, visibility, item.media, JSON.stringify(item.poll));
     draftOf(`${changeOf(item)} language`).set(item.language ?? "");
     draftOf(`${changeOf(item)} local`).set(item.localOnly ? "yes" : "");
@@ -128,6 +129,8 @@ export function writeAgain(item) {
     return editorFor(question, changeOf(item), onDone, item.quote);
   });
 }
+
+export const redraft = (id) => writeAgain(loadModule(() => import("./composer/redraft.js")).then(({ deleteForRedraft }) => deleteForRedraft(id)));
 
 /** Opens a post as it is now: it may have been changed elsewhere since it was read. */
 export function edit(id) {

@@ -264,11 +264,11 @@ function Refused() {
   return refused.map(
     (item) =>
       html`<section class="refused" role="alert" key=${item.key}>
-        <p><b>${t("Your post could not be sent:")}</b> ${item.refusal} <${VisibilityMark} value=${item.visibility} /></p>
+        <p><b>${item.isRedraft ? t("Draft of a deleted post") : t("Your post could not be sent:")}</b> ${!item.isRedraft && item.refusal} <${VisibilityMark} value=${item.visibility} /></p>
         <blockquote dir="auto">${item.text}</blockquote>
         <div class="choices">
           <button class="quiet-button" onClick=${() => dropRefused(item)}>${t("Discard")}</button>
-          <button class="button" onClick=${() => writeAgain(item)}>${t("Edit and retry")}</button>
+          <button class="button" onClick=${() => writeAgain(item)}>${item.isRedraft ? t("Edit") : t("Edit and retry")}</button>
         </div>
       </section>`,
   );

@@ -189,15 +189,26 @@ export async function flip(status, kind) {
   if (isDone && kind === "pin") pins.set(pins.value + 1);
 }
 
-export async function deletePost(id) {
+/** Keeps the content of a post that is being deleted. Like a rejected post, it is not sent. Returns the item. */
+export function keepForRedraft(content) {
+  const item = { ...content, refusal: t("Delete and redraft"), isRedraft: true };
+  return { ...item, key: add(item) };
+}
+
+/** Returns the deleted post; null if the request was rejected. */
+export async function deletePost(id, { keepsMedia = false } = {}) {
   const signal = signalOf(id);
   const before = signal.value;
-  const deleting = act(`/api/v1/statuses/${id}?delete_media=true`, "DELETE");
+  const deleting = act(`/api/v1/statuses/${id}${keepsMedia ? "" : "?delete_media=true"}`, "DELETE");
   signal.set(null);
   const answer = await deleting;
-  if (!answer) return signal.set(before);
+  if (!answer) {
+    signal.set(before);
+    return null;
+  }
   recount(before?.in_reply_to_id);
   if (answer.wasUnknown) notice.set(t("This post was not found. If it reappears, delete it again."));
+  return answer;
 }
 
 /** A tab that was closed, or has no connection, leaves to the others after this time what it has begun. */

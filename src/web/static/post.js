@@ -7,7 +7,7 @@ import { withEmoji } from "./components/emoji.js";
 import { Gallery } from "./components/gallery.js";
 import { reactionItems } from "./components/reactions.js";
 import { LocalMark, VisibilityMark, canBoost } from "./components/visibility.js";
-import { edit, quote, reply } from "./compose.js";
+import { edit, quote, redraft, reply } from "./compose.js";
 import { content, plain } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
@@ -87,6 +87,7 @@ export function menuOf(status) {
     ...(isLocalOnly(status) && status.visibility !== "direct" ? [share] : []),
     ["edit", t("Edit"), () => edit(id)],
     ["trash", t("Delete"), () => confirm(t("Delete this post?"), t("Delete"), () => (goOn(), deletePost(id)))],
+    ["undo", t("Delete and redraft"), () => confirm(t("Delete this post and edit it as a new one? It loses its likes, boosts and replies."), t("Delete and redraft"), () => redraft(id))],
   ];
 }
 

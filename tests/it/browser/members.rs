@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{PASSWORD, Page, in_browser};
+use crate::media::samples;
 use crate::polls::{eventually, post, users};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
@@ -118,16 +119,41 @@ fn check_hover_card(ann: &Page, bob: &App, gateway: &str) {
     ann.wait_until("!document.querySelector('.hover-card')");
 }
 
+/// The draft outlasts its dialog and a reload, and keeps its attachment.
+fn check_redraft(ann: &Page, picture: &str, gateway: &str) {
+    ann.open(gateway);
+    ann.write(".compose-here [type=file]", picture);
+    ann.write(".uploads textarea", "A flag");
+    ann.post("First try");
+    ann.wait_until("(document.querySelector('[data-action=show-new]')?.click(), document.querySelector('.gallery'))");
+    ann.choose("main article:has(.gallery)", "undo");
+    ann.click("[data-action=confirm]");
+    ann.wait_until("document.querySelector('dialog .thumbnail img')?.naturalWidth");
+    ann.click("dialog [aria-label=Close]");
+    ann.open(gateway);
+    ann.wait_for(".refused .button");
+    ann.check_accessibility("redraft");
+    ann.click(".refused .button");
+    ann.write("dialog textarea", ", corrected");
+    ann.click("dialog [data-action=send]");
+    ann.wait_for_texts("main article:has(.gallery img[alt='A flag']) .text", &["First try, corrected"]);
+    assert_eq!(ann.ask("return document.querySelector('.refused:not(.on-its-way)')"), Value::Null);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let [bob, dora] = users(gateway, ["bob", "dora"]);
+        let picture = tempfile::NamedTempFile::with_suffix(".jpg").unwrap();
+        std::fs::write(&picture, samples::jpeg((600, 300), 1, None)).unwrap();
+        let picture = picture.path().to_str().unwrap();
         check_failed_load(&ann, gateway);
         check_outsiders(&ann, &dora, gateway);
         check_messages_stay(&ann, &bob, gateway);
         check_emoji(&ann, gateway);
         check_hover_card(&ann, &bob, gateway);
+        check_redraft(&ann, picture, gateway);
     })
     .await;
 }

@@ -330,4 +330,7 @@ export default {
   "This server": "هذا الخادم",
   "All servers": "كل الخوادم",
   "View on {server}": "عرض على {server}",
+  "Delete and redraft": "حذف وإعادة الصياغة",
+  "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "حذف هذا المنشور وتحريره كمنشور جديد؟ سيفقد إعجاباته وتعزيزاته وردوده.",
+  "Draft of a deleted post": "مسودة منشور محذوف",
 };

@@ -330,4 +330,7 @@ export default {
   "This server": "Este servidor",
   "All servers": "Todos los servidores",
   "View on {server}": "Ver en {server}",
+  "Delete and redraft": "Eliminar y reescribir",
+  "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "¿Eliminar esta publicación y editarla como nueva? Perderá sus me gusta, impulsos y respuestas.",
+  "Draft of a deleted post": "Borrador de una publicación eliminada",
 };

@@ -330,4 +330,7 @@ export default {
   "This server": "Ce serveur",
   "All servers": "Tous les serveurs",
   "View on {server}": "Voir sur {server}",
+  "Delete and redraft": "Supprimer et réécrire",
+  "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "Supprimer cette publication et la réécrire ? Elle perd ses mentions J’aime, ses partages et ses réponses.",
+  "Draft of a deleted post": "Brouillon d’une publication supprimée",
 };
