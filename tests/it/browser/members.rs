@@ -124,6 +124,9 @@ fn check_redraft(ann: &Page, picture: &str, gateway: &str) {
     ann.open(gateway);
     ann.write(".compose-here [type=file]", picture);
     ann.write(".uploads textarea", "A flag");
+    ann.wait_until("document.querySelector('.thumbnail img')?.offsetWidth > 300");
+    ann.wait_until("document.querySelector('[data-upload=done]')");
+    ann.check_accessibility("alt-text");
     ann.post("First try");
     ann.wait_until("(document.querySelector('[data-action=show-new]')?.click(), document.querySelector('.gallery'))");
     ann.choose("main article:has(.gallery)", "undo");

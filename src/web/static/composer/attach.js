@@ -1,6 +1,6 @@
 // The attachments of a draft: choosing, describing, ordering and removing them.
 
-import { html, useEffect, useMemo } from "../vendor/preact-htm.js";
+import { html, useEffect, useMemo, useState } from "../vendor/preact-htm.js";
 import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
 import { cancel, transferOf } from "../lib/uploads.js";
@@ -107,14 +107,14 @@ export const AttachButton = ({ draft }) =>
     ${icon("picture")}
   <//>`;
 
-/** @param {{ item: Item, number: number, onChange: (item: Item) => void, onRemove: () => void, onMove?: () => void }} props */
-function Row({ item, number, onChange, onRemove, onMove }) {
+/** @param {{ item: Item, number: number, isLarge: boolean, onDescribe: () => void, onChange: (item: Item) => void, onRemove: () => void, onMove?: () => void }} props */
+function Row({ item, number, isLarge, onDescribe, onChange, onRemove, onMove }) {
   /** @type {import("../lib/uploads.js").Progress} */
   const { sent, error, file, upload = item.attached } = useSignal(item.attached ? ATTACHED : transferOf(item.key).progress);
   const local = useMemo(() => file?.type.startsWith("image/") && URL.createObjectURL(file), [file]);
   useEffect(() => () => local && URL.revokeObjectURL(local), [local]);
   const preview = upload?.meta.small ? upload.preview_url : !error && local;
-  return html`<li data-upload=${error ? "failed" : upload ? "done" : "sending"}>
+  return html`<li class=${isLarge && preview ? "described" : ""} data-upload=${error ? "failed" : upload ? "done" : "sending"}>
     <span class="thumbnail">${preview ? html`<img src=${preview} alt="" />` : icon(isPlayable(item) ? "play" : "picture")}</span>
     <div>
       ${
@@ -127,6 +127,7 @@ function Row({ item, number, onChange, onRemove, onMove }) {
               placeholder=${t("Describe it (alt text)")}
               aria-label=${t("Alt text of attachment {number}", { number })}
               value=${item.description}
+              onFocus=${onDescribe}
               onInput=${(/** @type {{ target: HTMLTextAreaElement }} */ { target }) => onChange({ ...item, description: target.value })}
             ></textarea>`
       }
@@ -149,6 +150,8 @@ function Row({ item, number, onChange, onRemove, onMove }) {
 /** @param {{ draft: Signal }} props */
 export function DraftAttachments({ draft }) {
   const { items, sensitive } = mediaOf(useSignal(draft));
+  // The picture stays large when its field loses the focus: shrinking would move the button that is being clicked.
+  const [described, setDescribed] = useState("");
   if (items.length === 0) return null;
   /** @type {(item: Item, at: number) => unknown} */
   const row = (item, at) =>
@@ -156,6 +159,8 @@ export function DraftAttachments({ draft }) {
       key=${item.key}
       item=${item}
       number=${at + 1}
+      isLarge=${item.key === described}
+      onDescribe=${() => setDescribed(item.key)}
       onChange=${(/** @type {Item} */ now) => update(draft, { items: items.with(at, now) })}
       onRemove=${() => (update(draft, { items: items.toSpliced(at, 1) }), cancel(item))}
       onMove=${at > 0 ? () => update(draft, { items: items.toSpliced(at - 1, 2, item, items[at - 1]) }) : undefined}
