@@ -143,6 +143,25 @@ fn check_redraft(ann: &Page, picture: &str, gateway: &str) {
     assert_eq!(ann.ask("return document.querySelector('.refused:not(.on-its-way)')"), Value::Null);
 }
 
+/// At the highest zoom, the square has a quarter of the picture's height.
+fn check_crop(ann: &Page, picture: &str, gateway: &str) {
+    const END: &str = "\u{e010}";
+    ann.open(&format!("{gateway}/@ann"));
+    ann.click("[data-action=edit-profile]");
+    ann.write("[data-picture=avatar] [type=file]", picture);
+    ann.wait_for("[data-action=crop]");
+    ann.check_accessibility("crop");
+    let pixels = "return document.querySelector('.crop canvas').toDataURL()";
+    ann.write("[data-crop=zoom]", END);
+    ann.wait_until("document.querySelector('.crop canvas').width === 75");
+    let centre = ann.ask(pixels);
+    ann.write("[data-crop=x]", END);
+    ann.wait_until(&format!("(() => {{ {pixels} }})() !== {centre}"));
+    ann.click("[data-action=crop]");
+    let avatar = "document.querySelector('[data-picture=avatar] img')";
+    ann.wait_until(&format!("{avatar}.naturalWidth === 75 && {avatar}.naturalHeight === 75"));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
@@ -157,6 +176,7 @@ async fn a_member_chats_reads_and_writes() {
         check_emoji(&ann, gateway);
         check_hover_card(&ann, &bob, gateway);
         check_redraft(&ann, picture, gateway);
+        check_crop(&ann, picture, gateway);
     })
     .await;
 }

@@ -8,6 +8,7 @@ import { sendFile } from "../lib/uploads.js";
 import { me, setMe } from "../me.js";
 import { keepPerson } from "../posts.js";
 import { useSignal } from "../signal.js";
+import { Crop, decode } from "./crop.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
 
@@ -19,6 +20,7 @@ function Choice({ name, onChange }) {
   const url = useSignal(me)?.[name] ?? "";
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState("");
+  const [cropped, setCropped] = useState(null);
   /** @type {(request: Promise<Account>) => Promise<void>} */
   const save = async (request) => {
     setBusy(true);
@@ -33,11 +35,20 @@ function Choice({ name, onChange }) {
     }
     setBusy(false);
   };
-  /** @type {(files: File[]) => Promise<void>} */
-  const upload = ([file]) => save(sendFile("PATCH", "/api/v1/accounts/update_credentials", [name, file]));
+  /** @param {Blob} file */
+  const upload = (file) => {
+    setCropped(null);
+    save(sendFile("PATCH", "/api/v1/accounts/update_credentials", [name, file]));
+  };
+  /** @param {File[]} files */
+  const choose = async ([file]) => {
+    const picture = name === "avatar" && (await decode(file));
+    if (picture) setCropped(picture);
+    else upload(file);
+  };
   return html`<div class="picture-choice" data-picture=${name}>
     <img class=${name} src=${url} alt="" />
-    <${FileButton} class="quiet-button" accept=${PICTURE_TYPES} disabled=${isBusy} onFiles=${upload}>
+    <${FileButton} class="quiet-button" accept=${PICTURE_TYPES} disabled=${isBusy} onFiles=${choose}>
       ${isBusy && html`<span class="busy" aria-hidden="true"></span>`} ${name === "avatar" ? t("Change avatar") : t("Change header")}
     <//>
     ${
@@ -46,6 +57,7 @@ function Choice({ name, onChange }) {
         ${t("Remove")}
       </button>`
     }
+    ${cropped && html`<${Crop} picture=${cropped} onDone=${upload} onCancel=${() => setCropped(null)} />`}
     ${error && html`<p role="alert">${error}</p>`}
   </div>`;
 }

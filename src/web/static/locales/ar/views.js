@@ -510,4 +510,9 @@ export default {
   "Objects": "الأشياء",
   "Flags": "الأعلام",
   "Skin tone": "لون البشرة",
+  "Crop the avatar": "قص الصورة الرمزية",
+  "Zoom": "التكبير",
+  "Horizontal position": "الموضع الأفقي",
+  "Vertical position": "الموضع الرأسي",
+  "Use this avatar": "استخدام هذه الصورة",
 };

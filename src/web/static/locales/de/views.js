@@ -510,4 +510,9 @@ export default {
   "Objects": "Objekte",
   "Flags": "Flaggen",
   "Skin tone": "Hautfarbe",
+  "Crop the avatar": "Profilbild zuschneiden",
+  "Zoom": "Zoom",
+  "Horizontal position": "Horizontale Position",
+  "Vertical position": "Vertikale Position",
+  "Use this avatar": "Dieses Bild verwenden",
 };

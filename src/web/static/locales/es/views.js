@@ -510,4 +510,9 @@ export default {
   "Objects": "Objetos",
   "Flags": "Banderas",
   "Skin tone": "Tono de piel",
+  "Crop the avatar": "Recortar el avatar",
+  "Zoom": "Zoom",
+  "Horizontal position": "Posición horizontal",
+  "Vertical position": "Posición vertical",
+  "Use this avatar": "Usar este avatar",
 };

@@ -510,4 +510,9 @@ export default {
   "Objects": "Objets",
   "Flags": "Drapeaux",
   "Skin tone": "Couleur de peau",
+  "Crop the avatar": "Recadrer l’avatar",
+  "Zoom": "Zoom",
+  "Horizontal position": "Position horizontale",
+  "Vertical position": "Position verticale",
+  "Use this avatar": "Utiliser cet avatar",
 };

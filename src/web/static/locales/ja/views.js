@@ -510,4 +510,9 @@ export default {
   "Objects": "もの",
   "Flags": "旗",
   "Skin tone": "肌の色",
+  "Crop the avatar": "アイコンを切り抜く",
+  "Zoom": "ズーム",
+  "Horizontal position": "横の位置",
+  "Vertical position": "縦の位置",
+  "Use this avatar": "このアイコンを使う",
 };
