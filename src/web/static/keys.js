@@ -8,6 +8,18 @@ import { me } from "./me.js";
 import { go } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 
+/** Where a letter leads after `g`. */
+const PLACES = {
+  h: ["/", t("Home")],
+  n: ["/notifications", t("Notifications")],
+  d: ["/conversations", t("Messages")],
+  t: ["/everybody", t("Public timeline")],
+  e: ["/explore", t("Explore")],
+  l: ["/lists", t("Lists")],
+  b: ["/bookmarks", t("Bookmarks")],
+  s: ["/settings", t("Settings")],
+};
+
 const KEYS = [
   ["j", t("Next post")],
   ["k", t("Previous post")],
@@ -19,6 +31,7 @@ const KEYS = [
   ["s", t("Bookmark")],
   ["/", t("Search")],
   [".", t("Go to top and show new posts")],
+  ...Object.entries(PLACES).map(([key, [, text]]) => [`g ${key}`, text]),
   ["Ctrl Enter", t("Send")],
   ["Esc", t("Close")],
   ["?", t("Show keyboard shortcuts")],
@@ -108,7 +121,11 @@ function search() {
   return Boolean(field);
 }
 
+/** Until when the next key completes a `g`. */
+let sequenceEnd = 0;
+
 const ACTS = {
+  g: () => (sequenceEnd = performance.now() + 2 * WORD),
   j: () => step(1),
   k: () => step(-1),
   n: newPost,
@@ -143,7 +160,9 @@ export function listen() {
     const isLetter = /^\p{L}$/u.test(event.key);
     const key = isLetter && event.key > "~" ? event.code.replace("Key", "").toLowerCase() : event.key;
     if (key.length === 1 && !isOn.value) return;
-    const act = performance.now() < wordEnd ? null : ACTS[key];
+    const isSecond = isLetter && performance.now() < sequenceEnd;
+    sequenceEnd = 0;
+    const act = performance.now() < wordEnd ? null : isSecond ? PLACES[key] && (() => go(PLACES[key][0])) : ACTS[key];
     if (!act && isLetter) ignoreWord();
     if (!act || (key === "Enter" && !event.target.matches("article"))) return;
     event.preventDefault();

@@ -162,6 +162,19 @@ fn check_crop(ann: &Page, picture: &str, gateway: &str) {
     ann.wait_until(&format!("{avatar}.naturalWidth === 75 && {avatar}.naturalHeight === 75"));
 }
 
+fn check_keys(ann: &Page, gateway: &str) {
+    ann.open(&format!("{gateway}/everybody"));
+    ann.wait_for("main article [data-action=like]");
+    for (keys, title) in [("gn", "Notifications"), ("gh", "Home")] {
+        ann.press(keys);
+        ann.wait_for_texts("main h1", &[title]);
+    }
+    ann.press("?");
+    ann.wait_until("document.querySelector('dialog .keys')");
+    ann.check_accessibility("keys");
+    ann.click("dialog [aria-label=Close]");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
@@ -177,6 +190,7 @@ async fn a_member_chats_reads_and_writes() {
         check_hover_card(&ann, &bob, gateway);
         check_redraft(&ann, picture, gateway);
         check_crop(&ann, picture, gateway);
+        check_keys(&ann, gateway);
     })
     .await;
 }
