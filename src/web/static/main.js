@@ -70,9 +70,18 @@ function Timeline({ title, path, stream, empty, isMine, children }) {
     />`;
 }
 
+/** The views for which a phone's navigation has no space. */
+const SHORTCUTS = [
+  ["/lists", "list", t("Lists")],
+  ["/bookmarks", "bookmark", t("Bookmarks")],
+  ["/settings", "settings", t("Settings")],
+];
+
 function Home() {
   return html`
-    <${Top} title=${t("Home")} />
+    <${Top} title=${t("Home")}>
+      ${SHORTCUTS.map(([to, sign, text]) => html`<a class="icon-button shortcut" href=${to} aria-label=${text} title=${text}>${icon(sign)}</a>`)}
+    <//>
     <${AdminOffer} />${isStaff() && html`<${Waiting} />`}<${Announcements} />
     <div class="compose-here"><${Compose} /></div>
     <${HomeSwitches} /><${HomeTimeline} />

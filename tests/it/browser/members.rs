@@ -13,6 +13,14 @@ impl Page {
         self.send("/goog/cdp/execute", &json!({"cmd": command, "params": params}))
     }
 
+    /// Clicks a link, which must be visible.
+    fn tap(&self, selector: &str) {
+        self.wait_until(&format!("document.querySelector({selector:?})"));
+        let found = self.ask(&format!("return document.querySelector({selector:?})"));
+        let id = text(found.as_object().unwrap().values().next().unwrap());
+        self.send(&format!("/element/{id}/click"), &json!({}));
+    }
+
     /// Waits until a condition holds. A check that a reload interrupts is repeated.
     pub(super) fn wait_across_reloads(&self, condition: &str) {
         let script = json!({"script": format!("return Boolean({condition})"), "args": []}).to_string();
@@ -175,6 +183,16 @@ fn check_keys(ann: &Page, gateway: &str) {
     ann.click("dialog [aria-label=Close]");
 }
 
+fn check_phone(ann: &Page) {
+    ann.set_size(390, 844);
+    for (path, title) in [("/lists", "Lists"), ("/bookmarks", "Bookmarks"), ("/settings", "Settings")] {
+        ann.tap(&format!(".top [href='{path}']"));
+        ann.wait_for_texts("main h1", &[title]);
+        ann.tap("nav [data-place='/']");
+    }
+    ann.check_accessibility("phone-shortcuts");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
@@ -191,6 +209,7 @@ async fn a_member_chats_reads_and_writes() {
         check_redraft(&ann, picture, gateway);
         check_crop(&ann, picture, gateway);
         check_keys(&ann, gateway);
+        check_phone(&ann);
     })
     .await;
 }
