@@ -16,8 +16,8 @@ import { Signal, useSignal } from "./signal.js";
 
 export const nameOf = (account) => account.display_name || account.username;
 
-/** The name with its custom emoji, as elements. */
-export const richNameOf = (account) => withEmoji(nameOf(account), account.emojis);
+/** The name with its custom emoji, as elements. Its direction does not affect the text around it. */
+export const richNameOf = (account) => html`<bdi>${withEmoji(nameOf(account), account.emojis)}</bdi>`;
 
 /** What a person is called where only one line is read out: anybody may take the display name of somebody else. */
 export const bothNamesOf = (account) => `${nameOf(account)} @${account.acct}`;

@@ -156,7 +156,7 @@ function Reason({ id, boost, status, isPinned }) {
     const { acct } = boost.account;
     const name = nameOf(boost.account);
     // Anybody may take the same display name.
-    const link = html`<a href="/@${acct}"><bdi>${richNameOf(boost.account)}</bdi>${name !== acct && html` <bdi>@${acct}</bdi>`}</a>`;
+    const link = html`<a href="/@${acct}">${richNameOf(boost.account)}${name !== acct && html` <bdi>@${acct}</bdi>`}</a>`;
     return html`<p class="reason" id=${id}>${icon("boost")} ${rich("{name} boosted", { name: link })}</p>`;
   }
   return isPinned && (status.pinned || status.account.id !== me.value?.id) ? html`<p class="reason" id=${id}>${icon("pin")} ${t("Pinned")}</p>` : null;

@@ -22,6 +22,8 @@ export const language = [chosenLanguage.value, ...navigator.languages].map(langu
 export const locale = navigator.languages.find((tag) => languageOf(tag) === language && /^[a-z]+-[A-Z]{2}$/.test(tag)) ?? language;
 
 const isRightToLeft = language === "ar";
+/** The blocks of the right-to-left scripts, and the characters that switch to that direction. */
+const RIGHT_TO_LEFT = /[\u0590-\u08ff\u200f\u202b\u202e\u2067\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
 const plurals = new Intl.PluralRules(locale);
 
 /** @type {Map<string, string | PluralForms>} */
@@ -52,8 +54,8 @@ export function rich(message, values) {
     const [sign, name] = part.slice(0, -1).split("{");
     const value = values[name];
     const filled = [sign, name === "count" && typeof value === "number" ? value.toLocaleString(locale) : value];
-    // Without isolation, `@ann` reads `ann@` among Arabic words.
-    return isRightToLeft ? ["\u2068", ...filled, "\u2069"] : filled;
+    // Without isolation, `@ann` reads `ann@` among Arabic words, and an Arabic name reorders the English around it.
+    return isRightToLeft || (typeof value === "string" && RIGHT_TO_LEFT.test(value)) ? ["\u2068", ...filled, "\u2069"] : filled;
   });
 }
 

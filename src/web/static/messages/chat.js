@@ -111,7 +111,7 @@ export function Chat({ query }) {
   }
   /** @type {Account[]} A note to self has no other participants. */
   const shown = people.length > 0 ? people : [me.value];
-  const title = shown.map((one, index) => html`${index > 0 && ", "}<bdi>${richNameOf(one)}</bdi> <a class="acct" href="/@${one.acct}">@${one.acct}</a>`);
+  const title = shown.map((one, index) => html`${index > 0 && ", "}${richNameOf(one)} <a class="acct" href="/@${one.acct}">@${one.acct}</a>`);
   // A reply also reaches participants that the conversation no longer lists, so it needs a parent that names only these.
   const last = conversation?.last_status;
   const parent = last && chatWith([last.account, ...last.mentions]) === chatWith(people) ? last.id : undefined;

@@ -9,7 +9,7 @@ import { plain } from "../content.js";
 import { Menu, confirm, openDialog } from "../dialog.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
-import { Avatar, bothNamesOf, nameOf } from "../people.js";
+import { Avatar, bothNamesOf, richNameOf } from "../people.js";
 import { signalOf } from "../posts.js";
 import { useSignal } from "../signal.js";
 import { Ago } from "../time.js";
@@ -52,7 +52,7 @@ function Row({ conversation }) {
     <${Avatar} of=${people[0]} />
     <div class="who">
       <header>
-        <span class="name">${withEmoji(people.map(nameOf).join(", "), people.flatMap(({ emojis }) => emojis))}</span>
+        <span class="name">${people.map((one, at) => [at > 0 && ", ", richNameOf(one)])}</span>
         <span class="acct">${people.map(({ acct }) => `@${acct}`).join(", ")}</span>
         ${unread && html`<span class="unread-dot" title=${t("Unread")}></span>`}
         <span class="when"><${Ago} at=${status.created_at} /></span>
