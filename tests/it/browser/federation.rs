@@ -217,11 +217,23 @@ fn move_away(ann: &Page, cat: &App, gateway: &str) {
     ann.wait_for_element(&format!("[data-about=moved] a[href='/@{}']", handle(cat)));
 }
 
+/// The queue of a server that is down names the cause, and offers a block.
+fn check_dead_server(ann: &Page, bob: &App) {
+    super::answer(ann, "", &format!("@{} are you there?", handle(bob)));
+    ann.follow_link("/admin");
+    ann.follow_link("/admin/federation");
+    ann.wait_for_text("The server refuses connections");
+    assert!(!text(&ann.text()).contains("os error"));
+    ann.check_accessibility("federation-failing");
+    ann.click("[data-action=block-server]");
+    ann.wait_until("document.querySelector('dialog [name=domain]')?.value === '127.0.0.1'");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_user_finds_follows_and_answers_a_user_of_another_site() {
     let Some(driver) = Driver::start() else { return };
-    let (here, there) = tokio::join!(site(""), site(""));
-    tokio::task::block_in_place(|| {
+    let (here, mut there) = tokio::join!(site(""), site(""));
+    let (ann, bob) = tokio::task::block_in_place(|| {
         let (gateway, bob, cat) = (here.gateway(), user(&there, "bob"), user(&there, "cat"));
         let ann = Page::sign_up(&driver, &gateway, "ann", PASSWORD);
         check_size(&ann, "Home on a site that federates");
@@ -237,5 +249,8 @@ async fn a_user_finds_follows_and_answers_a_user_of_another_site() {
         find_post(&ann, &cat);
         administer(&ann, &bob, &here.path(""));
         move_away(&ann, &cat, &gateway);
+        (ann, bob)
     });
+    there.stop();
+    tokio::task::block_in_place(|| check_dead_server(&ann, &bob));
 }

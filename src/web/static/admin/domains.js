@@ -50,7 +50,7 @@ function BlockForm({ block = {}, onChange }) {
 }
 
 /** @type {(block: Partial<Block>, onChange: () => unknown) => void} */
-const editBlock = (block, onChange) => openDialog(t("Block a domain"), () => html`<${BlockForm} block=${block} onChange=${onChange} />`);
+export const editBlock = (block, onChange) => openDialog(t("Block a domain"), () => html`<${BlockForm} block=${block} onChange=${onChange} />`);
 
 /**
  * Imports a file in parts. If one fails, the earlier ones stay, and importing the file again is harmless.

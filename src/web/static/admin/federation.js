@@ -5,7 +5,8 @@ import { Placeholders } from "../components/placeholders.js";
 import { t } from "../lib/i18n.js";
 import { repeatWhileVisible } from "../lib/refresh.js";
 import { shortTime } from "../time.js";
-import { Allows, Blocks } from "./domains.js";
+import { causeOf } from "./causes.js";
+import { Allows, Blocks, editBlock } from "./domains.js";
 import { useLoaded } from "./parts.js";
 
 const REREAD_EVERY = 10_000;
@@ -24,17 +25,26 @@ const SERVERS_AT_ONCE = 10;
 /** @type {(one: Server, other: Server) => number} Failing servers come first, and then long queues. */
 const byUrgency = (one, other) => Number(!one.failing_since) - Number(!other.failing_since) || other.queued - one.queued || one.origin.localeCompare(other.origin);
 
-/** @param {Server} server */
-const row = ({ origin, queued, last_success: success, last_error: error, last_error_at: errorAt, failing_since: failing }) =>
+/** @type {(server: Server, onBlock: () => void) => unknown} */
+const row = ({ origin, queued, last_success: success, last_error: error, last_error_at: errorAt, failing_since: failing }, onBlock) =>
   html`<li key=${origin} data-server=${origin}>
     <h3 dir="ltr">${origin.replace("https://", "")}</h3>
     ${failing && html`<p class="admin-failing">${t("Failing since {date}", { date: shortTime(failing) })}</p>`}
     <p class="hint">${t("Queued: {count}", { count: queued })} · ${success ? t("Last success: {date}", { date: shortTime(success) }) : t("Nothing delivered yet")}</p>
-    ${error && html`<p class="hint">${errorAt && t("Last error, {date}:", { date: shortTime(errorAt) })} <bdi>${error}</bdi></p>`}
+    ${
+      error &&
+      html`<details class="hint">
+        <summary>${errorAt && t("Last error, {date}:", { date: shortTime(errorAt) })} ${causeOf(error)}</summary>
+        <bdi lang="en">${error}</bdi>
+      </details>`
+    }
+    <div class="admin-actions">
+      <button class="quiet-button" data-action="block-server" onClick=${() => editBlock({ domain: new URL(origin).hostname }, onBlock)}>${t("Block")}</button>
+    </div>
   </li>`;
 
-/** @param {{ servers: Server[] }} props */
-function Servers({ servers }) {
+/** @param {{ servers: Server[], onBlock: () => void }} props */
+function Servers({ servers, onBlock }) {
   const [text, setText] = useState("");
   const [count, setCount] = useState(SERVERS_AT_ONCE);
   const found = servers.filter(({ origin }) => origin.includes(text.trim().toLowerCase())).sort(byUrgency);
@@ -43,7 +53,7 @@ function Servers({ servers }) {
       (text || servers.length > SERVERS_AT_ONCE) &&
       html`<div class="form"><label>${t("Domain")} <input type="search" dir="ltr" value=${text} onInput=${(/** @type {any} */ event) => setText(event.target.value)} /></label></div>`
     }
-    <ul class="admin-list">${found.slice(0, count).map(row)}</ul>
+    <ul class="admin-list">${found.slice(0, count).map((server) => row(server, onBlock))}</ul>
     ${found.length > count && html`<p class="empty"><button class="quiet-button" onClick=${() => setCount(2 * count)}>${t("Show more")}</button></p>`}`;
 }
 
@@ -56,7 +66,7 @@ export default function Federation() {
   return html`<section class="settings" data-about="servers">
       <h2>${t("Deliveries")}</h2>
       <p>${state.ready ? t("Other servers know this site as {url}.", { url: state.url }) : t("Federation has not started yet. Check Cluster status if this lasts.")}</p>
-      <${Servers} servers=${state.servers} />
+      <${Servers} servers=${state.servers} onBlock=${onChange} />
     </section>
     <${Blocks} version=${version} onChange=${onChange} />
     <${Allows} isEnforced=${state.allow_list} version=${version} onChange=${onChange} />`;
