@@ -18,7 +18,7 @@ function* walk(node, parent) {
   for (const child of Object.values(node).flat()) if (child?.type) yield* walk(child, node);
 }
 
-const isTranslation = (node) => node?.type === "CallExpression" && ["t", "rich"].includes(node.callee.name);
+const isTranslation = (node) => node?.type === "CallExpression" && ["t", "rich", "phrase"].includes(node.callee.name);
 
 /** The text between the tags of an `html` template, and in the attributes that users read. */
 function textOfMarkup({ quasis }) {
@@ -42,7 +42,7 @@ export function describe(name, source) {
   return {
     imports: targets((type) => type !== "ImportExpression"),
     onDemand: targets((type) => type === "ImportExpression"),
-    messages: name === "lib/i18n.js" ? [] : nodes.filter(([node]) => isTranslation(node)).map(([node]) => node.arguments[0].value),
+    messages: name === "lib/i18n.js" ? [] : nodes.filter(([node]) => isTranslation(node) && (name !== "status/phrases.js" || node.callee.name === "phrase")).map(([node]) => node.arguments[0].value),
     bare: nodes.flatMap(([node, parent]) => bareText(node, parent)).map((text) => text.trim()),
   };
 }

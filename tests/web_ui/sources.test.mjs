@@ -111,3 +111,15 @@ test("a list of domains is sent in pieces of whole rows, each with the header", 
   assert.deepEqual(pieces("domain.example\n\nb.example"), ["#domain\ndomain.example\nb.example\n"]);
   assert.deepEqual(domainsIn('#domain\n"A.example"\na.example,x\nb.example'), ["a.example", "b.example"]);
 });
+
+test("the server still says each phrase that the web UI translates", () => {
+  const sources = ["engine/core", "engine/wire", "node", "ops"].flatMap((folder) =>
+    readdirSync(`${ROOT}../../${folder}`, { recursive: true })
+      .filter((name) => name.endsWith(".rs"))
+      .map((name) => readFileSync(`${ROOT}../../${folder}/${name}`, "utf8")),
+  );
+  // The server fills these words in too.
+  const blank = (text) => text.replace(/\{[\w:#]*\}|\b(primary|relay|director|ahead|behind)\b/g, "{}");
+  const all = blank(sources.join());
+  assert.deepEqual(modules.get("status/phrases.js").messages.filter((message) => !all.includes(blank(message))), []);
+});

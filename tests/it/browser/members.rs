@@ -207,6 +207,15 @@ fn check_names(ann: &Page, others: [&App; 2]) {
     ann.check_accessibility("names");
 }
 
+fn check_events(ann: &Page, gateway: &str) {
+    ann.ask("localStorage.setItem('language', 'de')");
+    ann.open(&format!("{gateway}/mesh"));
+    ann.wait_until(
+        r"/ein Primary wurde gebraucht: \S+ wurde gewählt/.test(document.querySelector('.events')?.innerText)",
+    );
+    ann.check_accessibility("events-german");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
@@ -225,6 +234,7 @@ async fn a_member_chats_reads_and_writes() {
         check_keys(&ann, gateway);
         check_phone(&ann);
         check_names(&ann, [&bob, &dora]);
+        check_events(&ann, gateway);
     })
     .await;
 }

@@ -13,7 +13,7 @@ const FIRST = 10;
 const row = ({ time, host, kind, found, done }) =>
   html`<li>
     ${serverText(`${found}: ${done}`)}
-    <span class="aside"><time datetime=${time}>${dateTime.format(new Date(time))}</time> · ${serverText(`${kind} · ${host}`)}</span>
+    <span class="aside"><time datetime=${time}>${dateTime.format(new Date(time))}</time> · ${serverText(kind)} · <bdi>${host}</bdi></span>
   </li>`;
 
 /** @param {{ events?: ClusterEvent[] }} props A gateway of an older release sends none. */

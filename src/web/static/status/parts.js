@@ -1,8 +1,9 @@
-// What the parts of the status page and the banner share. Alarms and events keep the English words of the command line.
+// What the parts of the status page and the banner share.
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get } from "../api.js";
 import { locale, t } from "../lib/i18n.js";
+import { translate } from "./phrases.js";
 
 document.head.append(Object.assign(document.createElement("link"), { rel: "stylesheet", href: new URL("status.css", import.meta.url).href }));
 
@@ -14,8 +15,13 @@ export const dateTime = new Intl.DateTimeFormat(locale, { dateStyle: "medium", t
 /** @type {(value: number, unit?: string) => string} */
 export const amount = (value, unit) => value.toLocaleString(locale, { maximumFractionDigits: 1, ...(unit && { style: "unit", unit }) });
 
-/** @type {(text: string) => unknown} A text of the server, whose commands are in backticks. */
-export const serverText = (text) => html`<span lang="en" dir="ltr">${text.split("`").map((part, at) => (at % 2 ? html`<code>${part}</code>` : part))}</span>`;
+/** @type {(text: string) => unknown} A text of the server, whose commands are in backticks. Its unknown phrases stay English. */
+export const serverText = (text) =>
+  text.split(": ").map((phrase, at) => {
+    const translated = translate(phrase);
+    const parts = (translated ?? phrase).split("`").map((part, index) => (index % 2 ? html`<code dir="ltr">${part}</code>` : part));
+    return [at > 0 && ": ", translated ? parts : html`<span lang="en" dir="ltr">${parts}</span>`];
+  });
 
 /**
  * Reads a resource repeatedly while the page is visible.
