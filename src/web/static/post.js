@@ -87,7 +87,8 @@ export function menuOf(status) {
     ...(isLocalOnly(status) && status.visibility !== "direct" ? [share] : []),
     ["edit", t("Edit"), () => edit(id)],
     ["trash", t("Delete"), () => confirm(t("Delete this post?"), t("Delete"), () => (goOn(), deletePost(id)))],
-    ["undo", t("Delete and redraft"), () => confirm(t("Delete this post and edit it as a new one? It loses its likes, boosts and replies."), t("Delete and redraft"), () => redraft(id))],
+    // The editor's dialog can open only after the confirmation has left the page.
+    ["undo", t("Delete and redraft"), () => confirm(t("Delete this post and edit it as a new one? It loses its likes, boosts and replies."), t("Delete and redraft"), () => setTimeout(redraft, 0, id))],
   ];
 }
 
