@@ -3,7 +3,8 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js";
 import { get, query } from "../api.js";
 import { locale, rich } from "../lib/i18n.js";
-import { People, bothNamesOf } from "../people.js";
+import { People, bothNamesOf, changed } from "../people.js";
+import { useSignal } from "../signal.js";
 
 const MARGIN = 8;
 
@@ -11,7 +12,7 @@ const MARGIN = 8;
 export default function HoverCard({ link }) {
   const [account, setAccount] = useState(null);
   const card = useRef();
-  useEffect(() => void get(`/api/v1/accounts/lookup?${query({ acct: decodeURIComponent(link.pathname.slice(2)) })}`).then(setAccount, () => {}), []);
+  useEffect(() => void get(`/api/v1/accounts/lookup?${query({ acct: decodeURIComponent(link.pathname.slice(2)) })}`).then(setAccount, () => {}), [useSignal(changed)]);
   useLayoutEffect(() => {
     if (!card.current) return;
     const [{ left, top, bottom }, { width, height }] = [link, card.current].map((one) => one.getBoundingClientRect());
