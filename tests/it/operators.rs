@@ -59,7 +59,8 @@ async fn people_are_invited_suspended_and_let_in_again_at_every_host() {
     }
     refused(&cluster, &["login", "bob", "--invite", &text], "not-invited").await;
     let text = invite(&cluster).await;
-    cluster.gaggle(&["login", "bob", "--invite", &text, "--json"]).await.json();
+    let link = format!("https://example.org/signup?invite={text}&from=mail");
+    cluster.gaggle(&["login", "bob", "--invite", &link, "--json"]).await.json();
     let post = cluster.gaggle(&["post", "by bob", "--as", "bob", "--via", "lenss3", "--json"]).await.json();
     cluster.gaggle(&["post", "by ann", "--as", "ann", "--via", "lenss3", "--json"]).await.json();
     wait_for_posts(&cluster, &["by bob", "by ann"]).await;

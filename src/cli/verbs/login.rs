@@ -33,7 +33,7 @@ pub(crate) struct Login {
     /// With --password: a two-factor code or recovery code (prompted for on a terminal)
     #[arg(long, value_name = "CODE", requires = "password")]
     otp: Option<String>,
-    /// Register with an invite from an operator, if the cluster requires one
+    /// Register with an invite code or link, if the cluster requires one
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["code", "password"])]
     invite: Option<String>,
 }
@@ -180,6 +180,12 @@ async fn name_device(session: &Session, key: UserId) {
     }
 }
 
+/// The code in a link such as `https://example.org/signup?invite=CODE`. Any other text is a code itself.
+fn invite_code(text: &str) -> &str {
+    let query = text.split_once('?').map_or("", |(_, query)| query);
+    query.split(['&', '#']).find_map(|pair| pair.strip_prefix("invite=")).unwrap_or(text)
+}
+
 async fn log_in(
     context: &Context,
     target: &Target,
@@ -192,7 +198,7 @@ async fn log_in(
     session.print_notices();
     let mut logged_in = match device.first() {
         Some(op) => session.login_as_device(&name.shown, op.clone()).await,
-        None => session.login(&name.registered, invite.as_deref()).await,
+        None => session.login(&name.registered, invite.as_deref().map(invite_code)).await,
     };
     let mut tried = device.first();
     for op in device.iter().skip(1) {
