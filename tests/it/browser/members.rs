@@ -194,14 +194,14 @@ fn check_phone(ann: &Page) {
 }
 
 /// Two right-to-left names keep their order in a left-to-right list.
-fn check_names(ann: &Page, others: [&App; 2]) {
+fn check_names(ann: &Page, others: [&App; 2], gateway: &str) {
     for (app, name) in others.into_iter().zip(["بدر", "درة"]) {
         app.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"display_name": name}));
     }
     let names = "[...document.querySelectorAll('.conversation .name:has(bdi + bdi) bdi')]";
-    ann.follow_link("/conversations");
+    ann.open(&format!("{gateway}/conversations"));
     ann.wait_until(&format!(
-        "(dispatchEvent(new Event('focus')), {names}.filter((one) => /د/.test(one.innerText)).length === 2)"
+        "{names}.filter((one) => /د/.test(one.innerText)).length === 2"
     ));
     assert_eq!(ann.ask(&format!("const [first, second] = {names}; return first.offsetLeft < second.offsetLeft")), true);
     ann.check_accessibility("names");
@@ -233,7 +233,7 @@ async fn a_member_chats_reads_and_writes() {
         check_crop(&ann, picture, gateway);
         check_keys(&ann, gateway);
         check_phone(&ann);
-        check_names(&ann, [&bob, &dora]);
+        check_names(&ann, [&bob, &dora], gateway);
         check_events(&ann, gateway);
     })
     .await;
