@@ -284,7 +284,7 @@ pub enum PersonalQuery {
 impl PersonalQuery {
     /// Whether it serves the guarantees for apps. Only gateways send those, and they need cluster version 13.
     pub(crate) fn is_for_apps(&self) -> bool {
-        matches!(self, Self::Inbox(_) | Self::HasRequest(_) | Self::DeletedBy(_) | Self::IsRevoked(_))
-            || matches!(self, Self::InboxPage(..))
+        use PersonalQuery::{DeletedBy, HasRequest, Inbox, InboxPage, IsRevoked};
+        matches!(self, Inbox(_) | HasRequest(_) | DeletedBy(_) | IsRevoked(_) | InboxPage(..))
     }
 }

@@ -518,11 +518,12 @@ impl Query {
             Self::Conversations { .. } | Self::MediaUsage(_) => true,
             Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => true,
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
+            Self::Personal(PersonalQuery::InboxPage(before, _)) => before.is_some(),
             Self::Personal(query) => {
                 matches!(
                     query,
                     PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications | PersonalQuery::DeletedBy(_)
-                ) || matches!(query, PersonalQuery::InboxPage(..))
+                )
             }
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
