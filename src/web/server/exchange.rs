@@ -2,10 +2,11 @@
 
 use std::sync::{Arc, OnceLock};
 
-use axum::body::HttpBody;
+use axum::body::{Body, HttpBody};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
+use futures_util::StreamExt as _;
 use tokio::time::Instant;
 
 use super::connection::{Connection, Next};
@@ -50,7 +51,7 @@ impl Exchange {
         Some(Arc::new(Self { connection, sent_after, received: OnceLock::new(), user: OnceLock::new(), is_removal }))
     }
 
-    /// The request is read. The body of an upload is left out, because each attempt draws another boundary.
+    /// The request is read. The body of an upload is still to come: its reader adds it to the key.
     pub(super) fn on_received(parts: &Parts, outages: &Outages, body: &[u8]) {
         let Some(exchange) = parts.extensions.get::<Arc<Self>>().filter(|_| !parts.method.is_safe()) else { return };
         let hash = || {
@@ -100,10 +101,28 @@ impl Exchange {
                 _ => {}
             }
         }
-        let has_end =
-            response.status() != StatusCode::SWITCHING_PROTOCOLS && response.body().size_hint().exact().is_some();
-        self.connection.end_request(if has_end { Next::Idle } else { Next::Busy });
-        response
+        self.watch_body(response)
+    }
+
+    /// Marks the connection as idle when the response has been sent.
+    fn watch_body(&self, response: Response) -> Response {
+        let is_socket = response.status() == StatusCode::SWITCHING_PROTOCOLS;
+        let is_streamed = response.body().size_hint().exact().is_none();
+        self.connection.end_request(if is_socket || is_streamed { Next::Busy } else { Next::Idle });
+        if is_socket || !is_streamed {
+            return response;
+        }
+        let guard = IdleOnDrop(Arc::clone(&self.connection));
+        response.map(|body| Body::from_stream(body.into_data_stream().inspect(move |_| _ = &guard)))
+    }
+}
+
+/// Lives as long as a streamed body.
+struct IdleOnDrop(Arc<Connection>);
+
+impl Drop for IdleOnDrop {
+    fn drop(&mut self) {
+        self.0.end_request(Next::Idle);
     }
 }
 

@@ -102,11 +102,11 @@ impl Outages {
         }
     }
 
-    /// A request that was sent after a time has been read. Returns whether the network has been silent in between.
+    /// A request that was sent after a time has been read. Returns whether it may have waited through a silence.
     pub(super) fn on_request(&self, connection: &Connection, sent_after: Instant) -> bool {
         let mut state = self.state();
         state.running.note();
-        connection.is_remote && state.network.note() > Some(sent_after)
+        connection.is_remote && state.network.note() >= Some(sent_after + GATEWAY_OUTAGE_MIN)
     }
 }
 
@@ -146,5 +146,19 @@ mod tests {
         assert_eq!(signal.note(), Some(ended));
         tokio::time::sleep(TICK).await;
         assert_eq!(signal.note(), Some(ended));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_that_follows_a_slow_one_has_not_waited() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let stream = tokio::net::TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (outages, (mut connection, _stream)) = (Outages::new(), Connection::new(stream));
+        connection.is_remote = true;
+        tokio::time::sleep(GATEWAY_OUTAGE_MIN).await;
+        let responded = Instant::now();
+        tokio::time::sleep(TICK).await;
+        assert!(!outages.on_request(&connection, responded));
+        tokio::time::sleep(GATEWAY_OUTAGE_MIN).await;
+        assert!(outages.on_request(&connection, responded));
     }
 }
