@@ -48,7 +48,7 @@ pub struct Act {
 #[derive(Debug)]
 struct Key {
     /// A hash of the key, the request and the caller's secret.
-    seed: [u8; 32],
+    seed: Mutex<[u8; 32]>,
     /// The time in the key, in milliseconds. Compaction forgets only ids that have one.
     made_ms: Option<u64>,
     ids: Mutex<Vec<RequestId>>,
@@ -70,8 +70,16 @@ impl Act {
             let usable = now.0.saturating_sub(micros(limits::REQUEST_MEMORY))..now.0.saturating_add(micros(DAY));
             usable.contains(&ms.saturating_mul(1_000))
         });
-        let seed = *blake3::keyed_hash(request, key).as_bytes();
+        let seed = Mutex::new(*blake3::keyed_hash(request, key).as_bytes());
         Self { key: Some(Key { seed, made_ms, ids: Mutex::default(), draws: AtomicU32::new(0) }), ..self }
+    }
+
+    /// Makes what derives from the key depend on a body that is streamed. Call it before the request writes.
+    pub fn add_body(&self, hash: &[u8; 32]) {
+        if let Some(key) = &self.key {
+            let mut seed = key.seed.lock().unwrap_or_else(PoisonError::into_inner);
+            *seed = *blake3::keyed_hash(&seed, hash).as_bytes();
+        }
     }
 
     /// The id of the request's first write, if it has a key.
@@ -126,7 +134,8 @@ impl Act {
 
 impl Key {
     fn derive(&self, purpose: &[u8], index: u64) -> [u8; 32] {
-        *blake3::keyed_hash(&self.seed, &[purpose, &index.to_be_bytes()].concat()).as_bytes()
+        let seed = self.seed.lock().unwrap_or_else(PoisonError::into_inner);
+        *blake3::keyed_hash(&seed, &[purpose, &index.to_be_bytes()].concat()).as_bytes()
     }
 
     fn id(&self, index: u64) -> Option<RequestId> {

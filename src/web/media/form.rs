@@ -43,7 +43,7 @@ pub async fn read<T: DeserializeOwned, const N: usize>(
     let unparsed = Arc::new(AtomicUsize::new(0));
     let request = Request::from_parts(head.clone(), watched(body, Arc::clone(&unparsed)));
     let mut parts = Multipart::from_request(request, &()).await.map_err(ApiError::bad_request)?;
-    let (mut text, mut text_bytes) = (Vec::new(), 0);
+    let (mut text, mut text_bytes, mut content) = (Vec::new(), 0, blake3::Hasher::new());
     while let Some(mut part) = parts.next_field().await.map_err(ApiError::bad_request)? {
         let name = part.name().unwrap_or_default().to_owned();
         text_bytes += name.len() + 1;
@@ -51,7 +51,8 @@ pub async fn read<T: DeserializeOwned, const N: usize>(
             if files[at].is_some() {
                 return Err(ApiError::unprocessable(format!("A request can have only one {name}")));
             }
-            files[at] = receive(caller, part, names[at].1, declared, &unparsed).await?;
+            files[at] =
+                receive(caller, part, names[at].1, declared, &unparsed, content.update(name.as_bytes())).await?;
         } else if part.file_name().is_some_and(|name| !name.is_empty()) {
             return Err(ApiError::unprocessable(format!("The parameter {name:.50} cannot be a file")));
         } else {
@@ -71,6 +72,9 @@ pub async fn read<T: DeserializeOwned, const N: usize>(
     }
     // The text parts get the rules of all parameters by being read as a form.
     let form = form_urlencoded::Serializer::new(String::new()).extend_pairs(text).finish();
+    if let Some(act) = caller.client.act() {
+        act.add_body(content.update(form.as_bytes()).finalize().as_bytes());
+    }
     head.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/x-www-form-urlencoded"));
     Ok((Params::<T>::from_request(Request::from_parts(head, form.into()), &()).await?.0, files))
 }
@@ -86,13 +90,14 @@ fn watched(body: Body, unparsed: Arc<AtomicUsize>) -> Body {
     }))
 }
 
-/// Writes a part to disk. `None` if it is what a form sends when no file was chosen.
+/// Writes a part to disk, and adds it to `content`. `None` if it is what a form sends when no file was chosen.
 async fn receive(
     caller: &Caller,
     mut part: Field<'_>,
     purpose: Purpose,
     declared: Option<u64>,
     unparsed: &AtomicUsize,
+    content: &mut blake3::Hasher,
 ) -> ApiResult<Option<Received>> {
     let mut next = part.chunk().await.map_err(ApiError::bad_request)?;
     if next.as_ref().is_none_or(|chunk| chunk.is_empty()) && part.file_name().is_none_or(str::is_empty) {
@@ -101,6 +106,7 @@ async fn receive(
     let Received { mut job, permit } = begin(caller, purpose, declared).await?;
     while let Some(chunk) = next {
         unparsed.store(0, Ordering::Relaxed);
+        content.update(&chunk);
         job.write(&chunk).await?;
         next = part.chunk().await.map_err(ApiError::bad_request)?;
     }

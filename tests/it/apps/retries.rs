@@ -75,6 +75,24 @@ async fn a_retry_with_its_key_gets_the_first_response_and_has_no_second_effect()
 }
 
 #[tokio::test]
+async fn a_multipart_form_is_a_retry_only_if_its_content_is_the_same() {
+    let mut site = Single::prepare();
+    site.start().await;
+    let ann = App::register(vec![site.gateway()], "ann");
+    let rename = |name: &str, boundary: &str| {
+        let part = "content-disposition: form-data; name=\"display_name\"";
+        ureq::patch(format!("http://{}/api/v1/accounts/update_credentials", site.gateway()))
+            .header("authorization", format!("Bearer {}", ann.token))
+            .header("content-type", format!("multipart/form-data; boundary={boundary}"))
+            .header("idempotency-key", "reused")
+            .send(format!("--{boundary}\r\n{part}\r\n\r\n{name}\r\n--{boundary}--\r\n"))
+            .unwrap();
+        text(&ann.get("/api/v1/accounts/verify_credentials")["display_name"])
+    };
+    assert_eq!([rename("First", "a"), rename("Second", "b"), rename("First", "c")], ["First", "Second", "Second"]);
+}
+
+#[tokio::test]
 async fn a_stream_that_is_resumed_from_a_post_continues_with_its_notification() {
     let mut site = Single::prepare();
     site.start().await;
