@@ -15,7 +15,7 @@ use crate::social::model::payload::{Entry, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::posts::exclusion_tree;
-use crate::social::tables::{names, remote};
+use crate::social::tables::{given_id, names, remote};
 use crate::social::uploads::redraft;
 use crate::social::{evidence, graph, withdrawal};
 use gaggle_base::id::{EntryId, RequestId, UserId};
@@ -82,13 +82,14 @@ pub(super) fn exclusions(cx: Context<'_>, payload: &mut Payload) -> Vec<Implied>
     exclusion_tree::attach(cx, payload).into_iter().map(implied).collect()
 }
 
-/// The record that marks a post's entry as a further attempt. It decides which [id](super::tables::given_id) the post keeps.
+/// The record that marks a post's entry as a further attempt, or as the first that its author sends with a key. It decides
+/// which [id](given_id) a post keeps.
 pub(super) fn attempt(cx: Context<'_>, next: EntryId, payload: &Payload, attempt: Attempt) -> Option<Implied> {
-    let applies = attempt != Attempt::First && matches!(payload, Payload::Post(_)) && cx.version >= limits::VERSION_13;
-    applies.then(|| {
-        let key = RecordKey::Post(PostId { author: cx.user, request: cx.id.clone() });
-        let record = Record { collection: Collection::PostAttempt, key, value: Value::of(&attempt) };
-        let request = request_age::timed(cx.wall, key_of(rows::encode(&(next, Collection::PostAttempt))));
-        Implied { owner: cx.user, request, payload: Payload::Record(record) }
-    })
+    if !matches!(payload, Payload::Post(_)) || cx.version < limits::VERSION_13 {
+        return None;
+    }
+    let key = given_id::mark_key(cx.rows, PostId { author: cx.user, request: cx.id.clone() }, attempt)?;
+    let record = Record { collection: Collection::PostAttempt, key, value: Value::of(&attempt) };
+    let request = request_age::timed(cx.wall, key_of(rows::encode(&(next, Collection::PostAttempt))));
+    Some(Implied { owner: cx.user, request, payload: Payload::Record(record) })
 }

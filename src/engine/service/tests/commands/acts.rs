@@ -1,6 +1,6 @@
 //! The acts of apps: leases, repeats and keys.
 
-use super::{ANN, BOB, club, perform, value};
+use super::{ANN, BOB, club, empty, perform, post, value};
 use crate::service::tests::{Host, key, user};
 use crate::service::write::{Write, WriteOutcome};
 use crate::social::commands::stored::{CommandRequest, Performed};
@@ -10,8 +10,10 @@ use crate::social::model::act::ActTerms;
 use crate::social::model::collection::Collection;
 use crate::social::model::command::Action;
 use crate::social::model::operation::Operation;
+use crate::social::model::post::PostId;
 use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::follows::Follows;
+use crate::social::tables::given_id;
 use crate::social::tables::view::View;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::limits;
@@ -85,4 +87,22 @@ fn a_secret_gets_an_id_that_compaction_can_remove() {
     act(&mut host, "a", keyed, Operation::set_own(Collection::Totp, Value::of(&Totp { secret: vec![7; 20] }))).unwrap();
     let (_, row) = View::of_all(&host.rows).record(user(ANN), Collection::Totp, &RecordKey::Own).unwrap();
     assert!(row.cause.request.uuid().is_some());
+}
+
+#[test]
+fn a_post_that_two_hosts_accepted_before_the_upgrade_keeps_its_id() {
+    let mut hosts = [club(), empty("b", 50_000)];
+    let [first, second] = &mut hosts;
+    second.pull(first);
+    for (id, version) in [("app-old", limits::VERSION_12), ("app-new", limits::VERSION_13)] {
+        for (host, later) in [(&mut *first, 100_000), (&mut *second, 200_000)] {
+            host.write(Write::RaiseVersion(version));
+            host.wall = Wall(u64::from(version) * 1_000_000 + later);
+            act(host, id, ActTerms::default(), post("twice")).unwrap();
+        }
+        first.pull(second);
+    }
+    let given = |id: &str| given_id::of(&first.rows, &PostId { author: user(ANN), request: id.parse().unwrap() });
+    let is_from_retry = |id, retried_at: u64| given(id).unwrap().wall() > Wall(retried_at - 50_000);
+    assert_eq!([is_from_retry("app-old", 12_200_000), is_from_retry("app-new", 13_200_000)], [false, true]);
 }
