@@ -102,7 +102,9 @@ fn check_member(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 /// Evaluates a query.
 pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryResponse, Refusal> {
     let (view, preferences) = (viewer.view, &viewer.preferences);
-    if query.is_for_apps() && meta::version(view.rows) < limits::VERSION_13 {
+    // A revocation is known at any version.
+    let needs_version_13 = query.is_for_apps() && !matches!(query, PersonalQuery::IsRevoked(_));
+    if needs_version_13 && meta::version(view.rows) < limits::VERSION_13 {
         return Err(Reason::OldCluster.into());
     }
     Ok(QueryResponse::Value(match query {
