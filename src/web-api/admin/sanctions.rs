@@ -66,12 +66,8 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
         Action::None => ("review_account", Vec::new()),
         Action::Silence => {
             check_possible(&staff, &profile).await?;
-            // An account that is silenced already still gets the message.
-            let silence = profile.silenced.is_none().then(|| set(Collection::Silence, &profile, Value::On));
-            (
-                "silence_account",
-                silence.into_iter().chain([warning(&staff, &profile, Sanction::Silence, reason)?]).collect(),
-            )
+            let warning = warning(&staff, &profile, Sanction::Silence, reason)?;
+            ("silence_account", vec![set(Collection::Silence, &profile, Value::On), warning])
         }
         Action::Suspend => {
             staff.check_outranks(&profile)?;
@@ -91,20 +87,32 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
             Ok(true) => resolution = None,
             Err(error) if !error.is_out_of_space() => return Err(error),
             // The account has the sanction already, or only the sanction is exempt from the quota or may use the disk reserve.
-            Ok(false) | Err(_) => _ = staff.act_all(vec![event], ops).await?,
+            Ok(false) | Err(_) => impose(&staff, event, ops).await?,
         }
     } else {
-        staff.act_all(vec![event], ops).await?;
+        impose(&staff, event, ops).await?;
     }
     staff.caller.gateway.forget(&profile.name);
     reports::decide(&staff, resolution).await?;
     Ok(empty_object())
 }
 
+/// Stores a sanction and the warning that may follow it. If a repeated sanction is not stored, the warning still is.
+async fn impose(staff: &Staff, event: Event, ops: Vec<Operation>) -> ApiResult<()> {
+    let warning = ops.get(1).cloned();
+    if !staff.act_all(vec![event.clone()], ops).await?
+        && let Some(warning) = warning
+    {
+        staff.act(event, warning).await?;
+    }
+    Ok(())
+}
+
 async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let mut account = find_account(&staff, &id).await?;
     let profile = &mut account.profile;
-    if profile.silenced.take().is_some() {
+    // An older cluster has no silences.
+    if profile.silenced.take().is_some() || staff.operator().has_version_10().await? {
         let event = Event::new("unsilence_account").account(profile.user);
         staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
         staff.caller.gateway.forget(&profile.name);

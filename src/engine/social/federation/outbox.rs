@@ -158,9 +158,11 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
         |id: &PostId, activity: fn(PostId) -> Activity| about(cx, id.author, &stored(rows, id)?, activity(id.clone()));
     let to = |activity, user| addressed(new(cx, owner, activity, [user]));
     let to_followers = |activity| broadcast(cx, new(cx, owner, activity, []));
-    // Other servers have this value already, unless an unreachable host has sent them another.
+    // Other servers have this value already, unless another host has sent them the opposite. That host may not count as
+    // unreachable yet, so what decides who reads a post is always sent.
     let is_repeat = matches!(value, Value::On | Value::Off) && *value == cx.view().value(owner, *collection, key);
-    if is_repeat && cx.intent == Intent::Act && !cx.rules.is_cut_off && *collection != Collection::FollowApproval {
+    let decides_audience = matches!(collection, Collection::Follow | Collection::Block | Collection::FollowApproval);
+    if is_repeat && cx.intent == Intent::Act && !cx.rules.is_cut_off && !decides_audience {
         return Vec::new();
     }
     Vec::from_iter(match (collection, key, value) {

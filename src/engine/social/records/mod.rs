@@ -203,7 +203,7 @@ pub(crate) fn is_repeat_stored(cx: Context<'_>, owner: UserId, record: &Record) 
         let writes = records::newest_writes(cx.rows, owner, &subject, limits::ACT_REPEATS_MAX);
         writes.iter().filter(|(_, row)| row.record.value == record.value).count() == limits::ACT_REPEATS_MAX
     };
-    cx.intent == Intent::Act && !is_incidental && !is_at_limit()
+    cx.intent == Intent::Act && !is_incidental && (cx.rules.is_cut_off || !is_at_limit())
 }
 
 /// Whether a toggle is stored although it has that value already.
