@@ -89,8 +89,10 @@ fn check_notification(ann: &Page, bob: &App) {
     ann.wait_until("document.querySelector('nav .badge')?.innerText === '1'");
     ann.ask("hidden = []");
     ann.follow_link("/notifications");
+    ann.check(&["late for @ann".into()]);
+    ann.ask("dispatchEvent(new Event('focus'))");
     let marker = "(await (await fetch('/api/v1/markers?timeline[]=notifications')).json()).notifications?.last_read_id";
-    ann.wait_until(&format!("(dispatchEvent(new Event('focus')), {marker} === {})", listed["id"]));
+    ann.wait_until(&format!("{marker} === {}", listed["id"]));
     ann.check(&["late for @ann".into()]);
     assert_eq!(ann.ask("return document.querySelector('nav .badge, [data-action=show-new]')"), Value::Null);
 }
