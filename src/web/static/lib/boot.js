@@ -6,7 +6,7 @@
   const KEPT = "failed loads";
   const PAUSE_MAX = 30_000;
   /** How long the first load may go without receiving a file. It doubles with each reload, for slow networks. */
-  const STALL = 5_000;
+  const STALL = 10_000;
   const failures = Number(history.state?.[KEPT] ?? 0);
   let [hasFailed, isLoaded, received] = [false, false, -1];
 
