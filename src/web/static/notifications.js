@@ -1,7 +1,7 @@
 // What concerns oneself: mentions, replies, likes, boosts and new followers.
 
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
-import { account as owner, get, getPage, post } from "./api.js";
+import { get, post } from "./api.js";
 import { ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { attachmentSummary } from "./components/gallery.js";
@@ -9,111 +9,16 @@ import { plain } from "./content.js";
 import { Menu, confirm, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
 import { rich, t } from "./lib/i18n.js";
-import { Feed, isBefore, listAt, useAnswer, useList } from "./lists.js";
+import { Feed, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, People, richNameOf } from "./people.js";
 import { RequestState, RequestsLink } from "./personal/requests.js";
+import { ALL, MENTIONS, isWanted, keep, latestId, markRead, notifications } from "./personal/unread.js";
 import { Post, addressOf, isFilteredOut } from "./post.js";
-import { keepPerson, keepPost, notice, recount, shunned, signalOf } from "./posts.js";
+import { notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
-import { Signal, useSignal } from "./signal.js";
+import { useSignal } from "./signal.js";
 import { Ago } from "./time.js";
 import { Choice, Top } from "./top.js";
-
-const PAGE = 30;
-const ALL = `/api/v1/notifications?limit=${PAGE}`;
-const MENTIONS = `${ALL}&types[]=mention`;
-
-/** By the id under which the lists have them. One that arrived late is listed again under a higher id, which its value then has. */
-const notifications = new Map();
-/** Those ids, by what makes a notification the same. */
-const firstIds = new Map();
-/** The notifications that were marked as read in this tab, under whichever id. */
-const seen = new WeakSet();
-
-const latestId = (id) => notifications.get(id).id;
-
-/** How many are new since one last looked. */
-export const unread = new Signal(0);
-
-/** Nothing is counted further than to 100. */
-export const shownCount = (count) => (count > 99 ? "99+" : count);
-
-function keep(notification) {
-  keepPerson(notification.account);
-  const { type, account, status, created_at: at } = notification;
-  const identity = [owner, type, account.id, status && keepPost(status), at].join();
-  const id = firstIds.get(identity) ?? notification.id;
-  const known = firstIds.has(identity) && notifications.get(id);
-  firstIds.set(identity, id);
-  if (!known) notifications.set(id, notification);
-  else if (!isBefore(notification.id, known.id)) Object.assign(known, notification);
-  return id;
-}
-
-/** Direct messages appear under Messages, which has its own badge. */
-const isWanted = ({ type, status }) => type !== "mention" || status.visibility !== "direct";
-
-/** The most pages that are read for a count. */
-const COUNTED_PAGES_MAX = 5;
-
-/** Counts the notifications after an id. The server's own count would include direct messages. */
-async function countAfter(last) {
-  let [count, next] = [0, `/api/v1/notifications?limit=80&since_id=${last}`];
-  for (let pages = 0; next && count < 100 && pages < COUNTED_PAGES_MAX; pages++) {
-    const page = await getPage(next);
-    const newer = page.answer.filter(({ id }) => isBefore(last, id));
-    count += newer.filter(isWanted).length;
-    next = newer.length === page.answer.length && page.next;
-  }
-  return count;
-}
-
-/** Reads how many are unread, from the moment on at which the stream begins. */
-export async function countUnread(isAfterGap = false) {
-  const [list, mentions] = [listAt(ALL, keep), listAt(MENTIONS, keep)];
-  // After a long sleep, the stream does not tell what was missed.
-  if (mentions.isBegun) mentions.refresh({ isAfterGap });
-  const [{ notifications: marker }] = await Promise.all([get("/api/v1/markers?timeline[]=notifications"), list.refresh({ isAfterGap })]);
-  const last = marker?.last_read_id || "0";
-  const { ids, waiting } = list.state.value;
-  const newer = [...waiting, ...ids].map((id) => notifications.get(id)).filter(({ id }) => isBefore(last, id));
-  // The list may have only the newest, and some of people who are muted since. The service knows, but may count what the stream tells later.
-  const isSure = newer.length < PAGE && shunned.value.length === 0;
-  const count = isSure ? newer.filter((one) => isWanted(one) && !seen.has(one)).length : await countAfter(last);
-  if (isSeen(list) || (newer.length > 0 && newer.every((one) => seen.has(one)) && count === 0)) return markRead(list);
-  unread.set(count);
-}
-
-/** Whether there is a notification of a post. */
-export const isNoted = (id) => [...notifications.values()].some(({ status }) => status?.id === id);
-
-/** Takes over what the stream tells. */
-export function takeNotification(notification) {
-  const list = listAt(ALL, keep);
-  const count = firstIds.size;
-  const id = keep(notification);
-  const isKnown = firstIds.size === count;
-  list.add(id);
-  const mentions = listAt(MENTIONS, keep);
-  // In a list that was never read, it would stand above newer ones.
-  if (notification.type === "mention" && mentions.isBegun) mentions.add(id);
-  if (isKnown) return;
-  recount(notification.status?.in_reply_to_id);
-  if (isSeen(list)) markRead(list);
-  else if (isWanted(notification)) unread.set(unread.value + 1);
-}
-
-const isSeen = (list) => list.isShown && !document.hidden;
-
-function markRead(list) {
-  unread.set(0);
-  const { ids, waiting } = list.state.value;
-  // What was done behind a split comes late, and is not the newest.
-  const all = [...waiting, ...ids];
-  const newest = all.map(latestId).reduce((one, other) => (isBefore(one, other) ? other : one), all[0]);
-  for (const id of all) seen.add(notifications.get(id));
-  if (newest) post("/api/v1/markers", { notifications: { last_read_id: newest } }).catch(() => {});
-}
 
 /** Each kind's icon and sentence. `count` is the number of accounts that `name` stands for. */
 const KINDS = {
