@@ -233,6 +233,25 @@ async fn a_terminal_that_knows_only_lines_gets_lines_and_takes_commands() {
         ann.text.push_str(&String::from_utf8_lossy(&bytes));
     }
     assert!(!ann.text.contains('\u{1b}'), "{:?}", ann.text);
+    check_line_prompt(&cluster).await;
+}
+
+/// The prompt takes commands line by line. A direct post warns if it reaches nobody.
+async fn check_line_prompt(cluster: &Cluster) {
+    cluster.gaggle(&["login", "bob", "--json"]).await.json();
+    let mut bob = Terminal::of_kind("dumb", (24, 80), cluster, &["--as", "bob"]);
+    bob.shows("gaggle> ").await;
+    bob.types("post --visibility direct @ann hello\nfollow ann\n");
+    bob.shows("following ann").await;
+    assert!(!bob.text.contains("only you"), "{}", bob.text);
+    bob.types("post --visibility direct @anne hello\n");
+    bob.shows("only you can read this direct post").await;
+    bob.types("help\n");
+    bob.shows("Exit").await;
+    bob.types("quit\n");
+    assert_eq!(bob.status().await, Some(0));
+    assert!(!bob.text.contains('\u{1b}'), "{:?}", bob.text);
+    assert!(cluster.gaggle(&["--help"]).await.out.contains("follow, unfollow, list"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -10,13 +10,12 @@ use crate::options::RequestOptions;
 use crate::output::{Paint, post_json, prefix};
 use crate::runner::PersonVerb;
 use crate::session::Session;
-use crate::verbs::post;
+use crate::verbs::post::{self, other_mentions};
 use crate::when::Reading;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_client::PageOf;
-use gaggle_client::text::{Syntax, remote_mentions};
 use gaggle_client::v2::{Conversation, ConversationId, Operation, Timeline};
 
 /// Send or read direct messages
@@ -56,13 +55,6 @@ fn recipients(list: &str) -> Result<Vec<String>, Failure> {
         return Err(Failure::usage("a user name is empty").hint("separate names with commas and no spaces: ann,bob"));
     }
     Ok(names)
-}
-
-/// The names and handles that the text mentions and that are not among `to`.
-fn other_mentions<'a>(text: &'a str, to: &[String]) -> Vec<&'a str> {
-    let handles = remote_mentions(text).into_iter().map(|handle| &text[handle.start + 1..handle.end]);
-    let all = Syntax::SecondWithHyphens.mentions(text).chain(handles);
-    all.filter(|name| !to.iter().any(|recipient| recipient.eq_ignore_ascii_case(name))).collect()
 }
 
 async fn send(session: &Session, id: RequestId, to: Vec<String>, text: &str) -> Result<(), Failure> {

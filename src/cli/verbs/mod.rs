@@ -101,7 +101,7 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Follow, unfollow and list users",
+                summary: "Follow users (also: join, leave)",
                 entries: &[entry::<join::Join>("join"), entry::<leave::Leave>("leave"), entry::<list::List>("list")],
             },
             Row {
@@ -264,7 +264,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Entry> {
 pub(crate) fn overview() -> String {
     let styles = Styles::default();
     let (heading, literal) = (styles.get_header(), styles.get_literal());
-    let names = |row: &Row| row.entries.iter().map(|entry| entry.name).collect::<Vec<_>>().join(", ");
+    let names = |row: &Row| row.entries.iter().map(Entry::shown_name).collect::<Vec<_>>().join(", ");
     let width = GROUPS.iter().flat_map(|group| group.rows).map(|row| names(row).len()).max().unwrap_or_default();
     let line = |row: &Row| format!("  {literal}{:width$}{literal:#}  {}\n", names(row), row.summary);
     let section = |group: &Group| {
@@ -289,6 +289,15 @@ const fn entry<V: Verb>(name: &'static str) -> Entry {
 }
 
 impl Entry {
+    /// Its name in `gaggle --help`, which uses the familiar aliases of `join` and `leave`.
+    fn shown_name(&self) -> &'static str {
+        match self.name {
+            "join" => "follow",
+            "leave" => "unfollow",
+            name => name,
+        }
+    }
+
     /// What clap parses.
     pub(crate) fn command(&self) -> Command {
         (self.add_arguments)(Command::new(self.name))

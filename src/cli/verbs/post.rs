@@ -28,6 +28,7 @@ use gaggle_base::convert::text::BYTE_ORDER_MARK;
 use gaggle_base::id::{Language, RequestId};
 use gaggle_base::topology::AckLevel;
 use gaggle_base::{convert, limits};
+use gaggle_client::text::{Syntax, remote_mentions};
 use gaggle_client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
 use gaggle_client::{ErrorCode, PostId, Presentation};
 
@@ -134,8 +135,35 @@ impl PersonVerb for PostText {
 }
 
 async fn post_one(session: &Session, id: RequestId, op: Operation, ack: Option<AckLevel>) -> Result<(), Failure> {
+    let direct = if let Operation::Post(post) = &op
+        && post.visibility == Some(Visibility::Direct)
+    {
+        Some(session.local_text(post.text.as_str()))
+    } else {
+        None
+    };
     let answer = session.write(id.clone(), op, ack).await?;
-    print(session.output(), "posted", &id, &answer)
+    print(session.output(), "posted", &id, &answer)?;
+    if let Some(text) = direct
+        && has_recipient(session, &text).await == Some(false)
+    {
+        session.output().notice("no-recipient", "only you can read this direct post: it mentions no other account");
+    }
+    Ok(())
+}
+
+/// The names and handles that the text mentions and that are not among `to`.
+pub(super) fn other_mentions<'a>(text: &'a str, to: &[String]) -> Vec<&'a str> {
+    let handles = remote_mentions(text).into_iter().map(|handle| &text[handle.start + 1..handle.end]);
+    let all = Syntax::SecondWithHyphens.mentions(text).chain(handles);
+    all.filter(|name| !to.iter().any(|recipient| recipient.eq_ignore_ascii_case(name))).collect()
+}
+
+/// Whether a text mentions another account that exists; `None` if the lookup fails, which must not fail a stored post.
+async fn has_recipient(session: &Session, text: &str) -> Option<bool> {
+    let me = session.client().who_am_i().await.ok()?.name;
+    let names: Vec<String> = other_mentions(text, &[me]).into_iter().map(|name| session.local_name(name)).collect();
+    Some(!names.is_empty() && !session.client().relationships(names).await.ok()?.is_empty())
 }
 
 impl Verb for Post {

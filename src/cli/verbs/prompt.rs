@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::future::pending;
+use std::io::{IsTerminal, stdin, stdout};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +13,13 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::chat::live_area::LiveArea;
-use crate::chat::{Bell, Chat, Effect, History, Left, Me, Place};
+use crate::chat::{Bell, Chat, CommandHelp, Effect, History, Left, Me, Place};
 use crate::context::Context;
 use crate::escape::{escape, escape_lines};
 use crate::failure::{Failure, Kind};
+use crate::input;
 use crate::output::{Paint, captured, notices};
-use crate::runner::as_person_quietly;
+use crate::runner::{as_person, as_person_quietly};
 use crate::session::Session;
 use crate::verbs::commands;
 use crate::verbs::notifications::{READ_AFTER, mark_shown};
@@ -43,11 +45,46 @@ pub(crate) fn run_without_verb(context: &Context) -> Result<(), Failure> {
     if context.output.is_interactive() {
         return run(context, Place::Prompt, Bell::Off);
     }
+    if stdin().is_terminal() && stdout().is_terminal() && !context.output.is_json() {
+        return as_person(context, async |session| run_lines(session).await);
+    }
     if !context.output.is_json() {
         eprint_help(context);
     }
     Err(Failure::usage("the prompt needs a terminal")
         .hint("`gaggle --help` lists the commands, and `gaggle chat` also works in a pipe"))
+}
+
+/// The prompt on a terminal that cannot move its cursor (`TERM=dumb`). It has no line editor and no live view.
+async fn run_lines(session: &Session) -> Result<(), Failure> {
+    let (output, mut lines) = (session.output(), input::lines());
+    loop {
+        output.raw("gaggle> ")?;
+        let Some(line) = lines.recv().await else { return output.line("") };
+        let line = line.text.inspect_err(|failure| output.failure(failure)).unwrap_or_default();
+        let line = line.trim().trim_start_matches('/');
+        let mut words = line.split_whitespace().map(str::to_ascii_lowercase);
+        match words.next().as_deref() {
+            None => {}
+            Some("quit" | "exit") => return Ok(()),
+            Some("chat") => output.notice("no-chat", "on this terminal, quit and run `gaggle chat`"),
+            Some("help" | "?") => {
+                let all: Vec<_> = commands::help().into_iter().chain([CommandHelp::plain("quit", "Exit")]).collect();
+                match words.next().and_then(|name| all.iter().find(|help| help.name == name)) {
+                    Some(help) => {
+                        output.line(&[vec![help.line("", output)], help.options.clone()].concat().join("\n  "))?
+                    }
+                    None => all.iter().try_for_each(|help| output.line(&help.line("", output)))?,
+                }
+            }
+            Some(_) => {
+                let run = async { commands::parse("", line, &session.new_id())?.run(session).await };
+                let (result, printed) = captured("", run).await;
+                printed.lines().try_for_each(|line| output.text_line(line))?;
+                result.unwrap_or_else(|failure| output.failure(&failure));
+            }
+        }
+    }
 }
 
 fn eprint_help(context: &Context) {
