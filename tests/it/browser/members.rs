@@ -200,9 +200,7 @@ fn check_names(ann: &Page, others: [&App; 2], gateway: &str) {
     }
     let names = "[...document.querySelectorAll('.conversation .name:has(bdi + bdi) bdi')]";
     ann.open(&format!("{gateway}/conversations"));
-    ann.wait_until(&format!(
-        "{names}.filter((one) => /د/.test(one.innerText)).length === 2"
-    ));
+    ann.wait_until(&format!("{names}.filter((one) => /د/.test(one.innerText)).length === 2"));
     assert_eq!(ann.ask(&format!("const [first, second] = {names}; return first.offsetLeft < second.offsetLeft")), true);
     ann.check_accessibility("names");
 }
