@@ -48,95 +48,40 @@ const EVENTS_PER_RUSH_MAX: u64 = 20_000;
 #[derive(Debug)]
 pub(crate) enum Event {
     /// A supervisor starts a process, unless it runs.
-    Start {
-        proc: usize,
-    },
+    Start { proc: usize },
     /// The node's timer, if this token is still the newest.
-    Timer {
-        proc: usize,
-        life: u32,
-        token: u64,
-    },
+    Timer { proc: usize, life: u32, token: u64 },
     /// Something reaches a process, if it has not been started anew since.
-    Input {
-        proc: usize,
-        life: u32,
-        input: Box<Input>,
-    },
+    Input { proc: usize, life: u32, input: Box<Input> },
     /// The kernel tells a process how a sibling is now.
-    Notice {
-        proc: usize,
-        life: u32,
-        sibling: usize,
-    },
+    Notice { proc: usize, life: u32, sibling: usize },
     /// A read transaction runs.
-    Read {
-        proc: usize,
-        life: u32,
-        read: Box<Output>,
-    },
+    Read { proc: usize, life: u32, read: Box<Output> },
     /// The write transaction with this token has been synced.
-    Synced {
-        host: usize,
-        token: u64,
-    },
+    Synced { host: usize, token: u64 },
     /// An attempt to connect.
-    Connect {
-        from: usize,
-        to: usize,
-        generation: u64,
-        deadline: u64,
-    },
+    Connect { from: usize, to: usize, generation: u64, deadline: u64 },
     /// A message arrives on a stream.
-    Deliver {
-        from: usize,
-        to: usize,
-        generation: u64,
-        message: Box<PeerMessage>,
-    },
+    Deliver { from: usize, to: usize, generation: u64, message: Box<PeerMessage> },
     /// What a cut held back arrives.
-    Redeliver {
-        from: usize,
-        to: usize,
-        generation: u64,
-    },
+    Redeliver { from: usize, to: usize, generation: u64 },
     /// A datagram arrives.
-    Datagram {
-        from: usize,
-        to: usize,
-        generation: u64,
-        datagram: Datagram,
-    },
+    Datagram { from: usize, to: usize, generation: u64, datagram: Datagram },
     /// A connection whose other end is silent breaks.
-    Silence {
-        from: usize,
-        to: usize,
-        generation: u64,
-    },
+    Silence { from: usize, to: usize, generation: u64 },
     /// A frame reaches a person.
-    Frame {
-        conn: u64,
-        frame: Box<ServerFrame>,
-    },
+    Frame { conn: u64, frame: Box<ServerFrame> },
     /// A frame of a feed reaches a person.
-    FeedFrame {
-        feed: FeedId,
-        frame: Box<FeedFrame>,
-    },
+    FeedFrame { feed: FeedId, frame: Box<FeedFrame> },
     /// A person looks up, if this token is still the newest.
-    Tick {
-        person: usize,
-        token: u64,
-    },
+    Tick { person: usize, token: u64 },
     /// An operator's drain reaches a process.
-    Drain {
-        proc: usize,
-        life: u32,
-    },
+    Drain { proc: usize, life: u32 },
     /// Something breaks.
     Fault,
     /// Something is mended.
     Undo(Undo),
+    /// Something happens to an app or a gateway.
     App(AppEvent),
 }
 
