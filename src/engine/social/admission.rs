@@ -153,11 +153,7 @@ pub(crate) fn admit(
         dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
     let backdated =
         dated.map_or_else(|| withdrawal::place(cx, next, &payload), |dated| dated::place(cx, dated, next, &payload));
-    if rules.in_debt.contains(&caller) && !op.revokes() {
-        let message =
-            "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
-        return Err(Refusal::new(ErrorCode::OverBudget, message));
-    }
+    check_debt(cx, caller, op)?;
     let mut implied = implied::records(cx, host.next, op, &payload);
     implied.extend(implied::exclusions(cx, &mut payload));
     implied.extend(terms.and_then(|terms| implied::attempt(cx, host.next, &payload, terms.attempt)));
@@ -168,6 +164,14 @@ pub(crate) fn admit(
     let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated };
     implied.extend(implied::for_federation(cx, &entry));
     Ok(Admitted::New(Box::new(entry), caller, implied))
+}
+
+/// Rejects the write of an account that is far over its quota, unless it takes something back.
+fn check_debt(cx: Context<'_>, caller: UserId, op: &Operation) -> Result<(), Refusal> {
+    let message =
+        "you are far over your daily quota of writes: wait a few days, or ask an operator to restart the cluster";
+    let is_refused = cx.rules.in_debt.contains(&caller) && !op.revokes();
+    if is_refused { Err(Refusal::new(ErrorCode::OverBudget, message)) } else { Ok(()) }
 }
 
 /// The error for a write that some process of the cluster could not read.

@@ -39,6 +39,7 @@ mod posts;
 pub mod query;
 pub mod records;
 pub(crate) mod repair_notices;
+mod repeats;
 mod reports;
 pub(crate) mod revealed_posts;
 mod roles;

@@ -11,7 +11,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::names;
 use crate::social::viewer::Follows;
-use crate::social::{moderation, records};
+use crate::social::{moderation, repeats};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
 
@@ -65,7 +65,7 @@ pub(crate) fn removal_id(followee: UserId, id: &RequestId) -> RequestId {
 pub(crate) fn admit_removal(cx: Context<'_>, name: &str) -> Result<Record, Refusal> {
     let (record, follower) = (removal(cx.user), names::resolve(cx.rows, name)?);
     let follows = cx.view().is_on(follower, Collection::Follow, &record.key);
-    if !follows && (follower == cx.user || !records::is_repeat_stored(cx, follower, &record)) {
+    if !follows && (follower == cx.user || !repeats::is_stored(cx, follower, &record)) {
         return Err(Refusal::new(ErrorCode::NotJoined, format!("{name} neither follows you nor has requested to")));
     }
     Ok(record)

@@ -13,7 +13,7 @@ use crate::social::model::text;
 use crate::social::posts::{links, polls, publish, quotes};
 use crate::social::search::hashtags;
 use crate::social::tables::{names, records};
-use crate::social::{counts, graph, moderation, reports, roles, scheduled, site, uploads};
+use crate::social::{counts, graph, moderation, repeats, reports, roles, scheduled, site, uploads};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Hashtag, UserId};
 use gaggle_base::limits;
@@ -193,26 +193,13 @@ fn check_limit(cx: Context<'_>, record: &Record, last: Option<&Value>, max: usiz
     Ok(())
 }
 
-/// Whether an [act](crate::social::model::act) is stored although the owner's record has that value already.
-pub(crate) fn is_repeat_stored(cx: Context<'_>, owner: UserId, record: &Record) -> bool {
-    // These only accompany an act.
-    let is_incidental =
-        matches!(record.collection, Collection::Upload | Collection::BoostVisibility | Collection::MuteOptions);
-    let is_at_limit = || {
-        let subject = record.key.subject(record.collection);
-        let writes = records::newest_writes(cx.rows, owner, &subject, limits::ACT_REPEATS_MAX);
-        writes.iter().filter(|(_, row)| row.record.value == record.value).count() == limits::ACT_REPEATS_MAX
-    };
-    cx.intent == Intent::Act && !is_incidental && (cx.rules.is_cut_off || !is_at_limit())
-}
-
 /// Whether a toggle is stored although it has that value already.
 fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
     use Collection::{Block, Follow, FollowApproval, FollowTag, Locked, Mute, Remove, Silence, Suspend};
     // An imported line that left no trace would be new to the next import, and undo later lines.
     let (is_import, is_cut_off) = (cx.is_import(), cx.rules.is_cut_off);
     match (record.value == Value::On, record.collection) {
-        (_, _) if is_repeat_stored(cx, cx.user, record) => true,
+        (_, _) if repeats::is_stored(cx, cx.user, record) => true,
         // Each activity is undone on its own, and an undo may overtake what it undoes.
         (_, collection) if cx.is_remote() && collection.is_set_by_activities() => true,
         (false, Collection::FollowActivity) => true,

@@ -1,0 +1,21 @@
+//! Which writes are stored although they change nothing on this host.
+
+use crate::social::context::{Context, Intent};
+use crate::social::model::collection::Collection;
+use crate::social::model::record::Record;
+use crate::social::tables::records;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// Whether an [act](crate::social::model::act) is stored although the owner's record has that value already.
+pub(crate) fn is_stored(cx: Context<'_>, owner: UserId, record: &Record) -> bool {
+    // These only accompany an act.
+    let is_incidental =
+        matches!(record.collection, Collection::Upload | Collection::BoostVisibility | Collection::MuteOptions);
+    let is_at_limit = || {
+        let subject = record.key.subject(record.collection);
+        let writes = records::newest_writes(cx.rows, owner, &subject, limits::ACT_REPEATS_MAX);
+        writes.iter().filter(|(_, row)| row.record.value == record.value).count() == limits::ACT_REPEATS_MAX
+    };
+    cx.intent == Intent::Act && !is_incidental && (cx.rules.is_cut_off || !is_at_limit())
+}
