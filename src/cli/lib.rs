@@ -200,7 +200,7 @@ mod tests {
         let help = command_line().term_width(80).try_get_matches_from(["gaggle", "--help"]).unwrap_err().to_string();
         assert!(help.lines().count() <= 40 && help.lines().all(|line| line.len() <= 80), "{help}");
         assert!(help.contains("Everyday:\n  post, "), "{help}");
-        let words: Vec<&str> = help.split([' ', ',', '\n']).collect();
+        let words: Vec<&str> = help.split([' ', ',', ')', '\n']).collect();
         for command in command_line().get_subcommands() {
             assert!(words.contains(&command.get_name()), "{} is missing:\n{help}", command.get_name());
         }
