@@ -48,6 +48,8 @@ const FROZEN: &[(&str, &str)] = &[
     ("disk-12.txt", "42fc7352e4f9d165ff0474c8d174544c74a1e59f8e51012dfbeb33f6cd25340e"),
     ("host-version-12.txt", "2f9b62cf96960db867f0460ed36feb71f82d6604edbb072cfc48e6de6a1334e9"),
     ("host-4bb57866.txt", "a0bb45e212ac0fb40fa5fdd302b4de9168cb772727246135afc07840aaff0492"),
+    ("wire-13.txt", "691d37568e8e6619bf2ff319450a6bc3900db8c832f60021c783b19cc6f35a9b"),
+    ("host-version-13.txt", "74cc487a5a47d02d7644d33daad0beafda15ee603742d4a53ba9d8c4439bcd16"),
 ];
 
 #[test]
