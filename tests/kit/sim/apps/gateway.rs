@@ -363,6 +363,8 @@ impl World {
         } else {
             self.withdraw_attempt(request);
         }
+        // A host that has lost rows may not recognise a retry until it is repaired.
+        let is_unrepaired = error.code == ErrorCode::IdReused && self.rollbacks.is_forked;
         let found = self.http_request(request);
         match (error.code.advice(), &found.step) {
             _ if error.reason() == Some(Reason::LeaseExpired) => {
@@ -376,7 +378,7 @@ impl World {
             (Advice::Never, _) => {
                 // A host may lack an account or a post that another one has acknowledged, and a new store its version.
                 use ErrorCode::{NeedsUpgrade, NotRegistered, UnknownPost, UnknownUser};
-                if !matches!(error.code, NotRegistered | UnknownUser | UnknownPost | NeedsUpgrade) {
+                if !is_unrepaired && !matches!(error.code, NotRegistered | UnknownUser | UnknownPost | NeedsUpgrade) {
                     let what = format!("{found:?} is rejected: {error:?}");
                     self.fail(what);
                 }
