@@ -169,7 +169,9 @@ fn check_imports(path: &str, code: &str) -> Vec<String> {
     else {
         return Vec::new();
     };
-    let imports = words_after(code, "crate::").into_iter();
+    // All of the protocol but its order of entries is about the microblog.
+    let shared = words_after(code, "gaggle_protocol::").into_iter().filter(|(_, module)| module != "order");
+    let imports = words_after(code, "crate::").into_iter().chain(shared.map(|(line, _)| (line, "social".to_owned())));
     imports
         .filter(|(_, other)| other != layer && !allowed.contains(&other.as_str()))
         .map(|(line, other)| {
@@ -182,6 +184,7 @@ fn check_imports(path: &str, code: &str) -> Vec<String> {
 fn is_pure(path: &str) -> bool {
     // The tests of golden bytes read their recorded files.
     (path.starts_with("src/engine/") && !path.contains("/golden/"))
+        || path.starts_with("src/protocol/")
         || path.starts_with("src/client/session")
         || path.strip_prefix("src/base/").is_some_and(|file| !file.contains('/'))
 }
@@ -214,8 +217,7 @@ fn holds_word(line: &str, word: &str) -> bool {
 
 /// Responses carry posts only as `PostView`s. If only the renderer builds one, every post passes the viewer (P12).
 fn check_viewer(path: &str, code: &str) -> Vec<String> {
-    let is_checked = path.starts_with("src/engine/social/")
-        && !["src/engine/social/viewer/render.rs", "src/engine/social/model/response.rs"].contains(&path);
+    let is_checked = path.starts_with("src/engine/social/") && path != "src/engine/social/viewer/render.rs";
     let mut is_own_impl = false;
     let mut is_literal = |line: &str| {
         if line.starts_with("impl") {
@@ -223,7 +225,8 @@ fn check_viewer(path: &str, code: &str) -> Vec<String> {
             return false;
         }
         let builds = |start: &str| holds_word(line, start) && !line.contains(&format!("-> {start}"));
-        builds("PostView {") || (is_own_impl && builds("Self {"))
+        let creates = |name: &str| builds(&format!("{name} {{")) || builds(&format!("{name}::from_parts"));
+        creates("PostView") || (is_own_impl && creates("Self"))
     };
     let lines = code.lines().enumerate().filter(|(_, line)| is_checked && is_literal(line));
     lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()

@@ -25,9 +25,9 @@ use crate::streams::{self, Connection, Dialing};
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::time::{Now, micros};
-use gaggle_engine::wire::client::{ClientFrame, Response, ServerFrame};
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{ClientEndpoint, CloseCode, FrameSender, Identity, Link, SendError};
+use gaggle_protocol::wire::client::{ClientFrame, Response, ServerFrame};
 
 /// Events handled between two looks at the clock and the timer.
 const EVENTS_AT_ONCE: usize = 256;

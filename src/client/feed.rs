@@ -8,7 +8,7 @@ use crate::handle::Client;
 use crate::session::Notice;
 use crate::v2::{Stream, StreamEvent};
 use gaggle_base::id::VersionVector;
-use gaggle_engine::service::query::{FeedItem, LiveList};
+use gaggle_protocol::wire::v1::read::{FeedItem, LiveList};
 
 /// A stream of the changes to a timeline, in the version 1 protocol. Dropping it closes the stream.
 #[derive(Debug)]

@@ -20,8 +20,8 @@ use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_engine::wire::client::{ActTerms, Attempt, RequestBody, Response};
 use gaggle_net::tasks::Tracker;
+use gaggle_protocol::wire::client::{ActTerms, Attempt, RequestBody, Response};
 
 /// The limit of concurrent calls; further ones wait. It is below a server's limit per connection, so that the session's own
 /// requests (probes, assignments, retried writes) always fit.

@@ -154,29 +154,32 @@ pub use v2::{PageOf, WriteRequest};
 pub use gaggle_base::error::{Advice, ErrorCode, Refusal};
 pub use gaggle_base::id::{HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
 pub use gaggle_base::topology::AckLevel;
-pub use gaggle_engine::service::admission::WriteOp;
-pub use gaggle_engine::service::device::{Device, GRANT, token_key};
-pub use gaggle_engine::service::entry::Timestamp;
-pub use gaggle_engine::service::export::{ExportCursor, Exported};
-pub use gaggle_engine::service::kind::Payload;
-pub use gaggle_engine::service::post::{Post, PostId, Presentation};
-pub use gaggle_engine::service::query::{
-    Answer, FeedItem, ListPart, LiveList, Notification, NotificationKind, PostDetails, PostList, Profile, Question,
-    ReadOnes, Related, Relation, ShownPost,
-};
-pub use gaggle_engine::service::revision::Revision;
-pub use gaggle_engine::service::set::{Set, Setting, Subject, Value};
-pub use gaggle_engine::service::text::{self, Part, parts};
-pub use gaggle_engine::wire::client::{ClusterStatus, HostStatus, ProcessStatus, Written};
-pub use gaggle_engine::wire::heartbeat::{Duty, Life};
-pub use gaggle_engine::wire::report::{HostHealth, HostReport};
 pub use gaggle_net::certs::Keyring;
 pub use gaggle_net::{ClientEndpoint, Identity, IdentityError, NoRandomness, Place, Places, random_bytes};
+pub use gaggle_protocol::model::account::Device;
+pub use gaggle_protocol::model::credentials::{GRANT, token_key};
+pub use gaggle_protocol::model::export::ExportCursor;
+pub use gaggle_protocol::model::post::{PostId, Presentation};
+pub use gaggle_protocol::model::query::{ListPart, ReadOnes};
+pub use gaggle_protocol::model::text::{self, Part, parts};
+pub use gaggle_protocol::order::Timestamp;
+pub use gaggle_protocol::wire::client::{ClusterStatus, HostStatus, ProcessStatus, Written};
+pub use gaggle_protocol::wire::heartbeat::{Duty, Life};
+pub use gaggle_protocol::wire::report::{HostHealth, HostReport};
+pub use gaggle_protocol::wire::v1::read::{
+    Answer, FeedItem, LiveList, Notification, NotificationKind, PostDetails, PostList, Profile, Question, Related,
+    Relation, ShownPost,
+};
+pub use gaggle_protocol::wire::v1::setting::Setting;
+pub use gaggle_protocol::wire::v1::write::Exported;
+pub use gaggle_protocol::wire::v1::write::Payload;
+pub use gaggle_protocol::wire::v1::write::Post;
+pub use gaggle_protocol::wire::v1::write::Revision;
+pub use gaggle_protocol::wire::v1::write::WriteOp;
+pub use gaggle_protocol::wire::v1::write::{Set, Subject, Value};
 
 // For the gateway and the commands.
 #[doc(hidden)]
-pub use gaggle_engine::social::hosts;
-#[doc(hidden)]
-pub use gaggle_engine::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus};
-#[doc(hidden)]
 pub use gaggle_net::{Handover, LocalStatus};
+#[doc(hidden)]
+pub use gaggle_protocol::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus};

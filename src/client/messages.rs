@@ -11,9 +11,9 @@ use crate::options::ServerAddr;
 use crate::session::{Ask, CallId, ConnId, FeedKey, Input, Notice};
 use gaggle_base::id::{HostId, ProcessId, SessionToken, VersionVector};
 use gaggle_base::time::Wall;
-use gaggle_engine::social::model::response::StreamEvent;
-use gaggle_engine::wire::client::{Response, StreamRequest};
 use gaggle_net::{FrameSender, Link};
+use gaggle_protocol::model::response::StreamEvent;
+use gaggle_protocol::wire::client::{Response, StreamRequest};
 
 /// Notices kept for a slow reader; older ones are dropped.
 const NOTICES_MAX: usize = 64;

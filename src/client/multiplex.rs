@@ -11,10 +11,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use crate::messages::Event;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits::{STREAM_INBOX_BYTES_MAX, STREAM_INBOX_FRAMES_MAX};
-use gaggle_engine::wire::client::{ClientFrame, FeedFrame};
-use gaggle_engine::wire::frame;
-use gaggle_engine::wire::multiplex::MultiplexFrame;
 use gaggle_net::{FrameReader, Link};
+use gaggle_protocol::wire::client::{ClientFrame, FeedFrame};
+use gaggle_protocol::wire::frame;
+use gaggle_protocol::wire::multiplex::MultiplexFrame;
 
 /// A stream's frames gather and are joined until they have so many bytes, which is far below the limits of its inbox.
 const JOINED_BYTES: usize = 4 << 10;
@@ -112,8 +112,8 @@ mod tests {
     use super::*;
     use gaggle_base::id::{SessionToken, UserId, VersionVector};
     use gaggle_base::time::Hlc;
-    use gaggle_engine::social::model::post::PostId;
-    use gaggle_engine::social::model::response::StreamEvent;
+    use gaggle_protocol::model::post::PostId;
+    use gaggle_protocol::model::response::StreamEvent;
 
     #[tokio::test]
     async fn a_full_inbox_ends_after_its_frames_and_affects_no_other() {

@@ -8,11 +8,13 @@ use crate::handle::Client;
 use crate::v2::{self, PageOf, PostView};
 use gaggle_base::id::{ProcessId, UserId, VersionVector};
 use gaggle_base::time::Wall;
-use gaggle_engine::service::device::Device;
-use gaggle_engine::service::entry::Timestamp;
-use gaggle_engine::service::export::{ExportCursor, Exported};
-use gaggle_engine::service::query::{Answer, ListPart, Notification, PostList, Profile, Question, ReadOnes, ShownPost};
-use gaggle_engine::wire::client::{ClusterStatus, RequestBody, Response};
+use gaggle_protocol::model::account::Device;
+use gaggle_protocol::model::export::ExportCursor;
+use gaggle_protocol::model::query::{ListPart, ReadOnes};
+use gaggle_protocol::order::Timestamp;
+use gaggle_protocol::wire::client::{ClusterStatus, RequestBody, Response};
+use gaggle_protocol::wire::v1::read::{Answer, Notification, PostList, Profile, Question, ShownPost};
+use gaggle_protocol::wire::v1::write::Exported;
 
 /// The caller's account.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -50,7 +50,7 @@ use crate::session::server::Server;
 use gaggle_base::error::{Advice, ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, HostId, ProcessId, SessionToken};
 use gaggle_base::time::{Instant, Now};
-use gaggle_engine::wire::client::{Assignment, FeedFrame, RequestBody, Response, ServerFrame};
+use gaggle_protocol::wire::client::{Assignment, FeedFrame, RequestBody, Response, ServerFrame};
 
 pub use io::Notice;
 pub(crate) use io::Output;

@@ -13,11 +13,11 @@ use crate::session::{ConnId, FeedKey, Input, StreamId, Trouble, TroubleKind};
 
 use gaggle_base::id::PublicKey;
 use gaggle_base::limits;
-use gaggle_engine::wire::client::{ClientFrame, FeedFrame, ServerFrame};
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{
     ClientEndpoint, CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Identity, Link, ReadError,
 };
+use gaggle_protocol::wire::client::{ClientFrame, FeedFrame, ServerFrame};
 
 /// Frames that wait to be written: all that may be under way, twice over, for requests are asked again.
 const FRAMES_WAITING_MAX: usize = 2 * limits::CLIENT_REQUESTS_MAX;

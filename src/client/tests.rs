@@ -13,14 +13,14 @@ use super::*;
 use gaggle_base::id::{EntryId, Epoch, Origin, Seq, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
-use gaggle_engine::service::admission::Accepted;
-use gaggle_engine::service::query::{Answer, FeedItem, LiveList, Question};
-use gaggle_engine::wire::Versions;
-use gaggle_engine::wire::client::{
-    AssignedHost, AssignedProcess, Assignment, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame,
-};
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, NodeEndpoint};
+use gaggle_protocol::model::accepted::Accepted;
+use gaggle_protocol::wire::Versions;
+use gaggle_protocol::wire::client::{
+    AssignedHost, AssignedProcess, Assignment, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame,
+};
+use gaggle_protocol::wire::v1::read::{Answer, FeedItem, LiveList, Question};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 const SLOW: Duration = Duration::from_millis(100);

@@ -6,8 +6,8 @@ use crate::v2::write::take_written;
 use crate::v2::{self, Operation, Scope, WriteRequest};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_engine::service::admission::WriteOp;
-use gaggle_engine::wire::client::{RequestBody, Written};
+use gaggle_protocol::wire::client::{RequestBody, Written};
+use gaggle_protocol::wire::v1::write::WriteOp;
 
 impl Client {
     /// Registers the identity under this name, or confirms that it has it. Each identity needs this once.

@@ -6,7 +6,6 @@
 //!
 //! This crate is internal. Programs use it through `gaggle` or `gaggle-client`.
 
-mod constructors;
 pub mod core;
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 pub mod jobs;

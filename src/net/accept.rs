@@ -21,7 +21,7 @@ use gaggle_base::budget::Budget;
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::Instant;
 use gaggle_base::{convert, limits};
-use gaggle_engine::wire::files::ALPN_FILES;
+use gaggle_protocol::wire::ALPN_FILES;
 
 /// Handshakes at a time, also with verified addresses. Each costs a millisecond of CPU time, and what would wait for
 /// longer than a second is refused, so that the client tries elsewhere.

@@ -26,8 +26,8 @@ use crate::socket::{self, BindError};
 use crate::{tls, transport};
 use gaggle_base::id::PublicKey;
 use gaggle_base::limits;
-use gaggle_engine::wire::files::ALPN_FILES;
-use gaggle_engine::wire::heartbeat::Pulse;
+use gaggle_protocol::wire::ALPN_FILES;
+use gaggle_protocol::wire::heartbeat::Pulse;
 
 /// Established connections that wait for [`NodeEndpoint::accept`].
 const ACCEPTED_WAITING_MAX: usize = 256;

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::close::CloseReason;
 use gaggle_base::limits;
-use gaggle_engine::wire::frame::{self, FrameError, PREFIX_BYTES};
+use gaggle_protocol::wire::frame::{self, FrameError, PREFIX_BYTES};
 
 /// Bytes read at a time. Memory is allocated as bytes arrive, not as the length prefix claims.
 const READ_BYTES: usize = 16 << 10;

@@ -13,8 +13,8 @@ use crate::memory::{Meter, MeteredStream, Usage};
 use crate::places::Place;
 use gaggle_base::id::PublicKey;
 use gaggle_base::{convert, limits};
-use gaggle_engine::wire::files::ALPN_FILES;
-use gaggle_engine::wire::{ALPN_CLIENT, ALPN_PEER};
+use gaggle_protocol::wire::ALPN_FILES;
+use gaggle_protocol::wire::{ALPN_CLIENT, ALPN_PEER};
 
 /// The protocol that was agreed on in the handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

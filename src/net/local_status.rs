@@ -12,8 +12,8 @@ use tokio::time::{Instant, timeout};
 
 use gaggle_base::build;
 use gaggle_base::id::ProcessId;
-use gaggle_engine::wire::events::Event;
-use gaggle_engine::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, ProcessReport};
+use gaggle_protocol::wire::events::Event;
+use gaggle_protocol::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, ProcessReport};
 
 /// A gateway that has not confirmed its state for this long has stopped working.
 const GATEWAY_SILENCE: Duration = Duration::from_secs(5);

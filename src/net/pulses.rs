@@ -22,7 +22,7 @@ use ring::hmac;
 use tokio::sync::mpsc;
 
 use gaggle_base::convert;
-use gaggle_engine::wire::heartbeat::Pulse;
+use gaggle_protocol::wire::heartbeat::Pulse;
 
 /// A datagram of up to this length is a pulse, and a longer one is QUIC's.
 pub(super) const PULSE_BYTES_MAX: usize = 20;

@@ -23,8 +23,8 @@ use super::*;
 use gaggle_base::build;
 use gaggle_base::id::{ProcessId, PublicKey};
 use gaggle_base::limits;
-use gaggle_engine::wire::frame::{self, FrameError};
-use gaggle_engine::wire::heartbeat::Pulse;
+use gaggle_protocol::wire::frame::{self, FrameError};
+use gaggle_protocol::wire::heartbeat::Pulse;
 
 const SOON: Duration = Duration::from_secs(5);
 

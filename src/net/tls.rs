@@ -20,8 +20,8 @@ use webpki::EndEntityCert;
 use crate::identity::IdentityError;
 use crate::link::Alpn;
 use gaggle_base::id::PublicKey;
-use gaggle_engine::wire::files::ALPN_FILES;
-use gaggle_engine::wire::{ALPN_CLIENT, ALPN_PEER};
+use gaggle_protocol::wire::ALPN_FILES;
+use gaggle_protocol::wire::{ALPN_CLIENT, ALPN_PEER};
 
 /// The bytes before the 32 bytes of an Ed25519 key in a certificate (RFC 8410).
 const SPKI_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];

@@ -1,4 +1,4 @@
-//! Text as people write it, through the API and the CLI. The parser's own samples are in `src/engine/social/model/text`.
+//! Text as people write it, through the API and the CLI. The parser's own samples are in `src/protocol/model/text`.
 
 use gaggle_client::text::length;
 use rand_chacha::ChaCha8Rng;

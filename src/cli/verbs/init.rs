@@ -16,7 +16,7 @@ use crate::verbs::backup::SourceOptions;
 use crate::verbs::device::new_code;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{Web, origin};
-use gaggle_client::hosts::Machine;
+use gaggle_engine::social::hosts::Machine;
 use gaggle_ops::federation::disclosure;
 use gaggle_ops::hosts::address::normalized;
 use gaggle_ops::hosts::init::NewMachine;

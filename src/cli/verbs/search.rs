@@ -10,7 +10,8 @@ use crate::when::Reading;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
-use gaggle_client::v2::{Timeline, is_operator};
+use gaggle_client::v2::Timeline;
+use gaggle_engine::social::search::is_operator;
 use gaggle_federation::discovery::Handle;
 
 /// Search for posts or users, newest posts first

@@ -11,12 +11,12 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
-use gaggle_engine::social::admission::needs_upgrade;
-use gaggle_engine::social::model::command::Action;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::record::{RecordKey, Value};
-use gaggle_engine::social::model::response::QueryResponse;
-use gaggle_engine::wire::client::{Assignment, Attempt, RequestBody, Response};
+use gaggle_protocol::model::command::Action;
+use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::rejection::needs_upgrade;
+use gaggle_protocol::wire::client::{Assignment, Attempt, RequestBody, Response};
 
 /// The pause before a request is repeated at the same server; it doubles.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);

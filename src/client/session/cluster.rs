@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gaggle_base::id::{Epoch, HostId, ProcessId};
 use gaggle_base::time::Instant;
-use gaggle_engine::wire::client::{AssignedHost, Assignment};
+use gaggle_protocol::wire::client::{AssignedHost, Assignment};
 
 /// A process that failed is avoided for this long; it doubles each time.
 const AVOID: Duration = Duration::from_millis(25);

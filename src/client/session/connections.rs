@@ -8,8 +8,8 @@ use crate::session::io::{Ask, CallId, ConnId, Output, Outputs, Trouble, TroubleK
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Estimate, Instant};
-use gaggle_engine::wire::client::{ClientFrame, Request};
-use gaggle_engine::wire::{TAGGED_SINCE, Versions};
+use gaggle_protocol::wire::client::{ClientFrame, Request};
+use gaggle_protocol::wire::{TAGGED_SINCE, Versions};
 
 /// A server that is silent while a request is pending is probed after this. If it only waits, for copies or for a token,
 /// it answers the probe and is not suspected.

@@ -5,7 +5,7 @@ use crate::session::connections::{Connection, Connections, Purpose};
 use crate::session::io::{Ask, ConnId, Output, Outputs};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::time::Instant;
-use gaggle_engine::wire::client::RequestBody;
+use gaggle_protocol::wire::client::RequestBody;
 
 #[derive(Debug)]
 pub(super) struct Context {

@@ -14,7 +14,7 @@ use crate::session::search::{Scope, Search, Step};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::time::Instant;
-use gaggle_engine::wire::client::Response;
+use gaggle_protocol::wire::client::Response;
 
 /// A host that was asked for a second opinion is not asked again for this long, whatever it said.
 const OPINION_LASTS: Duration = Duration::from_secs(2);

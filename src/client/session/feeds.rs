@@ -7,11 +7,11 @@ use crate::session::context::Context;
 use crate::session::io::{ConnId, FeedKey, Output, Outputs, StreamId};
 use gaggle_base::id::{SessionToken, VersionVector};
 use gaggle_base::time::{Hlc, Instant, Wall, micros};
-use gaggle_engine::service::entry::Timestamp;
-use gaggle_engine::service::post::PostId;
-use gaggle_engine::social::model::query::Scope;
-use gaggle_engine::social::model::response::{NotificationKind, StreamEvent};
-use gaggle_engine::wire::client::{ClientFrame, Followed, StreamRequest};
+use gaggle_protocol::model::post::PostId;
+use gaggle_protocol::model::query::Scope;
+use gaggle_protocol::model::response::{NotificationKind, StreamEvent};
+use gaggle_protocol::order::Timestamp;
+use gaggle_protocol::wire::client::{ClientFrame, Followed, StreamRequest};
 
 /// The pause before a feed is opened again at the same server; it doubles.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);

@@ -9,7 +9,7 @@ use crate::session::io::ConnId;
 use gaggle_base::error::{Advice, Refusal};
 use gaggle_base::id::{HostId, SessionToken};
 use gaggle_base::time::Instant;
-use gaggle_engine::wire::client::{RequestBody, Response};
+use gaggle_protocol::wire::client::{RequestBody, Response};
 
 /// The interval between checks of the preferred host. Each return doubles it, because a host that fails again and again
 /// would otherwise cause a pause every few seconds.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::session::io::Ask;
 use gaggle_base::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::social::model::command::Action;
-use gaggle_engine::social::model::response::StreamEvent;
-use gaggle_engine::wire::client::{ActTerms, Attempt, RequestBody, Response};
+use gaggle_protocol::model::command::Action;
+use gaggle_protocol::model::response::StreamEvent;
+use gaggle_protocol::wire::client::{ActTerms, Attempt, RequestBody, Response};
 
 /// Own writes with too few copies that are remembered; beyond, the oldest is forgotten.
 const DOUBTFUL_MAX: usize = 256;

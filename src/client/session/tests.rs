@@ -16,11 +16,12 @@ use crate::options::Standby;
 use gaggle_base::id::{Epoch, Origin, Seq, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::service::admission::{Accepted, WriteOp};
-use gaggle_engine::service::entry::Timestamp;
-use gaggle_engine::service::query::{FeedItem, LiveList, ShownPost};
-use gaggle_engine::wire::Versions;
-use gaggle_engine::wire::client::{AssignedHost, AssignedProcess, ClientFrame, Request, Written};
+use gaggle_protocol::model::accepted::Accepted;
+use gaggle_protocol::order::Timestamp;
+use gaggle_protocol::wire::Versions;
+use gaggle_protocol::wire::client::{AssignedHost, AssignedProcess, ClientFrame, Request, Written};
+use gaggle_protocol::wire::v1::read::{FeedItem, LiveList, ShownPost};
+use gaggle_protocol::wire::v1::write::WriteOp;
 
 fn id(name: &str) -> ProcessId {
     name.parse().unwrap()

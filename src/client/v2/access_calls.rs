@@ -5,11 +5,11 @@ use minicbor::Decode;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::id::UserId;
-use gaggle_engine::social::model::access::{Mailbox, OpenInvite, Security, SignUp};
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::record::{RecordKey, Value};
-use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_protocol::model::access::{Mailbox, OpenInvite, Security, SignUp};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::response::QueryResponse;
 
 impl Client {
     /// The value that a query of version 7 returns. An older server has none.

@@ -5,11 +5,11 @@ use minicbor::Decode;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::social::model::admin::Event;
-use gaggle_engine::social::model::command::Action;
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::query::{AdminQuery, Query};
-use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_protocol::model::admin::Event;
+use gaggle_protocol::model::command::Action;
+use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::query::{AdminQuery, Query};
+use gaggle_protocol::model::response::QueryResponse;
 
 impl Client {
     /// Sends a query. `T` is the type of its response.

@@ -4,11 +4,11 @@ use super::handle::Client;
 use super::{Timestamp, if_upgraded};
 use crate::error::ClientError;
 use gaggle_base::time::Hlc;
-use gaggle_engine::social::model::command::Action;
-use gaggle_engine::social::model::inbox::InboxState;
-use gaggle_engine::social::model::personal::PersonalQuery;
-use gaggle_engine::social::model::query::{Query, ReadOnes};
-use gaggle_engine::social::model::response::{Notification, PostView, QueryResponse};
+use gaggle_protocol::model::command::Action;
+use gaggle_protocol::model::inbox::InboxState;
+use gaggle_protocol::model::personal::PersonalQuery;
+use gaggle_protocol::model::query::{Query, ReadOnes};
+use gaggle_protocol::model::response::{Notification, PostView, QueryResponse};
 
 /// The most commands that move late items before one page. Any further ones move before the next.
 const CHECKPOINTS_MAX: usize = 16;

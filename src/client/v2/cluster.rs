@@ -6,13 +6,13 @@ use crate::handle;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::social::admission::needs_upgrade;
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::record::{OperatorRecord, RecordKey, Stored, Value};
-use gaggle_engine::social::model::response::QueryResponse;
-use gaggle_engine::wire::client::{ClusterStatus, RequestBody, Response, Written};
-use gaggle_engine::wire::health::ClusterHealth;
+use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::record::{OperatorRecord, RecordKey, Stored, Value};
+use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::rejection::needs_upgrade;
+use gaggle_protocol::wire::client::{ClusterStatus, RequestBody, Response, Written};
+use gaggle_protocol::wire::health::ClusterHealth;
 
 impl handle::Client {
     /// The cluster's status, and what its processes report. The latter is empty if the server is older than version 5.

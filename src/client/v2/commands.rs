@@ -7,10 +7,10 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::social::model::command::{Action, Outcome};
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::response::QueryResponse;
-use gaggle_engine::wire::client::{RequestBody, Response, Written};
+use gaggle_protocol::model::command::{Action, Outcome};
+use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::wire::client::{RequestBody, Response, Written};
 
 impl Client {
     /// Sends a command with a new id.

@@ -6,9 +6,9 @@ use super::fallback::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_engine::social::model::calendar::Calendar;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_protocol::model::calendar::Calendar;
+use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::response::QueryResponse;
 
 /// How far a new timestamp may seem ahead because its response was delayed.
 const LEAD_IGNORED: Duration = Duration::from_secs(2);

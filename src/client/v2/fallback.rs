@@ -12,18 +12,18 @@ use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::social::commands;
-use gaggle_engine::social::commands::plan::{Facts, Plan, Step, Target};
-use gaggle_engine::social::model::access::InviteTerms;
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::command::{Action, Outcome, PostRef, ProfileUpdate};
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::post::PostId;
-use gaggle_engine::social::model::query::{Query, Timeline};
-use gaggle_engine::social::model::quote::QuotePolicy;
-use gaggle_engine::social::model::record::{Record, RecordKey, Value};
-use gaggle_engine::social::model::response::{PostView, QueryResponse};
-use gaggle_engine::wire::client::Written;
+use gaggle_protocol::model::access::InviteTerms;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::command::{Action, Outcome, PostRef, ProfileUpdate};
+use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::post::PostId;
+use gaggle_protocol::model::query::{Query, Timeline};
+use gaggle_protocol::model::quote::QuotePolicy;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::response::{PostView, QueryResponse};
+use gaggle_protocol::planner;
+use gaggle_protocol::planner::plan::{Facts, Plan, Step, Target};
+use gaggle_protocol::wire::client::Written;
 
 /// The result of a request that needs a newer cluster version, or `None` if the cluster is too old for it.
 pub fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
@@ -81,7 +81,7 @@ pub(super) async fn perform(
         client.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::About, Value::Off)).await?;
     }
     loop {
-        let mut plan = with_facts(client, |facts| commands::plan(facts, &id, &action)).await?;
+        let mut plan = with_facts(client, |facts| planner::plan(facts, &id, &action)).await?;
         match send_steps(client, &mut plan, ack).await {
             Err(ClientError::Refused(error)) if error.code.may_need_upgrade() && simplify(&mut action) => {}
             // The caller repeats the command, not its step.
@@ -99,7 +99,7 @@ pub(super) async fn outcome_if_unchanged(client: &Client, id: &RequestId, action
     if !matches!(action, Action::MarkRead { .. } | Action::UpdateProfile(_)) {
         return None;
     }
-    let plan = with_facts(client, |facts| commands::plan(facts, id, action)).await.ok()?;
+    let plan = with_facts(client, |facts| planner::plan(facts, id, action)).await.ok()?;
     let is_unchanged = with_facts(client, |facts| are_stored(facts, &plan.steps)).await.ok()?;
     is_unchanged.then_some(plan.outcome)
 }

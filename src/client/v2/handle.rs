@@ -10,8 +10,8 @@ use crate::error::ClientError;
 use crate::handle;
 use crate::options::ClientOptions;
 use gaggle_base::id::PublicKey;
-use gaggle_engine::social::model::query::Scope;
-use gaggle_engine::wire::client::{RequestBody, Response};
+use gaggle_protocol::model::query::Scope;
+use gaggle_protocol::wire::client::{RequestBody, Response};
 
 /// A session with the cluster, in the version 2 protocol. Clones share the session.
 ///

@@ -6,13 +6,13 @@ use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
-use gaggle_engine::social::model::alert::Incident;
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::record::{RecordKey, Value};
-use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_protocol::model::alert::Incident;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
+use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::response::QueryResponse;
 
 fn take_value(response: QueryResponse) -> Option<Value> {
     if let QueryResponse::Value(value) = response { Some(value) } else { None }

@@ -57,70 +57,68 @@ pub use stream::Stream;
 pub use write::WriteRequest;
 
 pub use super::error::ClientError;
-pub use gaggle_engine::replica::keys::Timestamp;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::account::ProfileExtras;
-pub use gaggle_engine::social::model::account::{Device, FollowState, Profile, Relationship};
-pub use gaggle_engine::social::model::attachment::Attachment;
+pub use gaggle_protocol::model::account::ProfileExtras;
+pub use gaggle_protocol::model::account::{Device, FollowState, Profile, Relationship};
+pub use gaggle_protocol::model::attachment::Attachment;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::attachment::Processing;
+pub use gaggle_protocol::model::attachment::Processing;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::calendar::Calendar;
-pub use gaggle_engine::social::model::collection::Collection;
-pub use gaggle_engine::social::model::dated::Dated;
+pub use gaggle_protocol::model::calendar::Calendar;
+pub use gaggle_protocol::model::collection::Collection;
+pub use gaggle_protocol::model::dated::Dated;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::dated::DatedWrite;
-pub use gaggle_engine::social::model::export::{ExportCursor, ExportItem};
-pub use gaggle_engine::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
-pub use gaggle_engine::social::model::operation::Operation;
-pub use gaggle_engine::social::model::payload::Payload;
-pub use gaggle_engine::social::model::personal::PersonalQuery;
-pub use gaggle_engine::social::model::poll::{Poll, PollView};
-pub use gaggle_engine::social::model::post::{
+pub use gaggle_protocol::model::dated::DatedWrite;
+pub use gaggle_protocol::model::export::{ExportCursor, ExportItem};
+pub use gaggle_protocol::model::files::{FileHash, FileRef, MediaFiles, MediaId};
+pub use gaggle_protocol::model::operation::Operation;
+pub use gaggle_protocol::model::payload::Payload;
+pub use gaggle_protocol::model::personal::PersonalQuery;
+pub use gaggle_protocol::model::poll::{Poll, PollView};
+pub use gaggle_protocol::model::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };
-pub use gaggle_engine::social::model::preview::LinkPreview;
+pub use gaggle_protocol::model::preview::LinkPreview;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::preview::first_link;
-pub use gaggle_engine::social::model::query::{
+pub use gaggle_protocol::model::preview::first_link;
+pub use gaggle_protocol::model::query::{
     DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, TimeRange, Timeline,
 };
-pub use gaggle_engine::social::model::quote::{QuotePolicy, QuoteState};
-pub use gaggle_engine::social::model::record::{Record, RecordKey, Value};
-pub use gaggle_engine::social::model::response::{
+pub use gaggle_protocol::model::quote::{QuotePolicy, QuoteState};
+pub use gaggle_protocol::model::record::{Record, RecordKey, Value};
+pub use gaggle_protocol::model::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, Quote, StreamEvent,
 };
-pub use gaggle_engine::social::model::trend::{Activity, Trend, TrendKind};
-pub use gaggle_engine::wire::client::Written;
+pub use gaggle_protocol::model::trend::{Activity, Trend, TrendKind};
+pub use gaggle_protocol::order::Timestamp;
+pub use gaggle_protocol::wire::client::Written;
 
 // For the gateway.
 #[doc(hidden)]
-pub use gaggle_engine::social::model::access;
+pub use gaggle_protocol::model::access;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::acme;
+pub use gaggle_protocol::model::acme;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::act::KEYED_PREFIX;
+pub use gaggle_protocol::model::act::KEYED_PREFIX;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::admin::Role;
+pub use gaggle_protocol::model::admin::Role;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
+pub use gaggle_protocol::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
 #[doc(hidden)]
-pub use gaggle_engine::social::model::inbox::InboxState;
+pub use gaggle_protocol::model::inbox::InboxState;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::preferences::Preferences;
+pub use gaggle_protocol::model::preferences::Preferences;
 #[doc(hidden)]
-pub use gaggle_engine::social::model::record::{Stored, key_of, operator_id};
+pub use gaggle_protocol::model::record::{Stored, key_of, operator_id};
 #[doc(hidden)]
-pub use gaggle_engine::social::model::site::{SitePictures, shortcode};
+pub use gaggle_protocol::model::site::{SitePictures, shortcode};
 #[doc(hidden)]
-pub use gaggle_engine::social::model::{federation as federation_model, remote, tagged};
-#[doc(hidden)]
-pub use gaggle_engine::social::search::is_operator;
+pub use gaggle_protocol::model::{federation as federation_model, remote, tagged};
 
 /// The types of administration, for the gateway and the command line.
 #[doc(hidden)]
 pub mod admin_model {
-    pub use gaggle_engine::social::model::admin::*;
-    pub use gaggle_engine::social::model::admin_views::*;
-    pub use gaggle_engine::social::model::query::AdminQuery;
+    pub use gaggle_protocol::model::admin::*;
+    pub use gaggle_protocol::model::admin_views::*;
+    pub use gaggle_protocol::model::query::AdminQuery;
 }

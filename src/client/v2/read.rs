@@ -12,15 +12,15 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_engine::replica::keys::Timestamp;
-use gaggle_engine::social::model::account::{Profile, Relationship};
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::export::{ExportCursor, ExportItem};
-use gaggle_engine::social::model::post::ConversationId;
-use gaggle_engine::social::model::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
-use gaggle_engine::social::model::record::RecordKey;
-use gaggle_engine::social::model::response::{Conversation, Notification, PostView, QueryResponse};
-use gaggle_engine::wire::client::{RequestBody, Response};
+use gaggle_protocol::model::account::{Profile, Relationship};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::export::{ExportCursor, ExportItem};
+use gaggle_protocol::model::post::ConversationId;
+use gaggle_protocol::model::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::response::{Conversation, Notification, PostView, QueryResponse};
+use gaggle_protocol::order::Timestamp;
+use gaggle_protocol::wire::client::{RequestBody, Response};
 
 /// A page of a timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]

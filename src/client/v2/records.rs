@@ -2,10 +2,10 @@
 
 use super::handle::Client;
 use crate::error::ClientError;
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::response::QueryResponse;
-use gaggle_engine::social::records::list::Item;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::record::Item;
+use gaggle_protocol::model::response::QueryResponse;
 
 impl Client {
     /// All the caller's records in a collection, by ascending key. A server that cannot list records has none.

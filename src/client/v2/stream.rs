@@ -8,9 +8,9 @@ use crate::error::ClientError;
 use crate::messages::{Command, FeedBatch};
 use crate::session::FeedKey;
 use gaggle_base::id::VersionVector;
-use gaggle_engine::social::model::query::StreamKind;
-use gaggle_engine::social::model::response::StreamEvent;
-use gaggle_engine::wire::client::StreamRequest;
+use gaggle_protocol::model::query::StreamKind;
+use gaggle_protocol::model::response::StreamEvent;
+use gaggle_protocol::wire::client::StreamRequest;
 
 /// The batches of events that may wait for a stream's reader. Beyond them, the stream pauses.
 const BATCHES_MAX: usize = 4;

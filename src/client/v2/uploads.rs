@@ -3,13 +3,13 @@
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
-use gaggle_engine::social::model::attachment::Attachment;
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::files::MediaId;
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::query::Query;
-use gaggle_engine::social::model::record::Value;
-use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_protocol::model::attachment::Attachment;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::files::MediaId;
+use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::response::QueryResponse;
 
 impl Client {
     /// One of the caller's uploads, as [`NewPost::attachments`](super::NewPost::attachments) takes it. `None` if it is unknown

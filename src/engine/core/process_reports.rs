@@ -11,6 +11,7 @@ use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport, RESTART_GAUGE};
 use crate::wire::heartbeat::Life;
+use gaggle_base::build;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits::{self, VERSION_5};
 use gaggle_base::time::Instant;
@@ -61,9 +62,7 @@ impl ProcessReports {
         report.alarms.retain(|alarm| alarm.code != CLONED);
         report.alarms.extend(self.clones.iter().cloned());
         report.gauges.retain(|gauge| gauge.name != VERSION_GAUGE);
-        report
-            .gauges
-            .extend(self.store_version.map(|version| Gauge { name: VERSION_GAUGE.into(), value: version.into() }));
+        report.gauges.extend(self.store_version.map(|version| Gauge::from_parts(VERSION_GAUGE.into(), version.into())));
         let is_news = !self.own.as_ref().is_some_and(|own| is_alike(own, &report));
         self.own = Some(report);
         self.own.clone().filter(|_| is_news)
@@ -124,7 +123,7 @@ impl ProcessReports {
     /// Combines the reports with what the failure detectors know.
     pub(crate) fn health(&self, now: Instant, topology: &Topology, status: &ClusterStatus) -> ClusterHealth {
         let hosts_up = status.hosts.iter().filter(|host| host.up).map(|host| host.name).collect();
-        let mut health = ClusterHealth { hosts_up, ..ClusterHealth::default() };
+        let mut health = build!(ClusterHealth { hosts_up, ..ClusterHealth::default() });
         if self.own.is_none() {
             return health;
         }
@@ -134,13 +133,13 @@ impl ProcessReports {
             if topology.process(process.id).is_some_and(|spec| spec.http.is_some()) {
                 let gateway = report.and_then(|report| report.gateway.clone());
                 let gateway = gateway.or_else(|| self.silence(status, host, process).map(GatewayReport::closed));
-                health.gateways.extend(gateway.map(|gateway| GatewayStatus {
-                    process: process.id,
-                    host: host.name,
-                    problem: gateway.problem,
-                    is_listening: gateway.is_listening,
-                    connections: gateway.connections,
-                    certificate_expires: gateway.certificate_expires,
+                health.gateways.extend(gateway.map(|gateway| {
+                    build!(GatewayStatus {
+                        problem: gateway.problem,
+                        is_listening: gateway.is_listening,
+                        certificate_expires: gateway.certificate_expires,
+                        ..GatewayStatus::from_parts(process.id, host.name, gateway.connections)
+                    })
                 }));
             }
         }

@@ -2,27 +2,10 @@
 //!
 //! A change here is a change of the disk format and of the digest; the golden bytes in `service/tests` guard it.
 
-use serde::{Deserialize, Serialize};
-
+pub(crate) use gaggle_base::convert::join;
 use gaggle_base::id::{EntryId, HostId, Origin, RequestId, UserId};
 use gaggle_base::time::Hlc;
-
-/// A position in the total order of all entries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Timestamp {
-    /// The hybrid logical clock.
-    pub hlc: Hlc,
-    /// Breaks ties between equal clocks.
-    pub origin: Origin,
-}
-
-impl Timestamp {
-    /// A timestamp that is not after any other with this clock value: no host's name sorts before `-`.
-    #[doc(hidden)]
-    pub fn first_of(hlc: Hlc) -> Option<Self> {
-        Some(Self { hlc, origin: Origin { host: "-".parse().ok()?, incarnation: 0 } })
-    }
-}
+pub use gaggle_protocol::order::Timestamp;
 
 /// Bytes of a user in a key.
 pub(crate) const USER: usize = 16;
@@ -60,16 +43,6 @@ pub(crate) fn listed(list: &[u8], at: Timestamp, user: UserId) -> Vec<u8> {
 /// The prefix of all timestamps with this clock value.
 pub fn timestamp_of(hlc: Hlc) -> [u8; 8] {
     hlc.0.to_be_bytes()
-}
-
-/// `concat` for the keys that most requests build. It is inlined, and copies parts of a fixed width without calling `memcpy`.
-#[inline]
-pub(crate) fn join<const N: usize>(parts: [&[u8]; N]) -> Vec<u8> {
-    let mut key = Vec::with_capacity(parts.iter().map(|part| part.len()).sum());
-    for part in parts {
-        key.extend_from_slice(part);
-    }
-    key
 }
 
 /// A request of a user.

@@ -10,7 +10,6 @@
 //!
 //! Ids that users chose hold no time, so they are kept for ever, as are the ids of permanent effects.
 
-use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::replica::forgotten::each_forgotten;
@@ -21,13 +20,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
-
-/// An entry that removes old content, whenever it arrives. A host creates it in nobody's name.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Trim {
-    /// The first timestamp that is kept.
-    pub before: Hlc,
-}
+pub use gaggle_protocol::order::Trim;
 
 /// What a trim must keep.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -48,7 +48,7 @@ pub mod device {
 pub mod entry {
     pub use crate::replica::entry::{Entry as LogEntry, EntryError, HLC_MAX};
     pub use crate::replica::keys::Timestamp;
-    pub use crate::wire::v1::write::Entry;
+    pub use crate::wire::v1_entry::Entry;
 }
 
 /// The items of an export.

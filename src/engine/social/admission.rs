@@ -5,8 +5,6 @@
 
 use std::borrow::Cow;
 
-use serde::{Deserialize, Serialize};
-
 use crate::replica::payload::Payload as _;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
@@ -20,19 +18,24 @@ use crate::social::implied::{self, Implied};
 use crate::social::model::account::Register;
 use crate::social::model::act::ActTerms;
 use crate::social::model::operation::Operation;
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::post::NewPost;
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
+use crate::social::tables::schema;
+use crate::social::tables::schema::Entry;
 use crate::social::{dated, graph, imported_ids, records, scheduled, withdrawal};
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_base::topology::Readers;
+pub use gaggle_protocol::model::accepted::Accepted;
+pub use gaggle_protocol::rejection::needs_upgrade;
+use gaggle_protocol::unknown_variant;
 
 /// A write request, before it has a place in any log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,17 +58,11 @@ pub struct OperationRequest {
     pub(crate) intent: Intent,
 }
 
-/// A write that is stored.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Accepted {
-    /// The entry that has the effect: that of this request, or of an earlier attempt.
-    pub entry: EntryId,
-    /// Its timestamp.
-    pub hlc: Hlc,
-    /// The caller's account.
-    pub user: UserId,
-    /// What the write concerns, as users know it: an account's name, a post's id, or a hashtag.
-    pub name: String,
+#[doc(hidden)]
+impl OperationRequest {
+    pub fn from_parts(key: PublicKey, id: RequestId, op: Operation, rules: AdmissionRules, scope: Scope) -> Self {
+        Self { key, id, op, rules, scope, readers: Readers::Everybody, terms: None, intent: Intent::Change }
+    }
 }
 
 /// The state of the host that admits a request.
@@ -119,13 +116,7 @@ pub(crate) fn admit(
     let cx =
         Context { rows, held, user, key: *key, id, wall, rules, scope: *scope, readers: *readers, version, intent };
     let caller = caller(cx, op);
-    let (owner, entry_id) = match op {
-        Operation::RemoveFollower(name) => (follower(cx, name)?, graph::removal_id(user, id)),
-        Operation::Post(_) => (caller, withdrawal::post_id(cx)),
-        Operation::Register(_) | Operation::Record(_) | Operation::Revision(_) | Operation::Dated(_) => {
-            (caller, id.clone())
-        }
-    };
+    let (owner, entry_id) = entry_key(cx, caller, op)?;
     if let Some(accepted) = done_before(cx, op) {
         return Ok(Admitted::Known(accepted));
     }
@@ -174,11 +165,6 @@ fn check_debt(cx: Context<'_>, caller: UserId, op: &Operation) -> Result<(), Ref
     if is_refused { Err(Refusal::new(ErrorCode::OverBudget, message)) } else { Ok(()) }
 }
 
-/// The error for a write that some process of the cluster could not read.
-pub fn needs_upgrade() -> Refusal {
-    Reason::OldCluster.into()
-}
-
 /// The account that a request acts for. A key that presents a code acts for the account that it is being added to, and a
 /// machine with a token for the operators.
 fn caller(cx: Context<'_>, op: &Operation) -> UserId {
@@ -187,6 +173,18 @@ fn caller(cx: Context<'_>, op: &Operation) -> UserId {
     }
     let Operation::Record(record @ Record { key: RecordKey::Account(name), .. }) = op else { return cx.user };
     record.presents_code().then(|| devices::claimant(cx, name, record)).flatten().unwrap_or(cx.user)
+}
+
+/// The account in whose name a request's entry is written, and its id among that account's requests.
+fn entry_key(cx: Context<'_>, caller: UserId, op: &Operation) -> Result<(UserId, RequestId), Refusal> {
+    Ok(match op {
+        Operation::RemoveFollower(name) => (follower(cx, name)?, graph::removal_id(cx.user, cx.id)),
+        Operation::Post(_) => (caller, withdrawal::post_id(cx)),
+        Operation::Register(_) | Operation::Record(_) | Operation::Revision(_) | Operation::Dated(_) => {
+            (caller, cx.id.clone())
+        }
+        _ => unknown_variant(),
+    })
 }
 
 /// The follower to remove. A key without an account must not learn whether the name exists.
@@ -199,6 +197,7 @@ fn needs_account(op: &Operation, source: Source) -> bool {
         Operation::Register(_) => false,
         Operation::Record(record) => records::needs_account(record, source),
         Operation::Post(_) | Operation::Revision(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => true,
+        _ => unknown_variant(),
     }
 }
 
@@ -225,6 +224,7 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
         Operation::Revision(revision) => revise::admit(cx, revision).map(Payload::Revision),
         Operation::RemoveFollower(name) => graph::admit_removal(cx, name).map(Payload::Record),
         Operation::Dated(_) => Err(Refusal::new(ErrorCode::NotOperator, "only an import can set the time of a write")),
+        _ => unknown_variant(),
     }
 }
 
@@ -236,6 +236,7 @@ fn done_before(cx: Context<'_>, op: &Operation) -> Option<Accepted> {
             (revise::done_before(cx, revision).map(|entry| (entry.id(), entry.hlc))?, revision.post.request.to_string())
         }
         Operation::Post(_) | Operation::Record(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => return None,
+        _ => unknown_variant(),
     };
     Some(Accepted { entry, hlc, user: cx.user, name })
 }
@@ -247,7 +248,7 @@ pub(crate) fn accepted(rows: &dyn Rows, entry: &Entry, caller: UserId) -> Accept
 
 /// What a write concerns. If it is in another account's name, as the removal of a follower is, that is this account.
 fn concerns(rows: &dyn Rows, caller: UserId, owner: UserId, payload: &Payload) -> String {
-    if owner == caller { payload.concerns(rows, owner) } else { names::shown_or_id(rows, owner) }
+    if owner == caller { schema::concerns(payload, rows, owner) } else { names::shown_or_id(rows, owner) }
 }
 
 /// The held entry that has this request's id and content. An imported request may name a post by another id than it did.
@@ -264,6 +265,7 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
         Operation::Revision(revision) => vec![Payload::Revision(revision.clone())],
         Operation::RemoveFollower(_) => vec![Payload::Record(graph::removal(cx.user))],
         Operation::Dated(_) => Vec::new(),
+        _ => unknown_variant(),
     };
     let is_quote = matches!(op, Operation::Post(NewPost { quote: Some(_), .. }));
     let may_differ = cx.is_import() && (is_quote || imported_ids::referenced_post(&mut op.clone()).is_some());

@@ -6,10 +6,10 @@ use crate::social::model::job::job_account;
 use crate::social::model::query::Scope;
 use crate::social::model::remote::is_remote_key;
 use crate::social::tables::view::View;
-use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Readers, Registration};
+pub(crate) use gaggle_protocol::rejection::bad_request;
 
 /// What admission knows besides the rows: the topology's rules for new names, and the state of the primary.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -114,9 +114,4 @@ impl<'a> Context<'a> {
     pub fn is_import(&self) -> bool {
         self.rules.source == Source::Import
     }
-}
-
-/// The error for an invalid request.
-pub(crate) fn bad_request(message: impl Into<String>) -> Refusal {
-    Refusal::new(ErrorCode::BadRequest, message)
 }

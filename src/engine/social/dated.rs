@@ -17,23 +17,24 @@ use crate::social::model::post::{Audience, Change, Revision};
 use crate::social::model::record::{Record, RecordKey};
 use crate::social::posts::backdate::{NextEntry, free_timestamp};
 use crate::social::tables::{backdated, names, posts, records};
+use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::unknown_variant;
 
 /// The payload of a delete whose post is unknown here, if the request says who may know of that post. `op` is the write with
 /// its local ids.
 pub(super) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Option<Payload> {
-    let Operation::Revision(Revision { post, change }) = op else { return None };
+    let Operation::Revision(Revision { post, change, .. }) = op else { return None };
     let audience = dated.post_audience.clone().filter(|_| change.is_delete());
-    let audience =
-        audience.map(|(visibility, recipients)| Box::new(Audience { visibility, recipients, exclusions: None }));
+    let audience = audience.map(|(visibility, recipients)| Box::new(Audience::from_parts(visibility, recipients)));
     if !audience.as_ref().map_or(matches!(dated.write, DatedWrite::Tombstone(_)), |given| given.check(cx.user).is_ok())
     {
         return None;
     }
-    let change = Change { parent: change.parent.clone(), audience, ..Change::default() };
+    let change = build!(Change { parent: change.parent.clone(), audience, ..Change::default() });
     (post.author == cx.user && posts::request(cx.rows, post).is_none())
-        .then(|| Payload::Revision(Revision { post: post.clone(), change }))
+        .then(|| Payload::Revision(Revision::from_parts(post.clone(), change)))
 }
 
 /// The timestamp of the write's effect, or `None` if it must get that of the import.
@@ -62,6 +63,7 @@ fn predecessors(rows: &dyn Rows, user: UserId, payload: &Payload) -> Vec<Timesta
             row.entries.iter().take(1).chain(revisions).map(|entry| entry.timestamp()).collect()
         }
         Payload::Post(_) | Payload::Trim(_) => Vec::new(),
+        _ => unknown_variant(),
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn capture(cx: Context<'_>, report: &Record) -> Vec<Record> {
     let report = Triage::key(cx.user, *id);
     let record = |post| {
         let value = Value::of(&copy(cx, report, post)?);
-        Some(Record { collection: Collection::Evidence, key: key(report, post), value })
+        Some(Record::from_parts(Collection::Evidence, key(report, post), value))
     };
     // The first release accepted edits that are too large to copy. Such a post must still be reportable.
     posts.iter().filter_map(record).filter(|record| record.check(operator_id()).is_ok()).collect()

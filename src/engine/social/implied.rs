@@ -11,10 +11,11 @@ use crate::social::federation::{accounts, outbox};
 use crate::social::model::act::Attempt;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::posts::exclusion_tree;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::{given_id, names, remote};
 use crate::social::uploads::redraft;
 use crate::social::{evidence, graph, withdrawal};
@@ -33,13 +34,13 @@ pub(crate) struct Implied {
 pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &Payload) -> Vec<Implied> {
     let of_records = |records: Vec<_>| records.into_iter().map(Payload::Record).collect();
     let (owner, payloads) = match (op, payload) {
-        (Operation::Revision(Revision { post, change: Change { text: None, redraft: Some(seed), .. } }), _) => {
+        (Operation::Revision(Revision { post, change: Change { text: None, redraft: Some(seed), .. }, .. }), _) => {
             (cx.user, of_records(redraft::keep(cx, post, *seed)))
         }
-        (_, Payload::Revision(Revision { post, change }))
+        (_, Payload::Revision(Revision { post, change, .. }))
             if change.is_delete() && names::is_remote(cx.rows, post.author) =>
         {
-            let part = |key| Record { collection: Collection::RemotePart, key: RecordKey::Id(key), value: Value::Off };
+            let part = |key| Record::from_parts(Collection::RemotePart, RecordKey::Id(key), Value::Off);
             (post.author, of_records(remote::parts_of(cx.rows, post).into_iter().map(part).collect()))
         }
         (_, Payload::Record(report)) if report.collection == Collection::Report && cx.version >= limits::VERSION_9 => {
@@ -48,7 +49,12 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         // A server that learns of a block ends the follow, which would otherwise resume here after an unblock.
         (
             _,
-            Payload::Record(Record { collection: Collection::Block, key: RecordKey::Account(user), value: Value::On }),
+            Payload::Record(Record {
+                collection: Collection::Block,
+                key: RecordKey::Account(user),
+                value: Value::On,
+                ..
+            }),
         ) if names::is_remote(cx.rows, *user)
             && cx.view().is_on(*user, Collection::Follow, &RecordKey::Account(cx.user)) =>
         {
@@ -89,7 +95,7 @@ pub(super) fn attempt(cx: Context<'_>, next: EntryId, payload: &Payload, attempt
         return None;
     }
     let key = given_id::mark_key(cx.rows, PostId { author: cx.user, request: cx.id.clone() }, attempt)?;
-    let record = Record { collection: Collection::PostAttempt, key, value: Value::of(&attempt) };
+    let record = Record::from_parts(Collection::PostAttempt, key, Value::of(&attempt));
     let request = request_age::timed(cx.wall, key_of(rows::encode(&(next, Collection::PostAttempt))));
     Some(Implied { owner: cx.user, request, payload: Payload::Record(record) })
 }

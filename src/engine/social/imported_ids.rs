@@ -19,6 +19,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::unknown_variant;
 
 /// An import moves a post by a few microseconds if another one has its time.
 const SAME_TIME_US: u64 = 1_000;
@@ -30,6 +31,7 @@ pub(super) fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
         Operation::Revision(revision) => Some(&mut revision.post),
         Operation::Record(Record { key: RecordKey::Post(post), .. }) => Some(post),
         Operation::Record(_) | Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
+        _ => unknown_variant(),
     }
 }
 
@@ -63,6 +65,7 @@ pub(super) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &m
         Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => {
             *id = respelled(rows, user, id);
         }
+        _ => unknown_variant(),
     }
     Ok(())
 }

@@ -31,7 +31,6 @@ pub mod hosts;
 pub(crate) mod implied;
 mod imported_ids;
 pub mod jobs;
-pub mod model;
 mod moderation;
 pub(crate) mod notifications;
 mod personal;
@@ -53,3 +52,5 @@ mod trends;
 pub mod uploads;
 pub(crate) mod viewer;
 pub(crate) mod withdrawal;
+
+pub use gaggle_protocol::model;

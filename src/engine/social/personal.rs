@@ -21,6 +21,7 @@ use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::unknown_variant;
 
 /// Rejects an invalid value in one of these collections, and a record beyond its limit.
 #[expect(clippy::wildcard_enum_match_arm, reason = "other collections have no rules here")]
@@ -141,10 +142,11 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryRe
         }
         PersonalQuery::DeletedBy(id) => {
             let posts = Vec::from_iter(deleted::by_request(viewer, id));
-            return Ok(QueryResponse::Posts { posts, more: false, cursor: view.upto.clone() });
+            return Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
         }
         PersonalQuery::IsRevoked(device) => Value::of(&devices::is_revoked(view.rows, *device)),
         PersonalQuery::FilteredNotifications => return Ok(notifications::read_filtered(viewer)),
+        _ => unknown_variant(),
     }))
 }
 

@@ -9,7 +9,6 @@ use crate::social::admission::needs_upgrade;
 use crate::social::auth::{devices, invites, recovery};
 use crate::social::cache::Cache;
 use crate::social::dates;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::files::MediaId;
 use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
@@ -17,6 +16,7 @@ use crate::social::model::record::{RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
+use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::trends;
@@ -28,6 +28,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::topology::Readers;
+use gaggle_protocol::unknown_variant;
 
 /// A query, and who sends it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,18 +66,18 @@ impl QueryRequest {
         let viewer = &Viewer::new(view, user, self.scope);
         Ok(match &self.query {
             Query::WhoAmI => who_am_i(view, user)?,
-            Query::Names { part, after } => directory::list(view, user, *part, after),
+            Query::Names { part, after, .. } => directory::list(view, user, *part, after),
             Query::Posts(query) => read_posts(viewer, query, cache.map(|cache| &cache.posts))?,
             Query::Profile(name) => {
                 let account = name.as_ref().map_or(Ok(user), |name| accounts::resolve(view, name))?;
                 let profile = profile::read(viewer, account).ok_or_else(devices::not_registered)?;
-                QueryResponse::Profiles { profiles: vec![profile], next: None }
+                QueryResponse::new_profiles(vec![profile], None)
             }
             Query::Profiles(accounts) => shared_profiles(view, accounts),
             Query::Devices => QueryResponse::Devices(devices::list(rows, user)),
-            Query::SearchAccounts { text, after } => directory::search(viewer, text, after),
-            Query::Notifications { read, before, limit } => notifications::read(viewer, *read, *before, *limit),
-            Query::Related { accounts, before, limit } => graph::lists::read(viewer, accounts, *before, *limit)?,
+            Query::SearchAccounts { text, after, .. } => directory::search(viewer, text, after),
+            Query::Notifications { read, before, limit, .. } => notifications::read(viewer, *read, *before, *limit),
+            Query::Related { accounts, before, limit, .. } => graph::lists::read(viewer, accounts, *before, *limit)?,
             // A list must have one order at every host, or a client that fails over would lose its place.
             Query::RelatedByTime(..) | Query::FollowedTagsByTime(_) | Query::Directory { .. }
                 if meta::version(rows) < limits::VERSION_6 =>
@@ -85,31 +86,26 @@ impl QueryRequest {
             }
             Query::RelatedByTime(of, range, last) => graph::lists::read_by_time(viewer, of, *range, last.as_deref())?,
             Query::FollowedTagsByTime(range) => graph::lists::followed_tags(viewer, *range),
-            Query::Directory { order, offset, limit } => ranking::read(viewer, *order, *offset, *limit),
+            Query::Directory { order, offset, limit, .. } => ranking::read(viewer, *order, *offset, *limit),
             Query::AppToken(token) => QueryResponse::Value(view.value(*token, Collection::AppToken, &RecordKey::Own)),
             Query::Invites(now) => QueryResponse::Value(Value::of(&invites::open(view, *now))),
             Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
             Query::Calendar if meta::version(rows) < limits::VERSION_10 => return Err(needs_upgrade()),
-            Query::Calendar => QueryResponse::Value(Value::of(&Calendar::load(rows))),
+            Query::Calendar => QueryResponse::Value(Value::of(&calendar::load(rows))),
             Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
             Query::Record(collection, key) => QueryResponse::Value(read_record(view, user, *collection, key)?),
             Query::Records(collection, after) => records::list::page(view, user, *collection, after.as_ref()),
-            Query::App(app) => match view.value(*app, Collection::App, &RecordKey::Own) {
-                Value::Off => return Err(Refusal::new(ErrorCode::UnknownUser, "no app has this id")),
-                value @ (Value::On | Value::Text(_) | Value::Typed(_)) => QueryResponse::Value(value),
-            },
-            Query::Trends { kind, now, offset, limit } => trends::read(viewer, *kind, *now, *offset, *limit),
+            Query::App(app) => QueryResponse::Value(read_app(view, *app)?),
+            Query::Trends { kind, now, offset, limit, .. } => trends::read(viewer, *kind, *now, *offset, *limit),
             Query::Suggestions(limit) => suggestions::read(viewer, *limit),
             Query::Activity(now) => trends::activity(viewer, *now),
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
             Query::Personal(query) => super::personal::read(viewer, query)?,
             Query::FollowedTags => hashtags::followed(view, user),
-            Query::Totals => {
-                QueryResponse::Totals { accounts: rows.count(Table::Names), posts: posts::unrestricted_count(rows) }
-            }
+            Query::Totals => QueryResponse::new_totals(rows.count(Table::Names), posts::unrestricted_count(rows)),
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,
-            Query::Conversations { before, limit } => conversations::list(viewer, *before, *limit),
+            Query::Conversations { before, limit, .. } => conversations::list(viewer, *before, *limit),
             Query::Conversation(id) => conversations::one(viewer, *id),
             Query::MediaFiles(owner, id, now) => {
                 QueryResponse::Value(uploads::served(rows, *owner, *id, *now).as_ref().map_or(Value::Off, Value::of))
@@ -121,6 +117,7 @@ impl QueryRequest {
             Query::Federation(query) => federation::reads::read(view, user, query)?,
             Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
+            _ => unknown_variant(),
         })
     }
 }
@@ -139,10 +136,15 @@ pub(super) fn read_record(
     })
 }
 
+fn read_app(view: View<'_>, app: UserId) -> Result<Value, Refusal> {
+    let value = Some(view.value(app, Collection::App, &RecordKey::Own)).filter(|value| *value != Value::Off);
+    value.ok_or_else(|| Refusal::new(ErrorCode::UnknownUser, "no app has this id"))
+}
+
 fn who_am_i(view: View<'_>, user: UserId) -> Result<QueryResponse, Refusal> {
     let (_, row) = profile::registration(view, user).ok_or_else(devices::not_registered)?;
     let name = names::shown_or_id(view.rows, user);
-    Ok(QueryResponse::WhoAmI { name, registered: row.registered.name, key: row.registered.key })
+    Ok(QueryResponse::new_who_am_i(name, row.registered.name, row.registered.key))
 }
 
 /// Profiles as an anonymous reader sees them, because gateways share them among their users.
@@ -150,7 +152,7 @@ fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
     let (anonymous, mut seen) = (Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), BTreeSet::new());
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
     let profiles = users.filter(|user| seen.insert(*user)).filter_map(|user| profile::read(&anonymous, user));
-    QueryResponse::Profiles { profiles: profiles.collect(), next: None }
+    QueryResponse::new_profiles(profiles.collect(), None)
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "every other timeline merges lists")]

@@ -12,9 +12,10 @@ use crate::replica::fork::Missed;
 use crate::replica::log::{self, LogReader};
 use crate::replica::rows::{self, Rows};
 use crate::social::model::collection::Collection;
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::tables::records;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, UserId, VersionVector};
@@ -32,7 +33,7 @@ pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
         key.0[..8].copy_from_slice(&missed.carrier.hlc.0.to_be_bytes());
         let (request, value) =
             (uuid::Builder::from_random_bytes(key.0).into_uuid(), Value::Typed(rows::encode(missed)));
-        let notice = Record { collection: Collection::RepairNotice, key: RecordKey::Id(key), value };
+        let notice = Record::from_parts(Collection::RepairNotice, RecordKey::Id(key), value);
         if let Err(error) = commit.create_own(operator_id(), request.into(), Payload::Record(notice)) {
             tracing::warn!(%error, "cannot log the notice of a repaired write");
         }

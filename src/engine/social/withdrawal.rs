@@ -98,7 +98,8 @@ pub(super) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
     let Some(post) = withdrawn_post(cx, record) else { return Vec::new() };
     let media = record.value.get::<ScheduledPost>().into_iter().flat_map(|moved| moved.media).map(|id| {
         let (collection, key) = (Collection::ScheduledMedia, id.key());
-        Record { value: cx.view().value(cx.user, collection, &key), collection, key }
+        let value = cx.view().value(cx.user, collection, &key);
+        Record::from_parts(collection, key, value)
     });
     let withdrawal = Payload::revision(cx.user, post.request, Change::default());
     media.filter(|record| record.value != Value::Off).map(Payload::Record).chain([withdrawal]).collect()

@@ -10,9 +10,7 @@ use crate::social::model::files::{FileHash, FileRef};
 use crate::wire::events::EventExchange;
 use crate::wire::repair::Handover;
 use gaggle_base::id::VersionVector;
-
-/// The ALPN of connections that carry files.
-pub const ALPN_FILES: &[u8] = b"gaggle-files/1";
+pub use gaggle_protocol::wire::ALPN_FILES;
 
 /// Identifies a file's content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -1,72 +1,20 @@
-//! What crosses between processes, and between processes and clients: messages, frames, versions.
+//! The messages between processes, beside those of [the client protocol](gaggle_protocol::wire), whose rules they follow.
 //!
-//! A frame is a four-byte big-endian length and postcard bytes ([`frame`]). Entries cross as their canonical bytes
-//! and are never encoded again here. A released message never changes: a new form is a new variant at the end of its enum,
-//! sent only to peers whose `Hello` says that they know its version. Each message between processes names the version since
-//! which its form exists (`since`). The sender asks for that before it sends, and the receiver ends a connection that breaks
-//! the rule. Golden bytes guard the forms that `golden.rs` lists.
+//! The tests in `golden` pin the bytes of both.
 
-pub mod client;
-mod downgrade;
-#[doc(hidden)]
-pub mod events;
 #[doc(hidden)]
 pub mod files;
-pub mod frame;
-pub mod health;
-pub mod heartbeat;
-#[doc(hidden)]
-pub mod multiplex;
 pub mod peer;
 #[doc(hidden)]
 pub mod repair;
-pub mod report;
-pub(crate) mod v1;
+pub(crate) mod v1_entry;
 
 #[cfg(test)]
 mod golden;
 
-use serde::{Deserialize, Serialize};
-
-/// The wire version of this build.
-pub const VERSION: u16 = gaggle_base::limits::VERSION_13;
-/// The wire version since which clients may use the version 2 protocol, whose messages have tagged fields.
+pub(crate) use gaggle_protocol::wire::v1;
+pub use gaggle_protocol::wire::{
+    ALPN_CLIENT, ALPN_PEER, VERSION, VERSION_OLDEST, Versions, client, frame, health, heartbeat, report,
+};
 #[doc(hidden)]
-pub const TAGGED_SINCE: u16 = 4;
-/// The oldest wire version that this build understands. Version 0 was never released: it stands for an older build in the
-/// tests of upgrades, and lacks everything that says `since` version 1.
-pub const VERSION_OLDEST: u16 = 0;
-/// The ALPN of connections between processes.
-pub const ALPN_PEER: &[u8] = b"gaggle-peer/1";
-/// The ALPN of clients' connections.
-pub const ALPN_CLIENT: &[u8] = b"gaggle-client/1";
-
-/// The range of versions that one side understands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Versions {
-    /// The oldest.
-    pub oldest: u16,
-    /// The newest.
-    pub newest: u16,
-}
-
-impl Versions {
-    /// What this build understands.
-    pub const OURS: Self = Self { oldest: VERSION_OLDEST, newest: VERSION };
-
-    /// What an older build understands, or this one while it is told to write nothing newer.
-    pub fn upto(newest: u16) -> Self {
-        Self { newest: newest.min(VERSION), ..Self::OURS }
-    }
-
-    /// Whether a form that exists since this version is understood.
-    pub fn knows(self, since: u16) -> bool {
-        since <= self.newest
-    }
-
-    /// The newest version that both sides understand.
-    pub fn common(self, other: Self) -> Option<u16> {
-        let newest = self.newest.min(other.newest);
-        (newest >= self.oldest.max(other.oldest)).then_some(newest)
-    }
-}
+pub use gaggle_protocol::wire::{TAGGED_SINCE, events, multiplex};

@@ -11,8 +11,8 @@ use crate::topology_file::TopologyFile;
 use gaggle_base::convert::text::read_file;
 use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits;
-use gaggle_client::hosts::{self, ConfigurationPart, key_of};
 use gaggle_client::v2::Client;
+use gaggle_engine::social::hosts::{self, ConfigurationPart, key_of};
 
 /// The file beside the topology with the roots of a private ACME server.
 pub(super) const ACME_CA: &str = "acme-ca.pem";

@@ -5,14 +5,15 @@ use gaggle_base::limits;
 use gaggle_base::time::micros;
 use gaggle_base::topology::PostsKept;
 use gaggle_engine::service::commit::{Write, WriteId, store_state};
-use gaggle_engine::social::model::calendar::Calendar;
 use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::payload::{Entry, Payload};
+use gaggle_engine::social::model::payload::Payload;
+use gaggle_engine::social::tables::schema::Entry;
 
 use super::dice::SeededRng;
 use super::faults::Undo;
 use super::world::World;
 use super::{LOOK_EVERY, Mutant};
+use gaggle_engine::social::tables::calendar;
 
 /// The sizes of leaps, in minutes. After a week, hosts would rightly reject the users' request ids.
 const LEAPS: [i64; 5] = [-3 * 1_440, -60, 10, 600, 5 * 1_440];
@@ -71,7 +72,7 @@ impl World {
         let rows = &self.disks[host].tables;
         let (state, now) = (store_state(rows), super::clock::Clocks::default().wall(self.clock));
         state.version >= limits::VERSION_10
-            && Calendar::load(rows).date(state.hlc).0 > now.0 + micros(limits::DATE_LEAD_MAX) + SKEW
+            && calendar::load(rows).date(state.hlc).0 > now.0 + micros(limits::DATE_LEAD_MAX) + SKEW
     }
 }
 

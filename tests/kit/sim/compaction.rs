@@ -3,7 +3,7 @@
 
 use gaggle_client::v2::{Collection, Payload, Record};
 use gaggle_engine::service::rows::Table;
-use gaggle_engine::social::model::payload::Entry;
+use gaggle_engine::social::tables::schema::Entry;
 
 use super::settle;
 use super::world::World;

@@ -26,7 +26,7 @@ struct World {
     chance: u64,
     micros: u64,
     conns: BTreeMap<ConnId, (ProcessId, Side)>,
-    requests: Vec<(ConnId, gaggle_engine::wire::client::Request)>,
+    requests: Vec<(ConnId, gaggle_protocol::wire::client::Request)>,
     stream: Option<(StreamId, u64)>,
     asked: BTreeSet<CallId>,
     answered: BTreeSet<CallId>,

@@ -2,7 +2,7 @@
 
 use super::*;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::query::{Notification, NotificationKind};
+use gaggle_protocol::wire::v1::read::{Notification, NotificationKind};
 
 fn events(items: Vec<FeedItem>) -> Vec<crate::v2::StreamEvent> {
     items.into_iter().map(Into::into).collect()

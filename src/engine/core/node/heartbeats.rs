@@ -16,6 +16,7 @@ use crate::wire::heartbeat::{
 };
 use crate::wire::peer::PeerMessage;
 use crate::wire::report::HeardHost;
+use gaggle_base::build;
 use gaggle_base::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant, Now};
@@ -61,7 +62,8 @@ impl Node {
         if self.relay.is_active() && now.mono >= self.heartbeats.relays {
             let record = self.own_record(now);
             self.heartbeats.turn = self.heartbeats.turn.wrapping_add(1);
-            let pulse = Pulse { number: self.heartbeats.turn as u64, is_quiet: record.sessions == 0 };
+            let pulse =
+                build!(Pulse { is_quiet: record.sessions == 0, ..Pulse::from_parts(self.heartbeats.turn as u64) });
             self.heartbeats.relays = now.mono + now.until_beat(relay_interval(pulse));
             self.send_to_relays(now, record, pulse, out);
         }
@@ -134,7 +136,12 @@ impl Node {
             let is_quiet = record.is_some_and(|record| record.sessions == 0);
             self.hearing.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
             self.clones.on_heard(now.mono, (from, host), heartbeat.boot_id, out);
-            self.on_relay_heard(now, host, heartbeat.boot_id, Pulse { number: heartbeat.number, is_quiet });
+            self.on_relay_heard(
+                now,
+                host,
+                heartbeat.boot_id,
+                build!(Pulse { is_quiet, ..Pulse::from_parts(heartbeat.number) }),
+            );
         }
         if let Some(view) = heartbeat.view {
             self.on_view(now, from, view, out);

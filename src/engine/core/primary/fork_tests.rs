@@ -30,6 +30,7 @@ use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::RepairMessage;
+use gaggle_base::build;
 use gaggle_base::id::{FeedId, RequestId, UserId};
 use gaggle_base::time::{Hlc, micros};
 use gaggle_base::topology::Readers;
@@ -58,7 +59,7 @@ fn fork() -> (Branch, Branch) {
 }
 
 fn post(visibility: Visibility, text: &str) -> Operation {
-    Operation::Post(NewPost { visibility: Some(visibility), ..NewPost::new(text.parse().unwrap()) })
+    Operation::Post(build!(NewPost { visibility: Some(visibility), ..NewPost::new(text.parse().unwrap()) }))
 }
 
 fn block() -> Operation {
@@ -111,7 +112,8 @@ impl Branch {
     fn pages(&self, since: &VersionVector, size: u32) -> Vec<String> {
         let (mut since, mut texts) = (since.clone(), Vec::new());
         loop {
-            let query = PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::By("ann".into()), size) };
+            let query =
+                build!(PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::By("ann".into()), size) });
             let page = self.query(UserId::of(&BOB), Query::Posts(query));
             let Ok(QueryResponse::Posts { posts, cursor, .. }) = page else { panic!("{page:?}") };
             if posts.is_empty() {

@@ -225,7 +225,9 @@ impl World {
         let is_crash = !ops.is_empty() && self.roll(100) < self.crashes;
         let kept = if is_crash { to_usize(self.roll(ops.len() as u64)) } else { ops.len() };
         for op in ops.into_iter().take(kept) {
-            let Operation::Record(Record { collection, key: RecordKey::Id(key), value }) = op else { panic!("{op:?}") };
+            let Operation::Record(Record { collection, key: RecordKey::Id(key), value, .. }) = op else {
+                panic!("{op:?}")
+            };
             self.writes += 1;
             self.sides[side].store.set((collection, key), self.writes, value);
         }

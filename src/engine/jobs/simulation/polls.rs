@@ -20,6 +20,7 @@ use crate::social::model::response::QueryResponse;
 use crate::social::query::QueryRequest;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
+use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{PublicKey, RequestId, UserId};
@@ -57,7 +58,7 @@ struct Election {
 }
 
 fn poll(seconds: u32) -> Box<Poll> {
-    Box::new(Poll { hide_totals: true, ..Poll::new(&["a".into(), "b".into(), "c".into()], seconds) })
+    Box::new(build!(Poll { hide_totals: true, ..Poll::new(&["a".into(), "b".into(), "c".into()], seconds) }))
 }
 
 impl Election {
@@ -88,7 +89,7 @@ impl Election {
         let (roll, seconds) = (self.world.below(12), 20 + u32::try_from(self.world.below(60)).unwrap());
         let (text, id) = ("which?".parse().unwrap(), format!("p{}", self.world.now.0).parse::<RequestId>().unwrap());
         if self.ballots.is_empty() || (roll == 0 && self.ballots.len() < POLLS_MAX) {
-            let op = Operation::Post(NewPost { poll: Some(poll(seconds)), ..NewPost::new(text) });
+            let op = Operation::Post(build!(NewPost { poll: Some(poll(seconds)), ..NewPost::new(text) }));
             self.world.request(host, KEYS[0], Some(id.clone()), op).unwrap();
             let post = PostId { author: UserId::of(&KEYS[0]), request: id };
             return self.ballots.push(Ballot { post, votes: BTreeMap::new() });
@@ -96,8 +97,13 @@ impl Election {
         let index = self.ballots.len().saturating_sub(1 + self.world.below(2));
         let post = self.ballots[index].post.clone();
         if roll == 1 {
-            let change = Change { text: Some(text), poll: Some(poll(seconds)), ..Change::default() };
-            return drop(self.world.request(host, KEYS[0], None, Operation::Revision(Revision { post, change })));
+            let change = build!(Change { text: Some(text), poll: Some(poll(seconds)), ..Change::default() });
+            return drop(self.world.request(
+                host,
+                KEYS[0],
+                None,
+                Operation::Revision(Revision::from_parts(post, change)),
+            ));
         }
         let (key, choice) = (KEYS[1 + self.world.below(3)], u32::try_from(self.world.below(3)).unwrap());
         let result = self.world.request(host, key, Some(id.clone()), Operation::vote(post, &poll(0), [choice]));

@@ -18,6 +18,7 @@ use crate::social::model::post::{NewPost, PostId, Visibility};
 use crate::social::model::record::{RecordKey, Value, operator_id, operator_key};
 use crate::social::tables::posts;
 use crate::social::tables::view::View;
+use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, Seq};
 use gaggle_base::limits;
@@ -67,8 +68,8 @@ fn post(text: &str) -> Operation {
 
 fn upload(host: &mut Host, number: u8) -> MediaChoice {
     let id = MediaId::new([number; 16]);
-    let file = FileRef { hash: FileHash([number; 32]), bytes: 9, content_type: "image/png".to_owned() };
-    let attachment = Attachment::new(MediaFiles { id, original: Some(file), preview: None });
+    let file = FileRef::from_parts(FileHash([number; 32]), 9, "image/png".to_owned());
+    let attachment = Attachment::new(MediaFiles::from_parts(id, Some(file), None));
     let op = Operation::set(Collection::Upload, id.key(), Value::of(&attachment));
     perform(host, key(ANN), &format!("upload-{number}"), Action::Write(vec![op])).unwrap();
     MediaChoice { id, description: Some("a goose".to_owned()), focus: None }
@@ -230,7 +231,7 @@ fn a_default_that_only_the_preferences_hold_applies_until_the_user_sets_one() {
         let (mut host, preferences) = (club(), vec![format!(r#"{{"privacy":"{legacy}"}}"#)]);
         let update = ProfileUpdate { visibility: set, preferences, ..ProfileUpdate::default() };
         perform(&mut host, key(ANN), "a", Action::UpdateProfile(update)).unwrap();
-        let post = NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) };
+        let post = build!(NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) });
         perform(&mut host, key(ANN), "b", *Command::publish(post).0).unwrap();
         let audience = posts::audience(&host.rows, &PostId { author: user(ANN), request: "b".parse().unwrap() });
         assert_eq!(audience.map(|audience| audience.visibility), expected);

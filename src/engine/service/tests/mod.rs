@@ -55,7 +55,11 @@ impl Tables {
     pub(super) fn apply(&mut self, entry: &Entry) {
         let before = Meta::load(self);
         let (mut digested, mut after) = (Digested::new(self, Table::Posts), before.clone());
-        crate::replica::merge::apply(&mut digested, &mut after.trim, &model::Entry::from(entry.clone()));
+        crate::replica::merge::apply(
+            &mut digested,
+            &mut after.trim,
+            &crate::social::tables::schema::Entry::from(entry.clone()),
+        );
         after.digest = digested.after(before.digest);
         after.save(&before, self);
     }

@@ -4,10 +4,10 @@ use super::{WriteOutcome, Writer, refused};
 use crate::replica::payload::Payload as _;
 use crate::replica::trim::RetentionLimits;
 use crate::social::dates::{self, retention};
-use crate::social::model::calendar::Calendar;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, PostId};
 use crate::social::model::record::operator_id;
+use crate::social::tables::calendar;
 use crate::social::tables::posts;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
@@ -16,14 +16,14 @@ use gaggle_base::time::Wall;
 impl Writer<'_> {
     /// Makes the timestamps of further entries encode the time of this commit.
     pub(super) fn follow_calendar(&mut self) {
-        self.commit.floor = Calendar::load(&self.commit.rows).floor(self.commit.wall);
+        self.commit.floor = calendar::load(&self.commit.rows).floor(self.commit.wall);
     }
 
     pub(super) fn correct_clock(&mut self, now: Wall) -> WriteOutcome {
         let meta = self.commit.meta();
         let due = dates::due_correction(&self.commit.rows, meta.hlc, now)
             .filter(|_| meta.version >= limits::VERSION_10 && meta.origin.is_some())
-            .and_then(|(correction, lead)| Some((correction.record()?, lead)));
+            .and_then(|(correction, lead)| Some((crate::social::dates::correction_record(correction)?, lead)));
         let Some(((request, record), lead)) = due else { return WriteOutcome::Done };
         if let Err(error) = self.commit.create_own(operator_id(), request, Payload::Record(record)) {
             return refused(error);

@@ -13,6 +13,7 @@ use crate::social::model::record::{Record, RecordKey, Value, key_of};
 use crate::social::notifications::late::Inbox;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
+use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -35,7 +36,7 @@ impl Writer<'_> {
         if let Some(next) = self.commit.next_id().filter(|_| notices.is_some() && is_complete) {
             let checkpoint = InboxCheckpoint { upto, held: self.commit.meta().vector.clone(), stable };
             let key = RecordKey::Id(key_of(next.origin.host.to_string()));
-            let record = Record { collection: Collection::InboxCheckpoint, key, value: Value::of(&checkpoint) };
+            let record = Record::from_parts(Collection::InboxCheckpoint, key, Value::of(&checkpoint));
             let id = request_age::timed(self.commit.wall, key_of(rows::encode(&next)));
             self.commit.create_own(user, id, Payload::Record(record))?;
         }
@@ -44,7 +45,7 @@ impl Writer<'_> {
         Ok(Performed {
             accepted: last.map(|(hlc, entry)| Accepted { entry, hlc, user, name: String::new() }),
             created: self.commit.meta().entries() - before,
-            outcome: Box::new(Outcome { next: is_complete.then_some(upto), ..Outcome::default() }),
+            outcome: Box::new(build!(Outcome { next: is_complete.then_some(upto), ..Outcome::default() })),
         })
     }
 

@@ -43,10 +43,7 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryRespo
         found.push((name, user));
     }
     let next = found.last().filter(|_| found.len() >= limits::ANSWER_PEOPLE_MAX).map(|(name, _)| name.clone());
-    QueryResponse::Profiles {
-        profiles: found.into_iter().filter_map(|(_, user)| profile::read(viewer, user)).collect(),
-        next,
-    }
+    QueryResponse::new_profiles(found.into_iter().filter_map(|(_, user)| profile::read(viewer, user)).collect(), next)
 }
 
 /// The accounts after a name that may match all words, each with its lowercase name and sorted by it.
@@ -139,7 +136,7 @@ impl Page {
         self.names.truncate(max);
         let names: Vec<String> = self.names.into_iter().map(|(_, name)| name).collect();
         let next = names.last().filter(|_| more).map(|name| name.to_ascii_lowercase());
-        QueryResponse::Names { names, next }
+        QueryResponse::new_names(names, next)
     }
 }
 

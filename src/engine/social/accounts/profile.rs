@@ -28,6 +28,7 @@ use crate::social::tables::remote;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
+use gaggle_base::build;
 use gaggle_base::convert::is_unseen;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -68,7 +69,7 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
     }
     let values = extras.iter().flat_map(|extras| &extras.fields).map(|(_, value)| value.as_str());
     let texts = Vec::from_iter(std::iter::once(about.as_str()).chain(values)).join("\n");
-    Some(Profile {
+    Some(build!(Profile {
         date: None,
         mentions: remote.is_none().then(|| mentions(view, &texts, &preferences)).flatten(),
         remote,
@@ -93,7 +94,8 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
         silenced: moderation::is_silenced(view.rows, user).then_some(true),
         role: roles::of(view, user),
         admin_offer: (is_own && roles::is_offered(view, user)).then_some(true),
-    })
+        ..Profile::default()
+    }))
 }
 
 /// The lowercase names of the accounts that a bio mentions, or the fields in the JSON of the preferences.
@@ -117,7 +119,7 @@ fn is_counted(viewer: &Viewer<'_>, author: UserId, subject: &[u8]) -> bool {
 
 /// Whether the viewer may know of all of an author's followers-only posts.
 fn knows_private_posts(viewer: &Viewer<'_>, author: UserId) -> bool {
-    viewer.may_know(author, Some(&Audience { visibility: Visibility::Private, ..Audience::NOBODY }))
+    viewer.may_know(author, Some(&build!(Audience { visibility: Visibility::Private, ..Audience::NOBODY })))
 }
 
 /// Whether a post or boost counts as its author's activity for the viewer.

@@ -20,6 +20,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::unknown_variant;
 
 /// About how many rows it takes to rank one account.
 const ROWS_PER_ACCOUNT: usize = 8;
@@ -36,9 +37,10 @@ pub(crate) fn read(viewer: &Viewer<'_>, order: DirectoryOrder, offset: u32, limi
             accounts.sort_by_cached_key(|user| Reverse(profile::last_post(viewer, *user)));
             accounts
         }),
+        _ => unknown_variant(),
     };
     let page = ranked.into_iter().skip(offset).take(limit);
-    QueryResponse::Profiles { profiles: page.filter_map(|user| profile::read(viewer, user)).collect(), next: None }
+    QueryResponse::new_profiles(page.filter_map(|user| profile::read(viewer, user)).collect(), None)
 }
 
 /// The `count` discoverable accounts that posted or boosted last, unless ranking all accounts is cheaper than finding them.

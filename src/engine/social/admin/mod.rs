@@ -18,6 +18,7 @@ use crate::social::tables::names;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
+use gaggle_protocol::unknown_variant;
 
 /// Evaluates a query. `user` is the account that the request acts for, so a gateway cannot send it for a user.
 pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<QueryResponse, Refusal> {
@@ -42,6 +43,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
             Value::of(&annotate(view.rows, fit(posts::removed(view, *moderator, *range))))
         }
         AdminQuery::Post(moderator, at) => Value::of(&annotate(view.rows, posts::at(view, *moderator, *at)?)),
+        _ => unknown_variant(),
     }))
 }
 

@@ -53,7 +53,7 @@ fn moderated(view: View<'_>, mut post: PostView) -> ModeratedPost {
     if let Some(quote) = &mut post.details.quote
         && quote.post.as_ref().is_some_and(|quoted| quoted.visibility().is_restricted())
     {
-        *quote = Quote { state: QuoteState::Unauthorized, created: None, post: None };
+        *quote = Quote::from_parts(QuoteState::Unauthorized);
     }
     let is_removed = records::has_owner(view.rows, Collection::Remove, &RecordKey::Post(post.post_id()));
     ModeratedPost { post, is_removed, since_report: None }

@@ -21,6 +21,7 @@ use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
+use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_base::limits;
@@ -105,7 +106,7 @@ fn all(rows: &dyn Rows, user: UserId) -> impl Iterator<Item = (Hlc, UserId)> {
     let has_record = records::last(rows, user, Collection::Device, &RecordKey::Id(user)).is_some();
     let mut found =
         Vec::from_iter(names::registration(rows, user).filter(|_| !has_record).map(|(at, _)| (at.hlc, user)));
-    let valid = TimeRange { after: Some(lockout), from_oldest: true, ..TimeRange::ALL };
+    let valid = build!(TimeRange { after: Some(lockout), from_oldest: true, ..TimeRange::ALL });
     let indexed = Derived::open(rows).map(|derived| derived.dated(Index::Keys(user, Collection::Device), valid));
     if indexed.is_none() {
         records::each_write(rows, user, Collection::Device, &mut |at, row| {
@@ -143,7 +144,7 @@ fn is_device(rows: &dyn Rows, user: UserId, key: UserId) -> bool {
 
 /// The record that adds the caller's key to an account.
 pub(crate) fn added(cx: Context<'_>) -> Record {
-    Record { collection: Collection::Device, key: RecordKey::Id(UserId::of(&cx.key)), value: Value::On }
+    Record::from_parts(Collection::Device, RecordKey::Id(UserId::of(&cx.key)), Value::On)
 }
 
 /// Admits a new key that presents a code or the password, or the revocation of a key.
@@ -180,7 +181,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             if may_be_last && !cx.is_import() && all(cx.rows, cx.user).nth(1).is_none() {
                 return reject(ErrorCode::Oneself, "this is your only device: add another one first");
             }
-            Ok(Record { collection: Collection::Device, key: RecordKey::Id(*key), value: Value::Off })
+            Ok(Record::from_parts(Collection::Device, RecordKey::Id(*key), Value::Off))
         }
         (_, _) => Err(bad_request("a device is added by a code and revoked by its id")),
     }

@@ -18,6 +18,7 @@ use crate::social::moderation;
 use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
+use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall, micros};
 
@@ -80,7 +81,7 @@ fn issuer(view: View<'_>, collection: Collection, key: UserId) -> Option<(UserId
 fn events_near(view: View<'_>, at: Hlc, action: &str) -> impl Iterator<Item = (Hlc, Event)> {
     let distance = Hlc::at(Wall(micros(EVENT_DISTANCE_MAX))).0;
     let (after, before) = (Some(Hlc(at.0.saturating_sub(distance))), Some(Hlc(at.0.saturating_add(distance))));
-    let (range, mut found) = (TimeRange { before, after, from_oldest: true, ..TimeRange::ALL }, Vec::new());
+    let (range, mut found) = (build!(TimeRange { before, after, from_oldest: true, ..TimeRange::ALL }), Vec::new());
     journal::walk(view, Collection::AuditLog, range, &mut |item, record| {
         let event = record.value.get::<Event>().filter(|event| event.action == action);
         found.extend(event.map(|event| (item.timestamp.hlc, event)));

@@ -1,6 +1,6 @@
 //! Authentication: which account a key acts for, and how keys are added and revoked.
 
-pub(crate) mod credentials;
+pub(crate) use gaggle_protocol::model::credentials;
 pub(crate) mod devices;
 pub(crate) mod invites;
 pub(crate) mod issuers;

@@ -1,28 +1,14 @@
-//! Audited actions, and which role may take them.
+//! Which role may take an audited action.
 
-use super::plan::{Condition, Plan};
-use crate::social::auth::credentials::step_id;
-use crate::social::model::admin::{Event, Role};
+use crate::social::model::admin::Role;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
-use crate::social::model::record::{Record, RecordKey, Value, key_of};
+use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::names;
 use crate::social::tables::view::View;
 use crate::social::{moderation, roles};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
-
-/// The events come first, so that no host holds an action without them. An action that changes nothing is stored with them
-/// if it is explicit, because it may overrule another moderator's. Otherwise both are rejected.
-pub(super) fn moderate(plan: &mut Plan, events: &[Event], ops: &[Operation]) {
-    let mut name = plan.id.clone();
-    for event in events {
-        let op = Operation::set(Collection::AuditLog, RecordKey::Id(key_of(name.as_str())), Value::of(event));
-        plan.push_derived(op, Condition::Always);
-        name = step_id(&name, b"event");
-    }
-    ops.iter().for_each(|op| plan.push(op.clone(), Condition::Always));
-}
 
 /// Rejects operations that the role of an account does not allow.
 pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Result<(), Refusal> {
@@ -31,14 +17,14 @@ pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Resu
         return if accepts_offer() { Ok(()) } else { Err(needs(Role::Moderator)) };
     };
     ops.iter().try_for_each(|op| {
-        let Operation::Record(Record { collection, key, value }) = op.clone() else {
+        let Operation::Record(Record { collection, key, value, .. }) = op.clone() else {
             return Err(forbidden("Staff can change only the site's records"));
         };
         if collection.configures_hosts() {
             return Err(forbidden("Only operators can change hosts and their settings"));
         }
         let key = key.try_map(|name| names::resolve(view.rows, &name))?;
-        check(view, user, role, &Record { collection, key, value })
+        check(view, user, role, &Record::from_parts(collection, key, value))
     })
 }
 
@@ -78,15 +64,4 @@ fn needs(role: Role) -> Refusal {
 
 fn forbidden(message: &str) -> Refusal {
     Refusal::new(ErrorCode::NotAuthor, message)
-}
-
-impl Role {
-    /// The entry of the audit log and the write that give an account a role, or revoke its role.
-    pub fn change(user: UserId, role: Option<Self>) -> (Event, Operation) {
-        let (event, value) = match role {
-            Some(role) => (Event::new("grant_role").detail(role.name()), Value::of(&role)),
-            None => (Event::new("revoke_role"), Value::Off),
-        };
-        (event.account(user), Operation::set_account(Collection::Role, format!("~{user}"), value))
-    }
 }

@@ -1,6 +1,5 @@
 //! Planning at a primary, on the rows of the transaction that commits the command.
 
-use super::plan::{Facts, Step, Target};
 use super::staff;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
@@ -29,6 +28,7 @@ use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_base::topology::Readers;
+use gaggle_protocol::planner::plan::{Facts, Step, Target};
 
 /// A command, before its entries have a place in any log.
 #[derive(Debug, Clone, PartialEq, Eq)]

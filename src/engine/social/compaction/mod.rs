@@ -15,6 +15,7 @@ use crate::replica::{entry, keys};
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::record::Value;
+use crate::social::tables::records;
 use crate::social::tables::records::RecordRow;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
@@ -97,7 +98,7 @@ impl CompactionStep {
             secret = entry::parse(bytes).ok().filter(|entry| {
                 matches!(&entry.payload, Payload::Record(record) if plan::is_erased(record.collection)
                     && self.stable.holds(entry.id)
-                    && record.scope(entry.user).has_passed::<Payload>(&commit.rows, &entry.request))
+                    && records::scope(record, entry.user).has_passed::<Payload>(&commit.rows, &entry.request))
             });
             next = (secret.is_some() || scanned == limits::COMPACTION_SCAN_ROWS).then(|| key.to_vec());
             if next.is_some() { Walk::Stop } else { Walk::On }

@@ -13,6 +13,7 @@ use crate::social::tables::records::RecordRow;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::unknown_variant;
 
 /// Whether a collection's overwritten values still decide something, such as which follows needed approval. Cutoffs
 /// replace each other, and the parts and poll results of remote posts expire.
@@ -82,6 +83,7 @@ impl History {
                 Value::On => State::On,
                 Value::Off => State::Off,
                 Value::Text(_) | Value::Typed(_) => State::Value,
+                _ => unknown_variant(),
             };
             writes.push(Write { at: at.hlc, id: cause.request.uuid(), state, is_retryable });
             Walk::On

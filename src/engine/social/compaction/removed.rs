@@ -28,7 +28,8 @@ pub(crate) fn check_id(cx: Context<'_>, op: &Operation) -> Result<Option<Request
     // An import has respelled the ids that it did not find.
     let imported = || RequestId::from(Uuid::try_parse(id.as_str()).ok().filter(|_| cx.is_import())?).uuid();
     let Some(uuid) = id.uuid().or_else(imported) else { return Ok(None) };
-    let cutoff = resolve(cx, request).ok().and_then(|record| record.scope(cx.user).cutoff::<Payload>(cx.rows));
+    let cutoff =
+        resolve(cx, request).ok().and_then(|record| records::scope(&record, cx.user).cutoff::<Payload>(cx.rows));
     let Some(cutoff) = cutoff.filter(|cutoff| uuid <= *cutoff) else {
         return Ok(None);
     };
@@ -65,5 +66,5 @@ pub(crate) fn tombstone(rows: &dyn Rows, id: &RequestId, payload: &Payload) -> O
     // The latest time that it can have had, so that it follows all that it undid.
     let at = Hlc::at(Wall(request_age::made_at(id)?.0.saturating_add(micros(limits::REQUEST_MEMORY))));
     let is_gone = records::last(rows, owner, collection, &key).is_none();
-    is_gone.then_some((at, owner, Payload::Record(Record { collection, key, value: Value::Off })))
+    is_gone.then_some((at, owner, Payload::Record(Record::from_parts(collection, key, Value::Off))))
 }

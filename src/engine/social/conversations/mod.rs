@@ -16,6 +16,7 @@ use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::{Filter, Reader, Viewer};
+use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -46,7 +47,7 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
         let id = id.filter(|id| !seen.contains(id) && (is_notice || reader.has(&item)) && seen.insert(*id));
         found.extend(id.and_then(|id| load(&mut reader, id)).filter(is_on_page));
         if scanned == limits::ANSWER_EFFECTS_MAX {
-            return QueryResponse::Conversations { found, next: Some(item.timestamp.hlc) };
+            return QueryResponse::new_conversations(found, Some(item.timestamp.hlc));
         }
         // With few but long conversations, loading all of them is cheaper than scanning on.
         match all.as_mut().filter(|_| scanned % ROWS_PER_CONVERSATION == 0).map(Iterator::next) {
@@ -61,13 +62,13 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
             None => {}
         }
     }
-    QueryResponse::Conversations { found, next: None }
+    QueryResponse::new_conversations(found, None)
 }
 
 /// One conversation of the viewer, or none.
 pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
     let found = load(&mut Reader::new(viewer, Filter::Muted), id).into_iter().collect();
-    QueryResponse::Conversations { found, next: None }
+    QueryResponse::new_conversations(found, None)
 }
 
 /// A conversation, unless the viewer sees none of its messages or has removed it since the last one.
@@ -75,7 +76,7 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let (view, user) = (reader.viewer.view, reader.viewer.user);
     let viewer = reader.viewer;
     // All messages have the same participants, so anybody else stops at the first. Their exclusions differ.
-    let participants = |audience: Audience| Audience { exclusions: None, ..audience };
+    let participants = |audience: Audience| build!(Audience { exclusions: None, ..audience });
     let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
         .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).map(participants).as_ref()));
     let last = messages.find_map(|item| reader.read(&item))?;
@@ -89,5 +90,9 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     // A marker at zero marks the conversation as unread, even if its last message is the viewer's own.
     let is_marked = read.is_some_and(|(at, upto)| at > sent && upto == Hlc::ZERO);
     let unread = is_marked || lacks_late(read) || (last.details.user != user && lacks_last(read));
-    (lacks_last(removed) || lacks_late(removed)).then_some(Conversation { id, last, unread, moved })
+    (lacks_last(removed) || lacks_late(removed)).then_some(build!(Conversation {
+        unread,
+        moved,
+        ..Conversation::from_parts(id, last)
+    }))
 }

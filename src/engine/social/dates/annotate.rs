@@ -7,7 +7,9 @@ use crate::social::model::account::Profile;
 use crate::social::model::admin_views::{AccountView, Listing, ModeratedPost, ReportView, SiteInfo};
 use crate::social::model::calendar::{Calendar, PostDates};
 use crate::social::model::response::{Notification, PostView, QueryResponse, StreamEvent};
+use crate::social::tables::calendar;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::unknown_variant;
 
 /// A response, or a part of one, that has timestamps.
 pub(crate) trait Annotate {
@@ -16,7 +18,7 @@ pub(crate) trait Annotate {
 
 /// The response with its dates.
 pub(crate) fn annotate<T: Annotate>(rows: &dyn Rows, mut response: T) -> T {
-    let calendar = Calendar::load(rows);
+    let calendar = calendar::load(rows);
     if !calendar.0.is_empty() {
         response.annotate(&calendar);
     }
@@ -69,6 +71,7 @@ impl Annotate for StreamEvent {
             Self::Post(post) | Self::Edited(post) => post.annotate(calendar),
             Self::Notification { notification, .. } => notification.annotate(calendar),
             Self::Deleted { .. } | Self::Gone { .. } => {}
+            _ => unknown_variant(),
         }
     }
 }
@@ -88,6 +91,7 @@ impl Annotate for QueryResponse {
             Self::Value(_) | Self::Trends(_) | Self::Activity(_) => {}
             // These timestamps are only positions.
             Self::OnlyHidden { .. } | Self::ClusterRecords { .. } | Self::DatedTags(_) | Self::Records { .. } => {}
+            _ => unknown_variant(),
         }
     }
 }

@@ -7,8 +7,8 @@ use crate::replica::keys;
 use crate::replica::payload::Cause;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::trim::RetentionLimits;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::post::PostId;
+use crate::social::tables::calendar;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
@@ -18,7 +18,7 @@ pub(crate) const REQUEST: &str = "expired-by-retention";
 
 /// The oldest posts, as far as they have expired and no trim can reach them.
 pub(crate) fn expired(rows: &dyn Rows, keep: &RetentionLimits, now: Wall) -> Vec<PostId> {
-    let (mut calendar, mut found) = (Calendar::load(rows), Vec::new());
+    let (mut calendar, mut found) = (calendar::load(rows), Vec::new());
     if calendar.0.is_empty() {
         return found;
     }

@@ -15,21 +15,25 @@ use crate::social::compaction::removed;
 use crate::social::model::activity_id;
 use crate::social::model::collection::Collection;
 use crate::social::model::export::{ExportCursor, ExportItem, TablePlace};
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::personal::{FilterRule, ListMember};
 use crate::social::model::post::{Audience, PostId, Revision};
 use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
+use crate::social::tables::schema;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
 use crate::social::viewer::{Follows, Viewer};
 use crate::social::{dates, imported_ids, moderation, repair_notices, timelines, withdrawal};
+use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::unknown_variant;
 
 /// One page of the entries after a cursor.
 pub(crate) fn read(
@@ -57,15 +61,14 @@ pub(crate) fn read(
         page.read_log(&mut cursor);
     }
     let more = cursor.tables.is_some() || !cursor.held.covers(view.upto);
-    Ok(QueryResponse::Exported { items: page.items, cursor, more })
+    Ok(QueryResponse::new_exported(page.items, cursor, more))
 }
 
 /// The account and payload with which an entry is exported, if it is.
 ///
 /// Of credentials, only the revocation of a first key is exported: an import would otherwise accept that key again.
 fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
-    let revocation =
-        |user| Payload::Record(Record { collection: Collection::Device, key: RecordKey::Id(user), value: Value::Off });
+    let revocation = |user| Payload::Record(Record::from_parts(Collection::Device, RecordKey::Id(user), Value::Off));
     match &payload {
         Payload::Record(record @ Record { key: RecordKey::Id(account), .. }) if record.is_lockout() => {
             Some((*account, revocation(*account)))
@@ -73,6 +76,7 @@ fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
         Payload::Record(record) if !record.collection.is_exported() && payload != revocation(user) => None,
         Payload::Trim(_) => None,
         Payload::Register(_) | Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) => Some((user, payload)),
+        _ => unknown_variant(),
     }
 }
 
@@ -114,13 +118,14 @@ fn without_remote(rows: &dyn Rows, (user, id): (UserId, &RequestId), mut payload
             return None;
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => {}
+        _ => unknown_variant(),
     }
     (!is_remote(user)).then_some(payload)
 }
 
 /// The post that an entry deletes.
 fn deleted(payload: &Payload) -> Option<&PostId> {
-    let Payload::Revision(Revision { post, change }) = payload else { return None };
+    let Payload::Revision(Revision { post, change, .. }) = payload else { return None };
     change.is_delete().then_some(post)
 }
 
@@ -134,7 +139,7 @@ fn is_internal(rows: &dyn Rows, request: &RequestId, payload: &Payload) -> bool 
 
 /// Whether an entry edits a post that a repair has yet to bring, so that its audience is unknown.
 fn edits_missing_post(rows: &dyn Rows, payload: &Payload) -> bool {
-    let Payload::Revision(Revision { post, change }) = payload else { return false };
+    let Payload::Revision(Revision { post, change, .. }) = payload else { return false };
     !change.is_delete() && posts::request(rows, post).is_none_or(|row| row.entries.is_empty())
 }
 
@@ -150,6 +155,7 @@ fn audience(rows: &dyn Rows, payload: &Payload) -> Option<Audience> {
             posts::audience(rows, post)
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => None,
+        _ => unknown_variant(),
     }
 }
 
@@ -220,29 +226,26 @@ impl Page<'_> {
             return;
         }
         let name = if key.is_some() { names::shown_or_id(view.rows, user) } else { String::new() };
-        let about = payload.concerns(view.rows, user);
+        let about = schema::concerns(&payload, view.rows, user);
         let restricted = audience.as_ref().map(|audience| audience.visibility);
         let mut post_recipients = deleted(&payload).and(audience).map(|audience| audience.recipients);
         post_recipients.iter_mut().for_each(|all| all.retain(|user| !names::is_remote(view.rows, *user)));
         self.bytes += timelines::item_bytes(rows::encode(&(&payload, &post_recipients)).len(), 2 * view.upto.len());
-        self.items.push(ExportItem {
+        let post_created = deleted(&payload).and_then(|post| imported_ids::ambiguous_date(view.rows, post));
+        self.items.push(build!(ExportItem {
             post_recipients,
-            post_created: deleted(&payload).and_then(|post| imported_ids::ambiguous_date(view.rows, post)),
-            at,
-            user,
-            name,
+            post_created,
             key,
-            request,
-            payload,
             about,
-            cursor: cursor.clone(),
             restricted,
-        });
+            ..ExportItem::from_parts(at, user, name, request, payload, cursor.clone())
+        }));
     }
 
     /// Whether a later write has replaced, cleared or ended this value. No reader sees it any more.
     fn is_replaced(&self, at: Hlc, user: UserId, payload: &Payload) -> bool {
-        let Payload::Record(Record { collection, key, value: value @ (Value::Text(_) | Value::Typed(_)) }) = payload
+        let Payload::Record(Record { collection, key, value: value @ (Value::Text(_) | Value::Typed(_)), .. }) =
+            payload
         else {
             return false;
         };

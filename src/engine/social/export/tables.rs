@@ -13,6 +13,7 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::viewer::Follows;
 use gaggle_base::id::{EntryId, RequestId, VersionVector};
+use gaggle_protocol::unknown_variant;
 
 /// One walk over a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +50,7 @@ fn pass_of(view: View<'_>, item: &Item, payload: &Payload) -> Pass {
         Payload::Post(_) => return Pass::Posts,
         Payload::Revision(_) => return Pass::Revisions,
         Payload::Record(record) => record,
+        _ => unknown_variant(),
     };
     let is_pending = |followee| {
         let follows = Follows::new(view);

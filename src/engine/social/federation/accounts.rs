@@ -25,6 +25,7 @@ use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, remote};
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_protocol::unknown_variant;
 
 /// The collections in which a remote account describes itself.
 pub(super) fn is_profile(collection: Collection) -> bool {
@@ -53,7 +54,7 @@ pub(crate) fn holds(
     addressed: impl Iterator<Item = UserId>,
 ) -> Vec<(UserId, RequestId, Payload)> {
     let (mut accounts, mut posts) = (BTreeSet::from_iter(addressed), BTreeSet::new());
-    if let Payload::Record(Record { collection, key, value }) = payload {
+    if let Payload::Record(Record { collection, key, value, .. }) = payload {
         match (collection, key) {
             (_, RecordKey::Account(user) | RecordKey::Post(PostId { author: user, .. })) => _ = accounts.insert(*user),
             (Collection::Report, _) => accounts.extend(value.get::<Report>().map(|report| report.account)),
@@ -67,8 +68,7 @@ pub(crate) fn holds(
     let accounts = accounts.into_iter().filter(|user| is_stored(rows, *user, &activity_id::registration()));
     let posts = posts.iter().filter(|post| names::is_remote(rows, post.author));
     let all = accounts.map(|user| (user, hold_id(None))).chain(posts.map(|post| (post.author, hold_id(Some(post)))));
-    let marker =
-        |user| Record { collection: Collection::FollowActivity, key: RecordKey::Account(user), value: Value::Off };
+    let marker = |user| Record::from_parts(Collection::FollowActivity, RecordKey::Account(user), Value::Off);
     let missing = all.filter(|(user, id)| !is_stored(rows, *user, id));
     missing.map(|(user, id)| (user, id, Payload::Record(marker(user)))).collect()
 }
@@ -110,6 +110,7 @@ pub(crate) fn restore(commit: &mut Commit<'_, Payload>) {
                     && part_key(&payload).is_none_or(is_named)
             }
             Payload::Record(_) | Payload::Post(_) | Payload::Trim(_) | Payload::Revision(_) => false,
+            _ => unknown_variant(),
         };
         // With its original timestamp, the account's lock still precedes a new follow.
         if is_lacking

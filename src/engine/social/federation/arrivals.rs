@@ -9,10 +9,10 @@ use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::model::activity_id::Purpose;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::record::key_of;
+use crate::social::tables::calendar;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
@@ -83,7 +83,7 @@ impl<'a> Arrivals<'a> {
     /// Whether the latest activity is undone. If none has arrived: whether one that arrives at `now` is.
     pub(crate) fn is_undone(&self, now: Wall) -> bool {
         let Some(undo) = self.last_undo() else { return false };
-        let (calendar, times) = (Calendar::load(self.rows), self.times(Purpose::Activity));
+        let (calendar, times) = (calendar::load(self.rows), self.times(Purpose::Activity));
         let is_retry = |first: Hlc, next: Hlc| is_within_window(calendar.date(first), calendar.date(next));
         let latest = times.iter().copied().reduce(|first, next| if is_retry(first, next) { first } else { next });
         // An undo overtakes an activity only if no attempt to deliver that has succeeded, and those end after a week.
@@ -96,7 +96,7 @@ impl<'a> Arrivals<'a> {
     /// Whether an activity that arrives at `now` only repeats the last one.
     pub(crate) fn is_retry(&self, now: Wall) -> bool {
         let last = self.times(Purpose::Activity).pop();
-        last.is_some_and(|last| is_within_window(Calendar::load(self.rows).date(last), now))
+        last.is_some_and(|last| is_within_window(calendar::load(self.rows).date(last), now))
     }
 
     /// Whether a further undo is stored. It may be meant for an activity that only another host knows so far.

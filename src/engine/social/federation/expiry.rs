@@ -18,6 +18,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::PostId;
 use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::tables::calendar;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
@@ -43,7 +44,7 @@ pub(crate) struct Expiry<'a> {
 
 impl<'a> Expiry<'a> {
     pub(crate) fn new(view: View<'a>, before: Wall, now: Wall) -> Self {
-        Self { view, calendar: Calendar::load(view.rows), before, retried_since: before.min(request_age::horizon(now)) }
+        Self { view, calendar: calendar::load(view.rows), before, retried_since: before.min(request_age::horizon(now)) }
     }
 
     /// What expires among the next requests, and where to continue.

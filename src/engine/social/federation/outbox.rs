@@ -25,6 +25,7 @@ use crate::social::withdrawal;
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::unknown_variant;
 
 /// The collections that an actor document shows.
 const PROFILE: [Collection; 8] = [
@@ -45,14 +46,16 @@ pub(crate) fn activities(cx: Context<'_>, (owner, id): (UserId, &RequestId), pay
         Payload::Post(post) => {
             Vec::from_iter(about(cx, owner, post, Activity::Create(PostId { author: owner, request: id.clone() })))
         }
-        Payload::Revision(Revision { post: id, change }) => Vec::from_iter(stored(cx.rows, id).and_then(|before| {
-            let activity = match (change.is_delete(), &before.extension.federated) {
-                (true, _) => Activity::Delete,
-                (false, Some(_)) => Activity::Update,
-                (false, None) => Activity::Create,
-            };
-            about(cx, owner, &before.revised(change), activity(id.clone()))
-        })),
+        Payload::Revision(Revision { post: id, change, .. }) => {
+            Vec::from_iter(stored(cx.rows, id).and_then(|before| {
+                let activity = match (change.is_delete(), &before.extension.federated) {
+                    (true, _) => Activity::Delete,
+                    (false, Some(_)) => Activity::Update,
+                    (false, None) => Activity::Create,
+                };
+                about(cx, owner, &before.revised(change), activity(id.clone()))
+            }))
+        }
         Payload::Record(record) if record.collection == Collection::ScheduledPost => {
             Vec::from_iter(withdrawn(cx, record))
         }
@@ -63,6 +66,7 @@ pub(crate) fn activities(cx: Context<'_>, (owner, id): (UserId, &RequestId), pay
             of_record(cx, owner, record)
         }
         Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => Vec::new(),
+        _ => unknown_variant(),
     }
 }
 
@@ -72,7 +76,7 @@ pub(crate) fn record((entry, at): (EntryId, Hlc), index: u32, outgoing: &Outgoin
     let mut key = key_of(rows::encode(&entry));
     key.0[..8].copy_from_slice(&at.0.to_be_bytes());
     key.0[8..12].copy_from_slice(&index.to_be_bytes());
-    let record = Record { collection: Collection::Outbox, key: RecordKey::Id(key), value: Value::of(outgoing) };
+    let record = Record::from_parts(Collection::Outbox, RecordKey::Id(key), Value::of(outgoing));
     (request_age::timed(outgoing.written, key_of(key.0)), Payload::Record(record))
 }
 
@@ -149,11 +153,12 @@ fn withdrawn(cx: Context<'_>, record: &Record) -> Option<Outgoing> {
         // Without a visibility, it replies to a restricted post.
         Some(Visibility::Direct) | None => addressed(outgoing),
         Some(Visibility::Public | Visibility::Unlisted | Visibility::Private) => broadcast(cx, outgoing),
+        _ => unknown_variant(),
     }
 }
 
 fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
-    let (Record { collection, key, value }, rows) = (record, cx.rows);
+    let (Record { collection, key, value, .. }, rows) = (record, cx.rows);
     let of_post =
         |id: &PostId, activity: fn(PostId) -> Activity| about(cx, id.author, &stored(rows, id)?, activity(id.clone()));
     let to = |activity, user| addressed(new(cx, owner, activity, [user]));

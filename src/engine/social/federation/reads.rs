@@ -50,7 +50,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
             let viewer = Viewer::new(view, *reader, Scope::All);
             let found = view.post(post).and_then(|item| Reader::new(&viewer, Filter::Nothing).read(&item));
             let posts = Vec::from_iter(found.filter(|post| post.details.federated.is_some()));
-            return Ok(QueryResponse::Posts { posts, more: false, cursor: view.upto.clone() });
+            return Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
         }
     }))
 }

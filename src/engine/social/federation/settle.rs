@@ -24,6 +24,7 @@ use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id
 use crate::social::posts::polls;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
+use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 
@@ -86,7 +87,7 @@ fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Re
             (follow.rejection(), Value::Off)
         }
     };
-    commit.create_own(user, id, Payload::Record(Record { value, ..last.record }))
+    commit.create_own(user, id, Payload::Record(build!(Record { value, ..last.record })))
 }
 
 /// Tells the follower's server that the follow with this key has ended.
@@ -99,7 +100,7 @@ fn reject(
     let (RecordKey::Account(actor), Some(next)) = (key, commit.next_id()) else { return Ok(()) };
     let mut uris = records::history(&commit.rows, follower, Collection::FollowActivity, key).into_iter();
     if let Some((_, value)) = uris.find(|(_, uri)| uri.get::<String>().is_some_and(|uri| key_of(uri) == follow)) {
-        let record = Record { collection: Collection::FollowActivity, key: key.clone(), value };
+        let record = Record::from_parts(Collection::FollowActivity, key.clone(), value);
         commit.create_own(follower, Purpose::Activity.id(key_of(rows::encode(&next))), Payload::Record(record))?;
     }
     let (activity, to, written) = (Activity::Reject, vec![follower], commit.wall);

@@ -11,6 +11,7 @@ use crate::social::model::remote::{Migration, RemoteContent, RemoteProfile};
 use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::model::tagged;
 use gaggle_base::limits;
+use gaggle_protocol::unknown_variant;
 
 /// What another server has written.
 pub(crate) enum Part<'a> {
@@ -91,6 +92,7 @@ impl HasRemote for QueryResponse {
             Self::WhoAmI { .. } | Self::Names { .. } | Self::Relationships(_) | Self::Totals { .. } => {}
             Self::Value(_) | Self::Trends(_) | Self::Activity(_) => {}
             Self::OnlyHidden { .. } | Self::ClusterRecords { .. } | Self::DatedTags(_) | Self::Records { .. } => {}
+            _ => unknown_variant(),
         }
     }
 }

@@ -13,11 +13,13 @@ use crate::social::tables::derived::{Count, Derived, Index};
 use crate::social::tables::names;
 use crate::social::tables::scan::Ids;
 use crate::social::viewer::{Follows, Interests, Viewer, mutes};
+use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::unknown_variant;
 
 /// A [`Related`] with its names resolved and its access checked.
 enum Relation {
@@ -52,6 +54,7 @@ impl<'a> List<'a> {
             }
             Related::FamiliarFollowers(name) => Relation::Familiar(resolve(name)?),
             Related::FollowRequests => Relation::Requests,
+            _ => unknown_variant(),
         };
         Ok(Self { viewer, follows: Follows::new(view), interests: Interests::new(view, user), relation })
     }
@@ -164,11 +167,11 @@ pub(crate) fn read(
             .into_iter()
             .map(|user| names::shown_or_id(viewer.view.rows, user))
             .collect();
-        return Ok(QueryResponse::Names { names, next: None });
+        return Ok(QueryResponse::new_names(names, None));
     }
     let profiles = list.candidates(before).filter_map(|user| list.profile(user));
     let profiles = profiles.take(to_usize(limit).min(limits::ANSWER_PEOPLE_MAX)).collect();
-    Ok(QueryResponse::Profiles { profiles, next: None })
+    Ok(QueryResponse::new_profiles(profiles, None))
 }
 
 /// One page of profiles, the newest relation first. With `last` and no account in the range, the page continues after
@@ -214,14 +217,15 @@ pub(crate) fn relationships(viewer: &Viewer<'_>, accounts: &[String]) -> QueryRe
     let (view, follows) = (viewer.view, Follows::new(viewer.view));
     let relationship = |user| {
         let is_on = |collection| view.is_on(viewer.user, collection, &RecordKey::Account(user));
-        Relationship {
+        build!(Relationship {
             user,
             outgoing: follows.state(viewer.user, user),
             incoming: follows.state(user, viewer.user),
             muted: is_on(Collection::Mute) && !mutes::has_expired(view, viewer.user, user),
             blocked: is_on(Collection::Block),
             suspended: moderation::is_suspended(view.rows, user).then_some(true),
-        }
+            ..Relationship::default()
+        })
     };
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
     QueryResponse::Relationships(users.map(relationship).collect())

@@ -14,6 +14,7 @@ use crate::social::viewer::Follows;
 use crate::social::{moderation, repeats};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
+use gaggle_protocol::unknown_variant;
 
 /// Rejects a follow that would deliver no posts: one account blocks the other, or the followee is suspended.
 pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refusal> {
@@ -46,13 +47,14 @@ pub(crate) fn check_approval(cx: Context<'_>, follower: UserId, value: &Value) -
         FollowState::Requested => Ok(()),
         FollowState::Following => Err(Refusal::new(ErrorCode::AlreadyJoined, format!("{name} already follows you"))),
         FollowState::None => Err(Refusal::new(ErrorCode::NotJoined, format!("{name} has not requested to follow you"))),
+        _ => unknown_variant(),
     }
 }
 
 /// The record that removes a follower of `followee`. It is an unfollow in the follower's name, so a removal, an unfollow
 /// and a new follow merge as writes of one record.
 pub(crate) fn removal(followee: UserId) -> Record {
-    Record { collection: Collection::Follow, key: RecordKey::Account(followee), value: Value::Off }
+    Record::from_parts(Collection::Follow, RecordKey::Account(followee), Value::Off)
 }
 
 /// The id of a removal among the follower's requests. It is a hash, so the caller can neither take nor probe those ids.

@@ -1,17 +1,16 @@
 //! Cluster membership for machines that `gaggle init` set up.
 //!
 //! Members and removals are records that only accumulate ([`roster`]). Every machine derives its topology file and its
-//! trusted keys from them with the same pure function ([`layout`]), so machines with the same records agree. A new machine
+//! trusted keys from them with the same pure function ([`render`]), so machines with the same records agree. A new machine
 //! writes its own record, with a token ([`enrolment`]). `ops::hosts` does the I/O.
 
 pub(super) mod enrolment;
-mod layout;
 mod rewrite;
 mod roster;
 #[cfg(test)]
 mod tests;
 
-pub use layout::{MARKER, render, settings_of};
+pub use super::model::layout::{MARKER, render, settings_of};
 pub use rewrite::{Rewrite, typed_settings};
 pub use roster::{Conflict, Membership, Roster};
 

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use super::layout::{Layout, LayoutError, MARKER};
 use super::roster::Roster;
 use crate::social::model::host::Member;
+use crate::social::model::layout::{Layout, LayoutError, MARKER};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::Topology;
 use gaggle_base::topology::shared::Overrides;

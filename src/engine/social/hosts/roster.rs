@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minicbor::{Decode, Encode};
 
-use super::layout;
 use crate::social::model::host::{Member, Relocation};
+use crate::social::model::layout;
 use gaggle_base::id::{PublicKey, UserId};
 
 /// Enrolments, removals and relocations. It only grows, so merging commutes, associates and absorbs repeats.

@@ -6,8 +6,8 @@ use super::staff;
 use super::twins;
 use crate::replica::entry::backdated;
 use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::Entry;
 use crate::social::repair_notices;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.

@@ -3,14 +3,16 @@
 use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::post::{PostId, Revision};
 use crate::social::model::record::{Record, RecordKey};
 use crate::social::posts::{links, polls};
 use crate::social::tables::records;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use crate::social::viewer::embeds;
 use gaggle_base::id::UserId;
+use gaggle_protocol::unknown_variant;
 
 /// The jobs of an entry.
 ///
@@ -26,7 +28,7 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
             let id = PostId { author: entry.user, request: entry.request.clone() };
             of_post(&id, post.extension.poll.is_some(), post.text.as_str())
         }
-        Payload::Revision(Revision { post, change }) => {
+        Payload::Revision(Revision { post, change, .. }) => {
             of_post(post, change.poll.is_some(), change.text.as_ref().map_or("", |text| text.as_str()))
         }
         Payload::Record(Record { collection: Collection::Vote, key: RecordKey::Post(post), .. }) => {
@@ -39,6 +41,7 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
             voters.filter_map(|voter| end(view, entry, post, voter)).collect()
         }
         Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => Vec::new(),
+        _ => unknown_variant(),
     }
 }
 

@@ -12,7 +12,6 @@ mod twins;
 use crate::replica::log::LogReader;
 use crate::replica::rows::Walk;
 use crate::replica::{entry, meta};
-use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Checkpoint, Job, JobPage, Task};
 use crate::social::model::payload::Payload;
@@ -21,6 +20,7 @@ use crate::social::model::response::QueryResponse;
 use crate::social::model::tagged;
 use crate::social::moderation;
 use crate::social::records::list;
+use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use crate::social::tables::{jobs, records};
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -60,7 +60,7 @@ pub fn record(
     (owner, collection, key): (UserId, Collection, &RecordKey),
 ) -> Result<QueryResponse, Refusal> {
     check_operator(user)?;
-    Ok(QueryResponse::Records { found: Vec::from_iter(list::item(view, owner, collection, key.clone())), next: None })
+    Ok(QueryResponse::new_records(Vec::from_iter(list::item(view, owner, collection, key.clone())), None))
 }
 
 fn read_due(view: View<'_>, now: Wall, page: &mut JobPage) {
@@ -86,7 +86,7 @@ fn read_due(view: View<'_>, now: Wall, page: &mut JobPage) {
 
 /// Adds the jobs that only seem not to be due, because a gateway stored them while its clock was ahead.
 fn read_misdated(view: View<'_>, now: Wall, page: &mut JobPage) {
-    let (calendar, mut scanned) = (Calendar::load(view.rows), 0);
+    let (calendar, mut scanned) = (calendar::load(view.rows), 0);
     if calendar.timestamp(now).wall() <= now {
         return;
     }

@@ -7,8 +7,10 @@ use crate::social::auth::devices;
 use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::record::RecordKey;
+use crate::social::tables::schema;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{self, names};
@@ -31,7 +33,7 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
 /// The accounts that an entry may notify.
 fn notified(view: View<'_>, entry: &Entry) -> BTreeSet<UserId> {
     let mut users = BTreeSet::new();
-    for topic in entry.payload.topics(entry.user) {
+    for topic in schema::topics(&entry.payload, entry.user) {
         if let Topic::Inbox(user) = topic {
             users.insert(user);
         } else if let Topic::Mention(name) = &topic {

@@ -8,13 +8,15 @@ use crate::social::model::admin::{Report, Role};
 use crate::social::model::alert::{Channel, StaffTopic};
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::model::remote::is_remote_key;
 use crate::social::records::list;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::unknown_variant;
 
 /// One job for each recipient, so that a retry repeats nobody else's message.
 pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
@@ -49,6 +51,7 @@ fn topic(view: View<'_>, entry: &Entry) -> Option<StaffTopic> {
             (!was_approved && !is_remote_key(&register.key)).then(|| StaffTopic::Account(register.name.clone()))
         }
         Payload::Post(_) | Payload::Trim(_) | Payload::Revision(_) => None,
+        _ => unknown_variant(),
     }
 }
 

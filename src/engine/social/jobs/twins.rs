@@ -3,8 +3,9 @@
 use crate::replica::meta;
 use crate::social::dates;
 use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::tables::names;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::limits;
 

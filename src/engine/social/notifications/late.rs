@@ -35,6 +35,7 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::timelines;
 use crate::social::viewer::Viewer;
+use gaggle_base::build;
 use gaggle_base::id::{EntryId, RequestId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -90,7 +91,7 @@ impl<'a> Notices<'a> {
             return Some(one);
         }
         let date = Some(dates::of(self.viewer.view.rows, one.timestamp.hlc));
-        (!self.is_dismissed(position)).then_some(Notification { timestamp: position, date, ..one })
+        (!self.is_dismissed(position)).then_some(build!(Notification { timestamp: position, date, ..one }))
     }
 
     fn is_dismissed(&self, position: Timestamp) -> bool {
@@ -210,7 +211,7 @@ impl<'a> Inbox<'a> {
     pub(crate) fn notices(&self) -> Vec<(RequestId, Record)> {
         let notice = |(position, collection, key): Move| {
             let id = derived_id("late", key_of(rows::encode(&(position, key.subject(collection)))));
-            (id, Record { collection, key, value: Value::On })
+            (id, Record::from_parts(collection, key, Value::On))
         };
         self.late().into_iter().map(notice).collect()
     }
@@ -220,5 +221,11 @@ impl<'a> Inbox<'a> {
 pub(crate) fn state(viewer: &Viewer<'_>, stable: Hlc) -> InboxState {
     let inbox = Inbox::new(viewer);
     let cleared = viewer.view.text(viewer.user, Collection::NotificationsCleared).parse().map_or(Hlc::ZERO, Hlc);
-    InboxState { newest: inbox.newest(), needs_checkpoint: inbox.needs_checkpoint(stable), stable, cleared }
+    build!(InboxState {
+        newest: inbox.newest(),
+        needs_checkpoint: inbox.needs_checkpoint(stable),
+        stable,
+        cleared,
+        ..InboxState::default()
+    })
 }

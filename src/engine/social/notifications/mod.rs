@@ -22,6 +22,7 @@ use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
+use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -87,7 +88,7 @@ fn select(
         .take(to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)))
         .collect();
     let next = (scanned == limits::ANSWER_EFFECTS_MAX && upto > marker).then_some(upto);
-    QueryResponse::Notifications { found, cursor: view.upto.clone(), next }
+    QueryResponse::new_notifications(found, view.upto.clone(), next)
 }
 
 /// [`for_edit`], if the viewer accepts it.
@@ -123,13 +124,11 @@ fn is_announced(viewer: &Viewer<'_>, post: &PostView) -> bool {
 fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option<Notification> {
     let post = viewer.with_marks(viewer.reveal(post)?);
     let is_first = posts::notifying_edit(viewer.view.rows, &post.post_id(), viewer.user) == Some(timestamp);
-    (is_first && viewer.is_mentioned_in(&post)).then(|| Notification {
-        date: None,
-        warning: None,
-        kind: NotificationKind::Mention,
-        by: post.author.clone(),
-        timestamp,
-        post: Some(post),
+    (is_first && viewer.is_mentioned_in(&post)).then(|| {
+        build!(Notification {
+            post: Some(post),
+            ..Notification::from_parts(NotificationKind::Mention, post.author.clone(), timestamp)
+        })
     })
 }
 
@@ -173,7 +172,7 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
         }
     };
     let by = post.as_ref().filter(|_| kind == NotificationKind::Poll).map_or(by, |post| post.author.clone());
-    Some(Notification { kind, by, timestamp: item.timestamp, post, warning: None, date: None })
+    Some(build!(Notification { post, ..Notification::from_parts(kind, by, item.timestamp) }))
 }
 
 /// The record that an item wrote, with the write that matters for notifications.
@@ -197,14 +196,7 @@ impl Toggle {
 /// The notification for a warning. As in Mastodon it comes from the warned account, because apps need one.
 fn for_warning(viewer: &Viewer<'_>, item: &Item, value: &Value) -> Option<Notification> {
     let (warning, by) = (Some(Box::new(value.get()?)), names::shown_or_id(viewer.view.rows, viewer.user));
-    Some(Notification {
-        kind: NotificationKind::Warning,
-        by,
-        timestamp: item.timestamp,
-        post: None,
-        warning,
-        date: None,
-    })
+    Some(build!(Notification { warning, ..Notification::from_parts(NotificationKind::Warning, by, item.timestamp) }))
 }
 
 /// Whether a post in the viewer's inbox is there as a mention. A quote stays there after it is revoked.

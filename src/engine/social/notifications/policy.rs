@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::replica::keys::Timestamp;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::numbered::key;
 use crate::social::model::personal::{NotificationPolicy, RequestDecision, Verdict};
@@ -11,6 +10,7 @@ use crate::social::model::post::Visibility;
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{Notification, NotificationKind};
 use crate::social::moderation;
+use crate::social::tables::calendar;
 use crate::social::viewer::{Follows, Viewer};
 use gaggle_base::id::UserId;
 use gaggle_base::time::micros;
@@ -57,7 +57,7 @@ fn by_policy(viewer: &Viewer<'_>, by: UserId, one: &Notification) -> Verdict {
     if ![Mention, Quote, Reply, Like, Boost, Follow, FollowRequest].contains(&one.kind) {
         return Verdict::Accept;
     }
-    let calendar = Calendar::load(view.rows);
+    let calendar = calendar::load(view.rows);
     let is_within = |since: Timestamp, span: Duration| {
         calendar.date(one.timestamp.hlc).0.saturating_sub(calendar.date(since.hlc).0) < micros(span)
     };

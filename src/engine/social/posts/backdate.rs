@@ -9,8 +9,8 @@ use crate::replica::keys;
 use crate::replica::payload::Carrier;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::context::{Context, bad_request};
-use crate::social::model::calendar::Calendar;
 use crate::social::model::post::Post;
+use crate::social::tables::calendar;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{backdated, posts};
@@ -73,7 +73,7 @@ pub(crate) fn free_timestamp(rows: &dyn Rows, entry: NextEntry, time: Wall) -> R
         last.map(|at| at.hlc)
     };
     let after = |hlc: Hlc| hlc.tick_at(time, entry.origin);
-    let attempts = successors(Some(after(Calendar::load(rows).floor(time))), |hlc| last_used(*hlc).map(after))
+    let attempts = successors(Some(after(calendar::load(rows).floor(time))), |hlc| last_used(*hlc).map(after))
         .take(ATTEMPTS_MAX + 1);
     match attempts.enumerate().last().and_then(|(attempt, hlc)| (attempt < ATTEMPTS_MAX).then_some(hlc)) {
         None => Err("too many posts have exactly its date"),

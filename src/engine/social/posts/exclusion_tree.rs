@@ -22,6 +22,7 @@ use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::{exclusions, posts};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::unknown_variant;
 
 /// The nodes of a tree with their hashes, each after its children.
 pub(crate) type Nodes = Vec<(UserId, ExclusionNode)>;
@@ -33,10 +34,11 @@ pub(crate) fn attach(cx: Context<'_>, payload: &mut Payload) -> Vec<(RequestId, 
     match payload {
         _ if cx.version < limits::VERSION_10 => {}
         Payload::Post(post) => post.extension.audience.iter_mut().for_each(|one| one.exclusions = root(one)),
-        Payload::Revision(Revision { post, change }) if !change.is_delete() => {
+        Payload::Revision(Revision { post, change, .. }) if !change.is_delete() => {
             change.exclusions = posts::audience(cx.rows, post).as_ref().and_then(root);
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) | Payload::Revision(_) => {}
+        _ => unknown_variant(),
     }
     nodes.retain(|(hash, _)| cx.view().record(operator_id(), Collection::Exclusions, &RecordKey::Id(*hash)).is_none());
     nodes.iter().map(|(hash, node)| to_record(*hash, node)).collect()
@@ -47,7 +49,7 @@ pub(crate) fn to_record(hash: UserId, node: &ExclusionNode) -> (RequestId, Recor
     let (key, value) = (RecordKey::Id(hash), Value::Typed(tagged::encode(node)));
     (
         uuid::Builder::from_random_bytes(hash.0).into_uuid().into(),
-        Record { collection: Collection::Exclusions, key, value },
+        Record::from_parts(Collection::Exclusions, key, value),
     )
 }
 
@@ -71,7 +73,8 @@ fn current(cx: Context<'_>, audience: &Audience) -> Vec<Exclusion> {
     let mut all = of_audience(cx.rows, cx.user, audience, || of_all_accounts(cx.rows, cx.user));
     // A write that only an unfinished snapshot has brought may never reach other hosts.
     if meta::has_unheld(cx.rows) {
-        let row = |one: &Exclusion| RequestRow::<Payload>::get(cx.rows, one.record(cx.user).0, &one.request);
+        let row =
+            |one: &Exclusion| RequestRow::<Payload>::get(cx.rows, exclusions::record_of(one, cx.user).0, &one.request);
         all.retain(|one| row(one).is_none_or(|row| row.first_in(cx.held).is_some()));
     }
     all

@@ -7,13 +7,14 @@ use crate::social::model::response::{PostView, QueryResponse, shown_text};
 use crate::social::tables::{posts, remote};
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Filter, Reader, Viewer};
+use gaggle_base::build;
 use gaggle_base::error::Refusal;
 
 /// All versions of a post, the oldest first. If they do not fit in one response, the oldest are omitted.
 pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<QueryResponse, Refusal> {
     viewer.check_readable(post)?;
     let view = viewer.view;
-    let respond = |posts| Ok(QueryResponse::Posts { posts, more: false, cursor: view.upto.clone() });
+    let respond = |posts| Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
     let current = view.post(post).and_then(|item| Reader::new(viewer, Filter::Nothing).read(&item));
     let Some((current, row)) = current.zip(posts::request(view.rows, post)) else { return respond(Vec::new()) };
     // Only the request row of an edited post has its first version.
@@ -34,10 +35,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
         let federated = post.extension.federated.map(|one| remote::view(view.rows, &current.post_id(), &one));
         version.details.federated = federated.map(Box::new);
         if post.extension.poll.as_deref() != current.details.poll.as_ref().map(|view| &view.poll) {
-            let earlier = |poll: Box<Poll>| PollView {
-                ends: poll.end(current.details.created),
-                poll: *poll,
-                ..PollView::default()
+            let earlier = |poll: Box<Poll>| {
+                build!(PollView { ends: poll.end(current.details.created), poll: *poll, ..PollView::default() })
             };
             version.details.poll = post.extension.poll.map(earlier).map(Box::new);
         }

@@ -19,6 +19,7 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, records};
 use crate::social::uploads;
 use crate::social::viewer::{Viewer, unknown_post};
+use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::limits;
@@ -43,8 +44,11 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     }
     let has_restricted_parent =
         request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
-    let mut post =
-        stored(request, visibility, PostExtension { audience, has_restricted_parent, ..PostExtension::default() });
+    let mut post = stored(
+        request,
+        visibility,
+        build!(PostExtension { audience, has_restricted_parent, ..PostExtension::default() }),
+    );
     post.extension.created = request.created;
     post.extension.federated = federated::of_new(cx, request)?;
     post.extension.syntax = syntax(cx, &post);
@@ -142,16 +146,16 @@ fn audience(
     if recipients.len() > max {
         return Err(too_many());
     }
-    Ok(Audience { visibility, recipients: recipients.into_iter().collect(), exclusions: None })
+    Ok(Audience::from_parts(visibility, recipients.into_iter().collect()))
 }
 
 fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -> Post {
     let (text, reply_to) = (request.text.clone(), request.reply_to.clone());
     let attachments = request.attachments.clone().filter(|attachments| !attachments.is_empty());
-    let extension = PostExtension { attachments, ..extension };
+    let extension = build!(PostExtension { attachments, ..extension });
     let (poll, quote, quote_policy) = (request.poll.clone(), request.quote.clone(), request.quote_policy);
-    let extension = PostExtension { poll, quote, quote_policy, ..extension };
-    Post { text, reply_to, presentation: request.presentation_for(visibility), extension }
+    let extension = build!(PostExtension { poll, quote, quote_policy, ..extension });
+    build!(Post { reply_to, presentation: request.presentation_for(visibility), ..Post::from_parts(text, extension) })
 }
 
 /// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
@@ -159,17 +163,21 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
     let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
     let federated = federated::earlier(cx, request);
     let candidates = |visibility, audience: Option<Audience>| {
-        let extension = |(has_restricted_parent, syntax)| PostExtension {
-            audience: audience.clone(),
-            has_restricted_parent,
-            syntax,
-            ..PostExtension::default()
+        let extension = |(has_restricted_parent, syntax)| {
+            build!(PostExtension {
+                audience: audience.clone(),
+                has_restricted_parent,
+                syntax,
+                ..PostExtension::default()
+            })
         };
         let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
         let marks = syntaxes.into_iter().flat_map(|syntax| [(None, syntax), (Some(true), syntax)]);
         let with_federated = |marks| {
             let extension = extension(marks);
-            federated.iter().map(move |federated| PostExtension { federated: federated.clone(), ..extension.clone() })
+            federated
+                .iter()
+                .map(move |federated| build!(PostExtension { federated: federated.clone(), ..extension.clone() }))
         };
         marks.flat_map(with_federated).map(|extension| stored(request, visibility, extension)).collect::<Vec<_>>()
     };

@@ -5,6 +5,7 @@ use crate::social::model::post::{PostId, Visibility};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::viewer::{Viewer, embeds, unknown_post};
 use gaggle_base::error::Refusal;
+use gaggle_protocol::unknown_variant;
 
 /// Rejects a quote, in a post with this visibility, that the quoted post does not allow.
 pub(super) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) -> Result<(), Refusal> {
@@ -19,6 +20,7 @@ pub(super) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) ->
             Visibility::Direct => "a direct message cannot be quoted",
             Visibility::Private => "only its author can quote a followers-only post",
             Visibility::Public | Visibility::Unlisted => "the author of this post does not allow you to quote it",
+            _ => unknown_variant(),
         }));
     }
     if original.is_restricted() && !visibility.is_restricted() {

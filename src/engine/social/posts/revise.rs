@@ -15,12 +15,13 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, posts, remote};
 use crate::social::uploads;
 use crate::social::viewer::unknown_post;
+use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 
 /// The held entry that has already done what a revision asks for.
-pub(crate) fn done_before(cx: Context<'_>, Revision { post, change }: &Revision) -> Option<Carrier> {
+pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revision) -> Option<Carrier> {
     let row = RequestRow::<Payload>::get(cx.rows, post.author, &post.request).filter(|_| post.author == cx.user)?;
     let (is_shared, change) = (change.federated.is_some(), &change.requested());
     let is_done = |known: &&KnownRevision<Change>| {
@@ -46,12 +47,12 @@ fn unchanged_since(cx: Context<'_>, row: RequestRow<Payload>, change: &Change) -
     let row = row.with_payload(cx.rows, cx.user);
     let Payload::Post(now) = row.effect()? else { return None };
     let last = row.revisions.last().map(|known| &known.entry).or(row.entries.first())?;
-    let change = Change { syntax: now.extension.syntax, ..change.clone() };
+    let change = build!(Change { syntax: now.extension.syntax, ..change.clone() });
     (now.clone().revised(&change) == now && cx.held.holds(last.id())).then(|| last.clone())
 }
 
 /// Admits an edit or a delete, and adds what the indexes need to know about it.
-pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Result<Revision, Refusal> {
+pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -> Result<Revision, Refusal> {
     let PostId { author, request: id } = post;
     if *author != cx.user {
         return Err(Refusal::new(
@@ -61,7 +62,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
     }
     // The delete of a remote post may overtake it.
     if cx.is_remote() && change.is_delete() && posts::find(cx.rows, post).is_none() {
-        return Ok(Revision { post: post.clone(), change: Change::default() });
+        return Ok(Revision::from_parts(post.clone(), Change::default()));
     }
     publish::check_exists(cx.rows, post)?;
     let requested = change.federated.as_deref();
@@ -83,7 +84,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change }: &Revision) -> Re
         change.notifies = (is_upgraded && !cx.is_import()).then(|| newly_mentioned(cx, &row, &after)).flatten();
     }
     change.check().map_err(bad_request)?;
-    Ok(Revision { post: post.clone(), change })
+    Ok(Revision::from_parts(post.clone(), change))
 }
 
 /// Rejects an edit that reuses the id of another one, or is one too many.

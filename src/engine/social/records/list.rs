@@ -7,15 +7,12 @@ use crate::social::model::record::{RecordKey, Value};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
-use gaggle_base::time::Hlc;
+pub use gaggle_protocol::model::record::Item;
 
 /// The keys that one page covers, including deleted ones.
 const PAGE_KEYS: usize = 128;
 
 const _: () = assert!(PAGE_KEYS * gaggle_base::limits::LARGE_RECORD_BYTES_MAX < gaggle_base::limits::ANSWER_BYTES_MAX);
-
-/// A record that is not deleted: its key, the timestamp of its last write, and its value.
-pub type Item = (RecordKey, Hlc, Value);
 
 /// All of them, by ascending key.
 pub(crate) fn all(view: View<'_>, owner: UserId, collection: Collection) -> impl Iterator<Item = Item> {
@@ -37,7 +34,7 @@ pub(super) fn after(
 /// [`after`] as a response.
 pub fn page(view: View<'_>, owner: UserId, collection: Collection, key: Option<&RecordKey>) -> QueryResponse {
     let (found, next) = after(view, owner, collection, key);
-    QueryResponse::Records { found, next }
+    QueryResponse::new_records(found, next)
 }
 
 fn keys(view: View<'_>, owner: UserId, of: Collection, after: Option<RecordKey>) -> impl Iterator<Item = RecordKey> {

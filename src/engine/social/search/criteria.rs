@@ -5,12 +5,12 @@ use std::ops::Range;
 use super::operators::{Operator, Property, Search};
 use super::words::{Words, too_many};
 use crate::social::accounts;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::preview::first_link;
 use crate::social::model::record::RecordKey;
 use crate::social::model::text::Part;
+use crate::social::tables::calendar;
 use crate::social::tables::names;
 use crate::social::tables::posts::PostRow;
 use crate::social::viewer::{Viewer, embeds};
@@ -89,7 +89,7 @@ impl Criteria {
 
 impl Test {
     fn new(viewer: &Viewer<'_>, operator: Operator<'_>) -> Result<Self, Refusal> {
-        let timestamp = |date: Wall| Calendar::load(viewer.view.rows).timestamp(date.min(Hlc(u64::MAX).wall()));
+        let timestamp = |date: Wall| calendar::load(viewer.view.rows).timestamp(date.min(Hlc(u64::MAX).wall()));
         Ok(match operator {
             Operator::From(name) if name.eq_ignore_ascii_case("me") => Self::Author(viewer.user),
             Operator::From(name) => {

@@ -35,7 +35,7 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str) -> QueryResponse {
             names.entry(tag_key(&tag)).or_insert(tag);
         }
     }
-    QueryResponse::Names { names: names.into_values().take(limits::ANSWER_PEOPLE_MAX).collect(), next: None }
+    QueryResponse::new_names(names.into_values().take(limits::ANSWER_PEOPLE_MAX).collect(), None)
 }
 
 /// The spelling in which an account follows a hashtag; otherwise the given one.
@@ -49,8 +49,5 @@ pub(crate) fn as_followed(view: View<'_>, user: UserId, tag: &Hashtag) -> Hashta
 /// The hashtags that an account follows.
 pub(crate) fn followed(view: View<'_>, user: UserId) -> QueryResponse {
     let tag = |(key, _)| if let RecordKey::Tag(tag) = key { Some(String::from(tag)) } else { None };
-    QueryResponse::Names {
-        names: view.keys_on(user, Collection::FollowTag).into_iter().filter_map(tag).collect(),
-        next: None,
-    }
+    QueryResponse::new_names(view.keys_on(user, Collection::FollowTag).into_iter().filter_map(tag).collect(), None)
 }

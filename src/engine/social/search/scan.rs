@@ -96,7 +96,7 @@ impl<'a> Scan<'a> {
             && posts.len() < to_usize(limit)
         {
             if posts.is_empty() {
-                return QueryResponse::OnlyHidden { upto };
+                return QueryResponse::new_only_hidden(upto);
             }
             *more = true;
         }

@@ -14,6 +14,7 @@ use crate::replica::rows::{Changed, Rows, RowsVersion};
 use crate::social::model::query::StreamKind;
 use crate::social::tables::view::View;
 use gaggle_base::id::{Epoch, FeedId, VersionVector};
+use gaggle_protocol::unknown_variant;
 
 /// One step of the streams that keep up, and how that set has changed since the previous step.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,6 +119,7 @@ fn depends_on_high_watermark(kind: &StreamKind) -> bool {
         StreamKind::By(_) | StreamKind::List(_) => true,
         StreamKind::Home | StreamKind::Notifications | StreamKind::Direct => false,
         StreamKind::Public | StreamKind::Hashtag(_) | StreamKind::Marked(_) => false,
+        _ => unknown_variant(),
     }
 }
 

@@ -14,15 +14,17 @@ use crate::replica::log::{self, LogReader};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Walk;
 use crate::social::model::collection::Collection;
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::repair_notices;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, spellings};
 use gaggle_base::id::{EntryId, Seq, UserId, VersionVector};
+use gaggle_protocol::unknown_variant;
 
 /// The entries between two cursors.
 pub(super) enum Entries<'a> {
@@ -77,6 +79,7 @@ impl<'a> TableReader<'a> {
                     RecordKey::Account(followee) => vec![Topic::By(followee)],
                     RecordKey::Tag(tag) => spellings::topics(view.rows, tag.as_str()).collect(),
                     RecordKey::Own | RecordKey::Post(_) | RecordKey::Id(_) => Vec::new(),
+                    _ => unknown_variant(),
                 }));
             }
             reader.take_writes(*user, Collection::Mute);

@@ -4,8 +4,8 @@ use super::subscribers::Subscribers;
 use super::{source, walk};
 use crate::replica::rows::{Limited, Rows};
 use crate::social::dates::Annotate;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::response::StreamEvent;
+use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{FeedId, VersionVector};
@@ -59,7 +59,7 @@ pub(super) fn walk_entries(
             break;
         }
     }
-    let calendar = Calendar::load(rows);
+    let calendar = calendar::load(rows);
     walk.events.values_mut().flatten().for_each(|event| event.annotate(&calendar));
     // A stream that ends loses this step, so its client resumes before it.
     let errors = walk.viewers.errors();

@@ -22,6 +22,7 @@ use crate::social::viewer::{Filter, Follows, Viewer, mutes};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{FeedId, UserId};
 use gaggle_base::topology::Readers;
+use gaggle_protocol::unknown_variant;
 
 /// A stream: whose it is, and what it delivers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,6 +77,7 @@ impl StreamSubscription {
                 let (sources, filter) = found.unwrap_or((Vec::new(), Filter::Nothing));
                 (sources.into_iter().map(|source| source.topic).collect(), filter)
             }
+            _ => unknown_variant(),
         };
         Subscriber {
             feed: self.feed,

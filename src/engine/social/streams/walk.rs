@@ -16,12 +16,14 @@ use crate::replica::payload::{KnownRevision, Payload as _};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows;
 use crate::social::model::collection::Collection;
-use crate::social::model::payload::{Entry, Kind, Payload};
+use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Audience, Change, Post, PostId, Revision, Visibility};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::{PostView, StreamEvent};
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::item::Item;
+use crate::social::tables::schema;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, lists, posts, records};
@@ -29,6 +31,7 @@ use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer};
 use crate::social::{notifications, repair_notices, timelines};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::unknown_variant;
 
 /// The streams that are at one cursor, while they advance.
 pub(super) struct Walk<'a> {
@@ -77,16 +80,17 @@ impl<'a> Walk<'a> {
         match &entry.payload {
             Payload::Post(_) => self.pass_item(entry),
             Payload::Record(record) => self.pass_record(entry, record),
-            Payload::Revision(Revision { post, change }) => match posts::request(self.view.rows, post) {
+            Payload::Revision(Revision { post, change, .. }) => match posts::request(self.view.rows, post) {
                 Some(row) if change.is_delete() => self.pass_delete(entry, post, &row),
                 Some(row) => self.pass_edit(entry, post, &row) + self.pass_added_mentions(entry, post, change),
                 None => 0,
             },
             Payload::Register(_) | Payload::Trim(_) => 0,
+            _ => unknown_variant(),
         }
     }
 
-    fn pass_record(&mut self, entry: &Entry, Record { collection, key, value }: &Record) -> usize {
+    fn pass_record(&mut self, entry: &Entry, Record { collection, key, value, .. }: &Record) -> usize {
         match (collection, key) {
             (Collection::Boost, _) if *value == Value::Off => self.pass_undone_boost(entry, key),
             (Collection::Remove, RecordKey::Post(post)) => self.pass_removal(entry, post),
@@ -181,7 +185,7 @@ impl<'a> Walk<'a> {
             return 0;
         }
         let (rows, by) = (self.view.rows, entry.user);
-        let topics = entry.payload.topics(by);
+        let topics = schema::topics(&entry.payload, by);
         let view = View::new(rows, &self.reached);
         let is_for_homes = topics.contains(&Topic::By(by))
             && (!self.subscribers.tag_listeners(view, &topics).is_empty() || !self.listeners(by).is_empty());
@@ -214,7 +218,7 @@ impl<'a> Walk<'a> {
             let name = self.renderer.name(by);
             if let Some(mut notification) = notifications::of_item(&self.viewers.get(slot), &item, post.clone(), name) {
                 notification.timestamp = timestamp;
-                self.emit(slot, StreamEvent::Notification { notification, cursor: VersionVector::new() });
+                self.emit(slot, StreamEvent::new_notification(notification, VersionVector::new()));
             }
         }
         bytes
@@ -253,7 +257,7 @@ impl<'a> Walk<'a> {
         let lost = before.map(|before| if before == now { entry.hlc } else { before }).filter(|lost| *lost != now);
         for (slot, created) in apps.iter().filter_map(|slot| Some((*slot, lost?))) {
             if self.viewers.get(slot).may_know(entry.user, post.details().audience.as_ref()) {
-                self.emit(slot, StreamEvent::Gone { created, cursor: VersionVector::new() });
+                self.emit(slot, StreamEvent::new_gone(created, VersionVector::new()));
             }
         }
         let apps = apps.into_iter().filter(|_| before != Some(now));
@@ -269,8 +273,13 @@ impl<'a> Walk<'a> {
         let Some(at) = row.first_in(&self.reached).filter(|_| !row.revisions.iter().any(is_retry)) else { return 0 };
         let Some(post) = self.view.post(id).and_then(|item| self.renderer.render(&item)) else { return 0 };
         let edited = row.revisions.iter().filter_map(|known| Some(row.payload.clone()?.revised(&known.change)));
-        let topics: BTreeSet<Topic> =
-            row.payload.clone().into_iter().chain(edited).flat_map(|version| version.topics(author)).collect();
+        let topics: BTreeSet<Topic> = row
+            .payload
+            .clone()
+            .into_iter()
+            .chain(edited)
+            .flat_map(|version| schema::topics(&version, author))
+            .collect();
         let topics: Vec<Topic> = topics.into_iter().collect();
         let mut streams = self.homes(author, at, &post, &topics);
         let view = View::new(rows, &self.reached);
@@ -296,7 +305,7 @@ impl<'a> Walk<'a> {
         for slot in notified {
             if let Some(notification) = notifications::of_edit(&self.viewers.get(slot), entry.timestamp(), post.clone())
             {
-                self.emit(slot, StreamEvent::Notification { notification, cursor: VersionVector::new() });
+                self.emit(slot, StreamEvent::new_notification(notification, VersionVector::new()));
             }
         }
         self.event_bytes(post.content_bytes())
@@ -323,7 +332,7 @@ impl<'a> Walk<'a> {
         let (listeners, before, audience) = (self.listeners(by), self.delivered, posts::audience(self.view.rows, post));
         for slot in listening(&listeners, at).chain(self.lists_with(by)) {
             if self.viewers.get(slot).may_know(post.author, audience.as_ref()) {
-                self.emit(slot, StreamEvent::Gone { created: at.hlc, cursor: VersionVector::new() });
+                self.emit(slot, StreamEvent::new_gone(at.hlc, VersionVector::new()));
             }
         }
         if self.delivered > before { self.event_bytes(0) } else { 0 }
@@ -387,13 +396,10 @@ impl<'a> Walk<'a> {
             let Some(row) = posts::request(view.rows, post) else { continue };
             let Some((first, retries)) = row.entries.split_first() else { continue };
             for slot in self.knowing(post.author, Post::audience_in(&row.subject).as_ref()) {
-                self.emit(
-                    slot,
-                    StreamEvent::Deleted { post: post.clone(), created: first.hlc, cursor: VersionVector::new() },
-                );
+                self.emit(slot, StreamEvent::new_deleted(post.clone(), first.hlc, VersionVector::new()));
                 // A post that two hosts accepted may have been delivered with either timestamp.
                 for retry in retries {
-                    self.emit(slot, StreamEvent::Gone { created: retry.hlc, cursor: VersionVector::new() });
+                    self.emit(slot, StreamEvent::new_gone(retry.hlc, VersionVector::new()));
                 }
             }
         }

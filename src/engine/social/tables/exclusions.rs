@@ -27,20 +27,18 @@ pub(crate) enum Role {
     Follower,
 }
 
-impl Exclusion {
-    /// The owner, collection and key of the record that it wrote.
-    pub(crate) fn record(&self, author: UserId) -> (UserId, Collection, RecordKey) {
-        match self.kind {
-            ExclusionKind::Unfollow => (self.account, Collection::Follow, RecordKey::Account(author)),
-            ExclusionKind::Block => (author, Collection::Block, RecordKey::Account(self.account)),
-            ExclusionKind::Lock(_) => (author, Collection::Locked, RecordKey::Own),
-        }
+/// The owner, collection and key of the record that an exclusion wrote.
+pub(crate) fn record_of(exclusion: &Exclusion, author: UserId) -> (UserId, Collection, RecordKey) {
+    match exclusion.kind {
+        ExclusionKind::Unfollow => (exclusion.account, Collection::Follow, RecordKey::Account(author)),
+        ExclusionKind::Block => (author, Collection::Block, RecordKey::Account(exclusion.account)),
+        ExclusionKind::Lock(_) => (author, Collection::Locked, RecordKey::Own),
     }
 }
 
 /// The author whose audience a record narrows, and how. `last` is the record's last write.
 pub(crate) fn of_record(rows: &dyn Rows, owner: UserId, last: &RecordRow) -> Option<(UserId, Exclusion)> {
-    let (Record { collection, key, value }, id) = (&last.record, &last.cause.request);
+    let (Record { collection, key, value, .. }, id) = (&last.record, &last.cause.request);
     let unfollow = |account, request| Exclusion { account, kind: ExclusionKind::Unfollow, request };
     match (collection, key, value) {
         (Collection::Block, RecordKey::Account(account), Value::On) => {
@@ -175,13 +173,13 @@ pub(super) fn may_reveal_posts(Record { collection, value, .. }: &Record) -> boo
 
 /// Whether the host has a write, or the cutoff that has removed it.
 fn is_stored(rows: &dyn Rows, author: UserId, exclusion: &Exclusion) -> bool {
-    let (owner, collection, key) = exclusion.record(author);
+    let (owner, collection, key) = record_of(exclusion, author);
     rows.get(Table::Requests, &keys::request(owner, &exclusion.request)).is_some()
         || Scope::Writes(owner, key.subject(collection)).has_passed::<Payload>(rows, &exclusion.request)
 }
 
 /// Whether a remote account has turned the record off after this time. Its earlier writes then decide nothing, and expire.
 fn is_superseded(rows: &dyn Rows, author: UserId, exclusion: &Exclusion, after: Timestamp) -> bool {
-    let (owner, collection, key) = exclusion.record(author);
+    let (owner, collection, key) = record_of(exclusion, author);
     names::is_remote(rows, owner) && last_tombstone(rows, owner, collection, &key).is_some_and(|(at, _)| at > after)
 }

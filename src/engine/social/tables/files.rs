@@ -15,6 +15,7 @@ use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::record::RecordKey;
 use crate::social::model::tagged;
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_protocol::unknown_variant;
 
 /// The prefix in Topics of the references by file hash. The prefixes of lists are below it.
 const BY_HASH: u8 = 0x80;
@@ -57,6 +58,7 @@ pub(super) fn add(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, cause: &Ca
             Payload::Post(_) | Payload::Revision(_) | Payload::Register(_) | Payload::Trim(_) => {
                 Referrer::Post(cause.request.clone())
             }
+            _ => unknown_variant(),
         };
         let row_keys = row_keys(effect, &files);
         let row = rows::encode(&Reference { owner: effect.user, at: effect.at, referrer, files });

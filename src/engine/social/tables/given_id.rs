@@ -19,6 +19,7 @@ use crate::social::tables::{posts, records};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_protocol::unknown_variant;
 
 /// The id of a post among all of its stored entries.
 pub(crate) fn of(rows: &dyn Rows, post: &PostId) -> Option<Hlc> {
@@ -42,6 +43,7 @@ pub(crate) fn among(rows: &dyn Rows, post: &PostId, entries: &[Carrier]) -> Opti
         Attempt::Resend => Some(Wall(entry.hlc.wall().0.saturating_add(micros(limits::ACT_LEASE_MAX)))),
         Attempt::First => keyed_since.filter(|since| *since <= entry.hlc).map(|_| entry.hlc.wall()),
         Attempt::Recovery => None,
+        _ => unknown_variant(),
     };
     let last = entries.iter().filter_map(|entry| Some((rank(entry)?, entry.hlc))).max();
     Some(last.map_or(first, |(_, id)| id))
@@ -53,6 +55,7 @@ pub(crate) fn mark_key(rows: &dyn Rows, post: PostId, attempt: Attempt) -> Optio
         Attempt::Resend | Attempt::Recovery => Some(RecordKey::Post(post)),
         Attempt::First if is_keyed(&post) && keyed_since(rows, post.author).is_none() => since_key(post.author),
         Attempt::First => None,
+        _ => unknown_variant(),
     }
 }
 

@@ -4,6 +4,7 @@
 //! cluster version. Rows in `Meta` are local to a host, and are not part of the digest.
 
 pub(crate) mod backdated;
+pub mod calendar;
 pub(crate) mod derived;
 pub(crate) mod exclusions;
 pub mod files;
@@ -19,7 +20,7 @@ pub mod posts;
 pub mod records;
 pub(crate) mod remote;
 pub(crate) mod scan;
-mod schema;
+pub mod schema;
 pub(crate) mod search_state;
 pub(crate) mod spellings;
 pub(crate) mod topic;

@@ -19,6 +19,7 @@ use crate::social::model::remote::{RemoteActor, is_remote_key};
 use crate::social::tables::records;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, UserName};
+use gaggle_protocol::unknown_variant;
 
 /// The fewest digits of a suffix.
 const SUFFIX_DIGITS: usize = 4;
@@ -260,5 +261,6 @@ pub(crate) fn of_key(rows: &dyn Rows, owner: UserId, key: &RecordKey) -> String 
         RecordKey::Post(post) => post.request.to_string(),
         RecordKey::Id(id) => id.to_string(),
         RecordKey::Tag(tag) => format!("#{tag}"),
+        _ => unknown_variant(),
     }
 }

@@ -13,6 +13,7 @@ use crate::social::model::remote::Federated;
 use crate::social::model::tagged;
 use crate::social::model::text::Part;
 use crate::social::tables::topic::{Topic, TopicRow};
+use gaggle_base::build;
 use gaggle_base::convert;
 use gaggle_base::id::{Hashtag, PostText, RequestId, UserId};
 use gaggle_base::limits;
@@ -53,7 +54,11 @@ impl<'a> PostRow<'a> {
 
     pub(crate) fn into_post(self) -> Option<Post> {
         let Self { text, reply_to, presentation, extension, .. } = self;
-        Some(Post { text: PostText::stored(text.to_owned()).ok()?, reply_to, presentation, extension })
+        Some(build!(Post {
+            reply_to,
+            presentation,
+            ..Post::from_parts(PostText::stored(text.to_owned()).ok()?, extension)
+        }))
     }
 }
 

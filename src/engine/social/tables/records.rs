@@ -19,6 +19,7 @@ use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::tables::topic::Topic;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::unknown_variant;
 
 /// A row of the table of records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,11 +46,9 @@ impl RecordRow {
     }
 }
 
-impl Record {
-    /// The scope of the cutoffs that remove an owner's writes of this record.
-    pub(crate) fn scope(&self, owner: UserId) -> Scope {
-        Scope::Writes(owner, self.key.subject(self.collection))
-    }
+/// The scope of the cutoffs that remove an owner's writes of a record.
+pub(crate) fn scope(record: &Record, owner: UserId) -> Scope {
+    Scope::Writes(owner, record.key.subject(record.collection))
 }
 
 /// Whether retention removes a record with this subject: one whose key is a post, which is older than it; an upload,
@@ -64,7 +63,7 @@ pub(super) fn is_dependent(subject: &[u8]) -> bool {
 }
 
 /// The lists in which a write of a record appears.
-pub(super) fn topics(owner: UserId, Record { collection, key, value }: &Record) -> Vec<Topic> {
+pub(super) fn topics(owner: UserId, Record { collection, key, value, .. }: &Record) -> Vec<Topic> {
     let notify = |user: UserId| (user != owner).then_some(Topic::Inbox(user));
     let marked = Some(Topic::Marked(owner, *collection));
     let topics = match (collection, key, *value == Value::On) {
@@ -97,6 +96,7 @@ pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
         Value::Typed(bytes) if record.collection == Collection::Vote => Some(bytes),
         Value::Typed(_) if record.collection.is_outbox() => Some(Vec::new()),
         Value::Off | Value::Text(_) | Value::Typed(_) => None,
+        _ => unknown_variant(),
     });
     let inverse = keys::join([subject, &owner.0]);
     match (listed, rows.get(Table::SettingsBySubject, &inverse)) {

@@ -16,24 +16,25 @@ use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, n
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::unknown_variant;
 
-impl Payload {
-    /// The lists in which the effect appears. They depend on nothing else, so the order of entries does not matter.
-    pub(crate) fn topics(&self, user: UserId) -> Vec<topic::Topic> {
-        match self {
-            Self::Post(post) => posts::topics(user, post),
-            Self::Record(record) => records::topics(user, record),
-            Self::Register(_) | Self::Trim(_) | Self::Revision(_) => Vec::new(),
-        }
+/// The lists in which the effect appears. They depend on nothing else, so the order of entries does not matter.
+pub(crate) fn topics(payload: &Payload, user: UserId) -> Vec<topic::Topic> {
+    match payload {
+        Payload::Post(post) => posts::topics(user, post),
+        Payload::Record(record) => records::topics(user, record),
+        Payload::Register(_) | Payload::Trim(_) | Payload::Revision(_) => Vec::new(),
+        _ => unknown_variant(),
     }
+}
 
-    /// The name of what an entry of this user concerns: an account, a post or a hashtag.
-    pub(crate) fn concerns(&self, rows: &dyn Rows, user: UserId) -> String {
-        match self {
-            Self::Record(record) => names::of_key(rows, user, &record.key),
-            Self::Revision(revision) => revision.post.request.to_string(),
-            Self::Register(_) | Self::Post(_) | Self::Trim(_) => names::shown_or_id(rows, user),
-        }
+/// The name of what an entry of this user concerns: an account, a post or a hashtag.
+pub(crate) fn concerns(payload: &Payload, rows: &dyn Rows, user: UserId) -> String {
+    match payload {
+        Payload::Record(record) => names::of_key(rows, user, &record.key),
+        Payload::Revision(revision) => revision.post.request.to_string(),
+        Payload::Register(_) | Payload::Post(_) | Payload::Trim(_) => names::shown_or_id(rows, user),
+        _ => unknown_variant(),
     }
 }
 
@@ -50,7 +51,8 @@ impl payload::Payload for Payload {
         match self {
             Self::Register(_) | Self::Post(_) | Self::Record(_) => Action::Effect,
             Self::Trim(trim) => Action::Trim(trim.before),
-            Self::Revision(Revision { post, change }) => Action::Revise(post.author, &post.request, change),
+            Self::Revision(Revision { post, change, .. }) => Action::Revise(post.author, &post.request, change),
+            _ => unknown_variant(),
         }
     }
 
@@ -61,7 +63,7 @@ impl payload::Payload for Payload {
     fn cutoff(scope: &Scope) -> Self {
         let is_dependent = matches!(scope, Scope::Writes(_, subject) if records::is_dependent(subject));
         let collection = if is_dependent { Collection::DependentCutoff } else { Collection::Cutoff };
-        Self::Record(Record { collection, key: RecordKey::Own, value: Value::Typed(rows::encode(scope)) })
+        Self::Record(Record::from_parts(collection, RecordKey::Own, Value::Typed(rows::encode(scope))))
     }
 
     fn cutoff_scope(&self) -> Option<Scope> {
@@ -70,7 +72,7 @@ impl payload::Payload for Payload {
     }
 
     fn revision(author: UserId, request: RequestId, change: Change) -> Self {
-        Self::Revision(Revision { post: PostId { author, request }, change })
+        Self::Revision(Revision::from_parts(PostId { author, request }, change))
     }
 
     fn is_delete(change: &Change) -> bool {
@@ -112,6 +114,11 @@ impl payload::Payload for Payload {
                 let fits = |scope: Scope| scope.owner() == user && Self::cutoff(&scope) == *self;
                 require(self.cutoff_scope().is_some_and(fits), "a cutoff that does not match its scope")
             }
+            Self::Record(Record { collection: Collection::RepairNotice, value: Value::Typed(bytes), .. })
+                if rows::decode::<crate::replica::fork::Missed>(bytes).is_none() =>
+            {
+                Err("a malformed repair notice")
+            }
             Self::Record(record) => record.check(user),
             Self::Trim(trim) => {
                 require(user == UserId::NOBODY && trim.before <= hlc, "a trim of the future, or in an account's name")
@@ -119,6 +126,7 @@ impl payload::Payload for Payload {
             Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post")
                 .and(revision.change.check())
                 .and(revision.change.audience.iter().try_for_each(|audience| audience.check(user))),
+            _ => unknown_variant(),
         }
     }
 
@@ -127,9 +135,15 @@ impl payload::Payload for Payload {
             Self::Register(register) if is_remote_key(&register.key) => limits::VERSION_11,
             Self::Register(_) => 0,
             Self::Post(post) => post.extension.since(),
+            Self::Record(Record { collection: Collection::Cutoff, .. })
+                if matches!(self.cutoff_scope(), Some(Scope::Entries(_))) =>
+            {
+                limits::VERSION_12
+            }
             Self::Record(record) => record.since(),
             Self::Trim(_) => 1,
             Self::Revision(revision) => revision.change.since(),
+            _ => unknown_variant(),
         }
     }
 
@@ -144,6 +158,7 @@ impl payload::Payload for Payload {
             Self::Record(_) => Kind::Record,
             Self::Trim(_) => Kind::Trim,
             Self::Revision(_) => Kind::Revision,
+            _ => unknown_variant(),
         }
     }
 
@@ -152,6 +167,7 @@ impl payload::Payload for Payload {
             Self::Post(post) => post.subject(),
             Self::Record(record) => record.key.subject(record.collection),
             Self::Register(_) | Self::Trim(_) | Self::Revision(_) => Vec::new(),
+            _ => unknown_variant(),
         }
     }
 
@@ -174,6 +190,7 @@ impl payload::Payload for Payload {
             Self::Record(record) => rows::encode(&(cause, record)),
             // These have no effect of their own.
             Self::Trim(_) | Self::Revision(_) => rows::encode(cause),
+            _ => unknown_variant(),
         }
     }
 
@@ -195,7 +212,7 @@ impl payload::Payload for Payload {
             names::unindex(rows, effect.user);
         }
         if let Some(old) = old {
-            topic::remove(rows, effect, &old.topics(effect.user));
+            topic::remove(rows, effect, &topics(old, effect.user));
             posts::count(rows, old, -1);
             files::remove(rows, effect, old);
         }
@@ -203,7 +220,7 @@ impl payload::Payload for Payload {
 
     fn index(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, new: Option<(&Cause, &Self)>) {
         if let Some((cause, new)) = new {
-            topic::add(rows, effect, &cause.entries, &new.topics(effect.user));
+            topic::add(rows, effect, &cause.entries, &topics(new, effect.user));
             posts::count(rows, new, 1);
             files::add(rows, effect, cause, new);
         }
@@ -233,3 +250,6 @@ impl payload::Payload for Payload {
         SearchState::is_due(rows, version, entries) || derived::is_due(rows, version)
     }
 }
+
+/// An entry of the microblog.
+pub type Entry = crate::replica::entry::Entry<Payload>;

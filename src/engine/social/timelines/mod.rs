@@ -24,8 +24,10 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{posts, spellings};
 use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
-use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
+use gaggle_base::error::Refusal;
 use gaggle_base::time::Hlc;
+pub(crate) use gaggle_protocol::rejection::no_such_post;
+use gaggle_protocol::unknown_variant;
 
 /// One page of a timeline that merges lists.
 pub(crate) fn read(
@@ -88,6 +90,7 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         Timeline::Thread(_) | Timeline::Versions(_) | Timeline::Search(_) | Timeline::At(_) | Timeline::One(_) => {
             return Ok((Sources::of(Vec::new()), Filter::Nothing));
         }
+        _ => unknown_variant(),
     };
     Ok((Sources::of(vec![Source::all(topic)]), filter))
 }
@@ -107,11 +110,6 @@ pub(crate) fn one(viewer: &Viewer<'_>, items: impl IntoIterator<Item = Item>) ->
         return Ok(response);
     }
     Err(no_such_post())
-}
-
-/// The error for a post that does not exist, or that the caller may not read.
-pub(crate) fn no_such_post() -> Refusal {
-    Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}"))
 }
 
 /// The posts and boosts with this timestamp, or with a retry that has it.

@@ -66,9 +66,9 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after:
     });
     let posts: Vec<PostView> = posts.take(to_usize(limit.min(limits::ANSWER_POSTS_MAX))).collect();
     if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
-        return QueryResponse::OnlyHidden { upto: last };
+        return QueryResponse::new_only_hidden(last);
     }
-    QueryResponse::Posts { posts, more: false, cursor: view.upto.clone() }
+    QueryResponse::new_posts(posts, false, view.upto.clone())
 }
 
 /// The newest `limit` posts before a timestamp.
@@ -115,11 +115,11 @@ pub(crate) fn newest_of(
         item.lower(&mut below);
     }
     if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
-        return QueryResponse::OnlyHidden { upto: last };
+        return QueryResponse::new_only_hidden(last);
     }
     more |= scanned == limits::ANSWER_EFFECTS_MAX;
     posts.reverse();
-    QueryResponse::Posts { posts, more, cursor }
+    QueryResponse::new_posts(posts, more, cursor)
 }
 
 /// As many of these items' posts as fit in one response, sorted by timestamp. There is no next page, so long cursors are
@@ -142,7 +142,7 @@ pub(crate) fn first_that_fit(reader: &mut Reader<'_>, items: impl Iterator<Item 
         post.cursor = below.clone();
         item.lower(&mut below);
     }
-    QueryResponse::Posts { posts: page.into_iter().map(|(_, post)| post).collect(), more, cursor: upto.clone() }
+    QueryResponse::new_posts(page.into_iter().map(|(_, post)| post).collect(), more, upto.clone())
 }
 
 /// Lowers a cursor below these items, which come oldest first and belong to other pages. `held` holds none of them.
@@ -216,5 +216,5 @@ pub(super) fn after_cursor(
         repaired.lower(&item, &mut cursor);
     }
     posts.reverse();
-    QueryResponse::Posts { posts, more, cursor: reached }
+    QueryResponse::new_posts(posts, more, reached)
 }

@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 
 use crate::replica::rows::{Table, Walk};
-use crate::social::model::calendar::Calendar;
 use crate::social::model::post::PostId;
 use crate::social::model::response::QueryResponse;
 use crate::social::model::trend::Activity;
 use crate::social::moderation::Hidden;
+use crate::social::tables::calendar;
 use crate::social::tables::derived::{Count, Derived, Index, week_of};
 use crate::social::tables::names;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
+use gaggle_base::build;
 use gaggle_base::time::{DAY, Wall, micros};
 
 /// The weeks that the activity covers.
@@ -23,7 +24,7 @@ const WEEKS: u16 = 12;
 pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
     let current = week_of(now);
     let start = |age| Wall((u64::from(current.saturating_sub(age)) * 7).saturating_sub(3) * micros(DAY));
-    let mut weeks = Vec::from_iter((0..WEEKS).map(|age| Activity { start: start(age), ..Activity::default() }));
+    let mut weeks = Vec::from_iter((0..WEEKS).map(|age| build!(Activity { start: start(age), ..Activity::default() })));
     match Derived::open(viewer.view.rows) {
         Some(derived) => add_stored(derived, &mut weeks, current),
         None => add_scanned(viewer.view, &mut weeks, current),
@@ -32,7 +33,7 @@ pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
 }
 
 fn add_scanned(view: View<'_>, activity: &mut [Activity], current: u16) {
-    let (hidden, calendar, mut authors) = (Hidden::new(view.rows), Calendar::load(view.rows), BTreeSet::new());
+    let (hidden, calendar, mut authors) = (Hidden::new(view.rows), calendar::load(view.rows), BTreeSet::new());
     let age = |hlc| usize::from(current.saturating_sub(week_of(calendar.date(hlc))));
     view.rows.descend(Table::Posts, &[], &[], &mut |key, value| {
         let Some(item) = view.item(Table::Posts, key, value) else { return Walk::On };

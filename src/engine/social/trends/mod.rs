@@ -23,6 +23,7 @@ use crate::social::tables::records;
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Filter, Interests, Reader, Viewer, embeds};
 use best_first::best_first;
+use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
@@ -64,7 +65,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, kind: TrendKind, now: Wall, offset: u32,
         let (mut reader, mut capacity) = (Reader::new(viewer, Filter::Public), Capacity::new(limit));
         let page = week.posts().skip(offset).filter_map(|item| reader.read(&item));
         let posts = page.take_while(|post| capacity.takes(post, 0)).collect();
-        return QueryResponse::Posts { posts, more: false, cursor: viewer.view.upto.clone() };
+        return QueryResponse::new_posts(posts, false, viewer.view.upto.clone());
     }
     QueryResponse::Trends(week.names().skip(offset).take(to_usize(limit)).collect())
 }
@@ -154,13 +155,13 @@ impl Week<'_, '_> {
         let examples: Vec<_> = examples.filter(|(id, _)| seen.insert(id.author)).take(EXAMPLES_MAX).collect();
         let (_, name) = examples.first().filter(|_| examples.len() >= AUTHORS_MIN)?.clone();
         let preview = examples.iter().find_map(|(id, _)| embeds::link_preview(self.viewer.view.rows, id, &name));
-        let empty = |age| Activity { start: start(self.today.saturating_sub(age)), ..Activity::default() };
+        let empty = |age| build!(Activity { start: start(self.today.saturating_sub(age)), ..Activity::default() });
         let mut days: Vec<Activity> = (0..DAYS).map(empty).collect();
         for (day, [posts, authors]) in self.usage(hash) {
             let sum = days.get_mut(usize::from(self.today.saturating_sub(day)))?;
             (sum.posts, sum.authors) = (sum.posts + posts, sum.authors + authors);
         }
-        Some(Trend { name, days, preview })
+        Some(build!(Trend { preview, ..Trend::from_parts(name, days) }))
     }
 
     /// An author's first post of a day with a name, and how it spells that.

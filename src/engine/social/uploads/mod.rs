@@ -15,12 +15,12 @@ use crate::replica::rows::Rows;
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::dates;
 use crate::social::evidence;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::files::{FileHash, MediaFiles, MediaId};
 use crate::social::model::post::PostId;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::moderation::{self, Hidden};
+use crate::social::tables::calendar;
 use crate::social::tables::files::{self, Reference, Referrer};
 use crate::social::tables::{posts, records};
 use gaggle_base::error::Refusal;
@@ -127,7 +127,7 @@ pub fn served(rows: &dyn Rows, owner: UserId, id: MediaId, now: Wall) -> Option<
 ///
 /// An ended upload counts until its grace period is over, because its files stay on the disks until then.
 pub fn usage(rows: &dyn Rows, owner: UserId, now: Wall) -> u64 {
-    let calendar = Calendar::load(rows);
+    let calendar = calendar::load(rows);
     let mut sizes = BTreeMap::new();
     files::each_by_upload(rows, owner, None, &mut |reference| {
         let is_recent = now.0 < calendar.date(reference.at.hlc).0.saturating_add(micros(limits::FILE_GRACE));
@@ -148,7 +148,7 @@ pub struct Needed {
 
 /// The files that must be kept, among those whose hashes start with these bytes.
 pub fn needed(rows: &dyn Rows, start: &[u8], now: Wall) -> BTreeMap<FileHash, Needed> {
-    let calendar = Calendar::load(rows);
+    let calendar = calendar::load(rows);
     let mut found: BTreeMap<FileHash, Needed> = BTreeMap::new();
     files::each_by_hash(rows, start, &mut |hash, reference| {
         let file = reference.files.iter().find(|file| file.hash == hash);

@@ -24,10 +24,10 @@ pub fn keep(cx: Context<'_>, post: &PostId, seed: MediaId) -> Vec<Record> {
         let new = MediaId(key_of([seed.0.0, old.0.0].concat()));
         upload.files.id = new;
         if cx.view().value(cx.user, Collection::Upload, &old.key()) != Value::Off {
-            records.push(Record { collection: Collection::Upload, key: old.key(), value: Value::Off });
+            records.push(Record::from_parts(Collection::Upload, old.key(), Value::Off));
         }
-        records.push(Record { collection: Collection::Upload, key: new.key(), value: Value::of(&upload) });
-        records.push(Record { collection: Collection::Redraft, key: old.key(), value: Value::of(&new) });
+        records.push(Record::from_parts(Collection::Upload, new.key(), Value::of(&upload)));
+        records.push(Record::from_parts(Collection::Redraft, old.key(), Value::of(&new)));
     }
     records
 }

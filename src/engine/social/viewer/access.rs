@@ -169,6 +169,7 @@ impl<'a> Viewer<'a> {
             (Visibility::Private, _) | (_, QuotePolicy::Nobody) => false,
             (_, QuotePolicy::Followers) => self.follows(author),
             (_, QuotePolicy::Public) => true,
+            (_, _) => false,
         }
     }
 

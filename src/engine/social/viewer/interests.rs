@@ -7,20 +7,22 @@ use super::mutes;
 use super::preferences::Preferences;
 use super::render::Rendered;
 use crate::replica::keys::Timestamp;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::Visibility;
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::PostDetails;
 use crate::social::moderation;
+use crate::social::tables::calendar;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::tables::{backdated, posts, records};
+use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
+use gaggle_protocol::unknown_variant;
 
 /// The mutes and follows of one user. Each is looked up when a post needs it, because there may be thousands.
 pub(crate) struct Interests<'a> {
@@ -85,6 +87,7 @@ impl<'a> Interests<'a> {
             Visibility::Unlisted => self.is_own_or_followed(details.user),
             Visibility::Public => !self.is_limited(details.user),
             Visibility::Private | Visibility::Direct => true,
+            _ => unknown_variant(),
         };
         !self.hides(by)
             && !self.hides(details.user)
@@ -118,7 +121,7 @@ impl<'a> Interests<'a> {
     /// Whether the home timeline has the post, or an earlier boost of it, shortly before this boost.
     fn is_repeat(&self, by: UserId, boost: &Rendered) -> bool {
         let (rows, boosted) = (self.view.rows, boost.timestamp());
-        let calendar = Calendar::load(rows);
+        let calendar = calendar::load(rows);
         let is_within =
             |at: Hlc| calendar.date(boosted.hlc).0.saturating_sub(calendar.date(at).0) < micros(limits::BOOST_APART);
         let is_near = |at: Timestamp| at < boosted && is_within(at.hlc);
@@ -133,7 +136,7 @@ impl<'a> Interests<'a> {
                     .is_some_and(|(at, _)| is_near(at) && !backdated::contains(rows, at))
                 && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
         };
-        let original = || PostDetails { boosted_by: None, ..boost.details().clone() };
+        let original = || build!(PostDetails { boosted_by: None, ..boost.details().clone() });
         let is_recent =
             created.is_some_and(|at| is_near(at) && self.includes(id.author, at, &original())) || is_imported_with_it();
         if is_recent && self.wants_reply(boost.details()) {

@@ -26,6 +26,7 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, remote};
+use gaggle_base::build;
 use gaggle_base::id::{Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -123,7 +124,7 @@ impl Viewer<'_> {
     /// A quoted post passes the same check as any other.
     fn reveal_quote(&self, quoted: Rendered) -> Quote {
         let Some(mut post) = self.reveal(quoted).map(|post| self.with_marks(post)) else {
-            return Quote { state: QuoteState::Unauthorized, created: None, post: None };
+            return Quote::from_parts(QuoteState::Unauthorized);
         };
         if let Some(inner) = &mut post.details.quote {
             inner.post = None;
@@ -134,7 +135,7 @@ impl Viewer<'_> {
             (false, true) => QuoteState::MutedAccount,
             (false, false) => QuoteState::Accepted,
         };
-        Quote { state, created: Some(post.details.created), post: Some(Box::new(post)) }
+        build!(Quote { created: Some(post.details.created), post: Some(Box::new(post)), ..Quote::from_parts(state) })
     }
 }
 
@@ -248,7 +249,7 @@ impl<'a> Renderer<'a> {
         // An edit takes effect as soon as the host has it, so its timestamp does too.
         let edited = || posts::request(self.view.rows, &id)?.revisions.iter().map(|known| known.entry.hlc).max();
         let given = (!cause.entries.also.is_empty()).then(|| given_id::of(self.view.rows, &id)).flatten();
-        let mut details = PostDetails {
+        let mut details = build!(PostDetails {
             user: author,
             created: given.unwrap_or(created.hlc),
             edited: cause.revised.then(edited).flatten(),
@@ -257,23 +258,27 @@ impl<'a> Renderer<'a> {
             audience: extension.audience,
             attachments: extension.attachments,
             syntax: extension.syntax,
-            poll: extension
-                .poll
-                .map(|poll| Box::new(PollView { ends: poll.end(created.hlc), poll: *poll, ..PollView::default() })),
+            poll: extension.poll.map(|poll| Box::new(build!(PollView {
+                ends: poll.end(created.hlc),
+                poll: *poll,
+                ..PollView::default()
+            }))),
             quote_policy: extension.quote_policy,
             federated: extension.federated.map(|one| Box::new(remote::view(self.view.rows, &id, &one))),
             ..PostDetails::default()
-        };
+        });
         details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();
-        let post = PostView {
-            id: id.request,
-            author: self.name(author),
-            timestamp,
-            seq,
-            text: shown_text(text, details.attachments.as_deref()),
+        let post = build!(PostView {
             cursor: VersionVector::new(),
             details,
-        };
+            ..PostView::from_parts(
+                id.request,
+                self.name(author),
+                timestamp,
+                seq,
+                shown_text(text, details.attachments.as_deref())
+            )
+        });
         Uncounted(post, extension.quote)
     }
 
@@ -289,7 +294,7 @@ impl<'a> Renderer<'a> {
             let view = self.view.unbounded();
             let is_revoked = embeds::is_revoked(view.rows, id.author, post.post_id());
             let state = if is_revoked { QuoteState::Revoked } else { QuoteState::Deleted };
-            post.details.quote = Some(Quote { state, created: None, post: None });
+            post.details.quote = Some(Quote::from_parts(state));
             let quoted = self.uncounted(&view.post(&id).filter(|_| !is_revoked)?)?;
             Some(Box::new(self.with_quotes(quoted, depth - 1)))
         });

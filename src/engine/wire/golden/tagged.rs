@@ -16,6 +16,7 @@ use crate::social::model::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
 };
 use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, Response};
+use gaggle_base::build;
 use gaggle_base::id::{PostText, PublicKey, Seq, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
@@ -44,7 +45,7 @@ fn presentation() -> Box<Presentation> {
 }
 
 fn audience() -> Audience {
-    Audience { visibility: Visibility::Direct, recipients: vec![UserId([9; 16])], exclusions: None }
+    Audience::from_parts(Visibility::Direct, vec![UserId([9; 16])])
 }
 
 /// Numbers the samples of one kind. New ones go to the end of a list.
@@ -53,14 +54,14 @@ fn numbered<T>(name: &str, values: Vec<T>, sample_of: impl Fn(&str, T) -> Sample
 }
 
 fn operations() -> Vec<Operation> {
-    let post = NewPost {
+    let post = build!(NewPost {
         text: text(),
         reply_to: Some(post_id()),
         presentation: Some(presentation()),
         visibility: Some(Visibility::Private),
         to: vec![NAME.into()],
         ..NewPost::new(text())
-    };
+    });
     vec![
         Operation::register_with(NAME.parse().unwrap(), Some(text())),
         Operation::Post(post),
@@ -86,7 +87,14 @@ fn queries() -> Vec<Query> {
         .chain(named.map(|of| of(NAME.into())))
         .chain([Timeline::Thread, Timeline::Versions, Timeline::One].map(|of| of(post_id())))
         .chain([Timeline::Marked(Collection::Pin), Timeline::At(Hlc(400)), Timeline::Conversation(conversation())]);
-    let page = |of| PostsQuery { of, limit: 20, since: Some(vector()), before: Some(timestamp()), after: Some(Hlc(7)) };
+    let page = |of| {
+        build!(PostsQuery {
+            since: Some(vector()),
+            before: Some(timestamp()),
+            after: Some(Hlc(7)),
+            ..PostsQuery::from_parts(of, 20)
+        })
+    };
     let related = [
         Related::Of(Some(NAME.into()), Collection::Follow),
         Related::To(NAME.into(), Collection::Follow),
@@ -94,14 +102,14 @@ fn queries() -> Vec<Query> {
         Related::FollowRequests,
     ];
     let mut queries: Vec<Query> = timelines.map(page).map(Query::Posts).collect();
-    queries.extend(related.map(|accounts| Query::Related { accounts, before: Some(user()), limit: 20 }));
+    queries.extend(related.map(|accounts| Query::new_related(accounts, Some(user()), 20)));
     queries.extend([
         Query::WhoAmI,
-        Query::Names { part: ListPart::JoinedBy, after: NAME.into() },
+        Query::new_names(ListPart::JoinedBy, NAME.into()),
         Query::Profile(Some(NAME.into())),
         Query::Devices,
-        Query::SearchAccounts { text: "a".into(), after: NAME.into() },
-        Query::Notifications { read: ReadOnes::LeftOut, before: Some(timestamp()), limit: 20 },
+        Query::new_search_accounts("a".into(), NAME.into()),
+        Query::new_notifications(ReadOnes::LeftOut, Some(timestamp()), 20),
         Query::Profiles(vec![NAME.into()]),
         Query::Relationships(vec![NAME.into()]),
         Query::Record(Collection::About, RecordKey::Own),
@@ -110,14 +118,14 @@ fn queries() -> Vec<Query> {
         Query::FollowedTags,
         Query::Totals,
         Query::Export(ExportCursor::default(), Scope::All),
-        Query::Conversations { before: Some(Hlc(400)), limit: 20 },
+        Query::new_conversations(Some(Hlc(400)), 20),
         Query::Conversation(conversation()),
     ]);
     queries
 }
 
 pub(super) fn post_view() -> PostView {
-    let details = PostDetails {
+    let details = build!(PostDetails {
         annotations: None,
         user: user(),
         created: Hlc(400),
@@ -135,23 +143,27 @@ pub(super) fn post_view() -> PostView {
         recipient_names: vec!["cat".into()],
         attachments: None,
         ..PostDetails::default()
-    };
+    });
     let (id, author, text) = (post_id().request, NAME.into(), "hé".into());
-    PostView { id, author, timestamp: timestamp(), seq: Seq(300), text, cursor: vector(), details }
+    build!(PostView { cursor: vector(), details, ..PostView::from_parts(id, author, timestamp(), Seq(300), text) })
 }
 
 pub(super) fn notification() -> Notification {
     let kind = NotificationKind::FollowRequest;
-    Notification { kind, by: NAME.into(), timestamp: timestamp(), post: Some(post_view()), warning: None, date: None }
+    build!(Notification { post: Some(post_view()), ..Notification::from_parts(kind, NAME.into(), timestamp()) })
 }
 
 fn restricted_post() -> Payload {
-    let extension = PostExtension { audience: Some(audience()), ..PostExtension::default() };
-    Payload::Post(Post { text: text(), reply_to: Some(post_id()), presentation: Some(presentation()), extension })
+    let extension = build!(PostExtension { audience: Some(audience()), ..PostExtension::default() });
+    Payload::Post(build!(Post {
+        reply_to: Some(post_id()),
+        presentation: Some(presentation()),
+        ..Post::from_parts(text(), extension)
+    }))
 }
 
 fn responses() -> Vec<QueryResponse> {
-    let profile = Profile {
+    let profile = build!(Profile {
         user: user(),
         name: NAME.into(),
         display_name: "Ann".into(),
@@ -176,42 +188,44 @@ fn responses() -> Vec<QueryResponse> {
         mentions: None,
         date: None,
         remote: None,
-    };
+        ..Profile::default()
+    });
     let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
-    let item = ExportItem {
-        post_created: None,
-        post_recipients: None,
-        at: Hlc(400),
-        user: user(),
-        name: NAME.into(),
+    let item = build!(ExportItem {
         key: Some(PublicKey([1; 32])),
-        request: post_id().request,
-        payload: restricted_post(),
         about: "bob".into(),
-        cursor: ExportCursor::default(),
         restricted: Some(Visibility::Direct),
-    };
-    let conversation = Conversation { id: conversation(), last: post_view(), unread: true, moved: None };
+        ..ExportItem::from_parts(
+            Hlc(400),
+            user(),
+            NAME.into(),
+            post_id().request,
+            restricted_post(),
+            ExportCursor::default()
+        )
+    });
+    let conversation = build!(Conversation { unread: true, ..Conversation::from_parts(conversation(), post_view()) });
     vec![
-        QueryResponse::WhoAmI { name: NAME.into(), registered: NAME.parse().unwrap(), key: PublicKey([1; 32]) },
-        QueryResponse::Names { names: vec![NAME.into()], next: Some(NAME.into()) },
-        QueryResponse::Posts { posts: vec![post_view()], more: true, cursor: vector() },
-        QueryResponse::Profiles { profiles: vec![profile], next: Some(NAME.into()) },
-        QueryResponse::Notifications { found: vec![notification()], cursor: vector(), next: Some(Hlc(7)) },
+        QueryResponse::new_who_am_i(NAME.into(), NAME.parse().unwrap(), PublicKey([1; 32])),
+        QueryResponse::new_names(vec![NAME.into()], Some(NAME.into())),
+        QueryResponse::new_posts(vec![post_view()], true, vector()),
+        QueryResponse::new_profiles(vec![profile], Some(NAME.into())),
+        QueryResponse::new_notifications(vec![notification()], vector(), Some(Hlc(7))),
         QueryResponse::Devices(Vec::new()),
-        QueryResponse::Relationships(vec![Relationship {
+        QueryResponse::Relationships(vec![build!(Relationship {
             user: user(),
             outgoing,
             incoming,
             muted: true,
             blocked: false,
             suspended: None,
-        }]),
+            ..Relationship::default()
+        })]),
         QueryResponse::Value(Value::Text(text())),
-        QueryResponse::Totals { accounts: 300, posts: 500 },
-        QueryResponse::Exported { items: vec![item], cursor: ExportCursor::default(), more: true },
-        QueryResponse::OnlyHidden { upto: Hlc(400) },
-        QueryResponse::Conversations { found: vec![conversation], next: Some(Hlc(7)) },
+        QueryResponse::new_totals(300, 500),
+        QueryResponse::new_exported(vec![item], ExportCursor::default(), true),
+        QueryResponse::new_only_hidden(Hlc(400)),
+        QueryResponse::new_conversations(vec![conversation], Some(Hlc(7))),
     ]
 }
 
@@ -230,9 +244,9 @@ fn streams() -> Vec<Sample> {
     let events = vec![
         StreamEvent::Post(post_view()),
         StreamEvent::Edited(post_view()),
-        StreamEvent::Deleted { post: post_id(), created: Hlc(7), cursor: vector() },
-        StreamEvent::Gone { created: Hlc(7), cursor: vector() },
-        StreamEvent::Notification { notification: notification(), cursor: vector() },
+        StreamEvent::new_deleted(post_id(), Hlc(7), vector()),
+        StreamEvent::new_gone(Hlc(7), vector()),
+        StreamEvent::new_notification(notification(), vector()),
     ];
     samples.push(sample("Events", FeedFrame::Events { events, cursor: vector(), token: token() }));
     samples
@@ -243,7 +257,7 @@ fn every_tagged_message_has_its_golden_bytes_and_is_read_from_them() {
     let id = || post_id().request;
     let execute = |op| RequestBody::Execute { id: id(), op, ack: Some(AckLevel::All) };
     let value = Value::of(&Marker { upto: Hlc(400) });
-    let marker = Record { collection: Collection::ConversationRead, key: RecordKey::Id(user()), value };
+    let marker = Record::from_parts(Collection::ConversationRead, RecordKey::Id(user()), value);
     let samples = [
         numbered("Execute", operations(), |name, op| sample(name, execute(op))),
         vec![sample("Replay", RequestBody::Replay { id: id(), op: Operation::post(text()) })],

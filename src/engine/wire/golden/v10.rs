@@ -15,6 +15,7 @@ use crate::social::model::record::Value;
 use crate::wire::files::{FileRequest, FileResponse, Replica};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::{Handover, RepairMessage};
+use gaggle_base::build;
 
 fn exclusion_node() -> ExclusionNode {
     let kinds = [ExclusionKind::Unfollow, ExclusionKind::Block, ExclusionKind::Lock(gaggle_base::time::Hlc(5))];
@@ -58,9 +59,9 @@ fn version_10_messages_have_their_golden_bytes() {
         sample("FileRequest.Replica", Value::of(&FileRequest::Replica)),
         sample("FileResponse.Replica", Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true }))),
         sample("Task.SuspendTwin", Value::of(&Task::SuspendTwin(user()))),
-        sample("Change.audience", Change { audience: Some(Box::new(Audience::NOBODY)), ..Change::default() }),
-        sample("Change.exclusions", Change { exclusions: Some(user()), ..Change::default() }),
-        sample("Audience.exclusions", Value::of(&Audience { exclusions: Some(user()), ..Audience::NOBODY })),
+        sample("Change.audience", build!(Change { audience: Some(Box::new(Audience::NOBODY)), ..Change::default() })),
+        sample("Change.exclusions", build!(Change { exclusions: Some(user()), ..Change::default() })),
+        sample("Audience.exclusions", Value::of(&build!(Audience { exclusions: Some(user()), ..Audience::NOBODY }))),
         sample("Exclusions", (Collection::Exclusions, Value::of(&exclusion_node()))),
         sample("Query.Calendar", Value::of(&Query::Calendar)),
         sample("Collections", collections),

@@ -11,25 +11,29 @@ use crate::social::model::personal::PersonalQuery;
 use crate::social::model::preview::LinkPreview;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::{Notification, NotificationKind};
+use gaggle_base::build;
 use gaggle_base::limits::VERSION_10;
 
 #[test]
 fn sanctions_and_preview_pictures_have_their_golden_bytes() {
     let warning = |sanction| Warning { account: user(), sanction, text: "t".into() };
     let (kind, silence) = (NotificationKind::Warning, Some(Box::new(warning(Sanction::Silence))));
-    let image = Some(Attachment::new(MediaFiles { id: MediaId::new([1; 16]), original: None, preview: None }));
-    let value = Value::of(&LinkPreview { image, ..LinkPreview::default() });
-    let preview: Record = Record { collection: Collection::LinkPreview, key: RecordKey::Post(post_id()), value };
+    let image = Some(Attachment::new(MediaFiles::from_parts(MediaId::new([1; 16]), None, None)));
+    let value = Value::of(&build!(LinkPreview { image, ..LinkPreview::default() }));
+    let preview: Record = Record::from_parts(Collection::LinkPreview, RecordKey::Post(post_id()), value);
     assert_eq!(preview.since(), VERSION_10);
     let samples = vec![
         sample("Collections", [Collection::Silence, Collection::Warning, Collection::DeletionOrder]),
         sample("Warning", Value::of(&warning(Sanction::None))),
         sample(
             "Notification.warning",
-            Value::of(&Notification { kind, warning: silence, post: None, ..notification() }),
+            Value::of(&build!(Notification { kind, warning: silence, post: None, ..notification() })),
         ),
-        sample("Profile.silenced", Value::of(&Profile { silenced: Some(true), ..Profile::default() })),
-        sample("AccountFilter", Value::of(&AccountFilter { is_silenced: Some(true), ..AccountFilter::default() })),
+        sample("Profile.silenced", Value::of(&build!(Profile { silenced: Some(true), ..Profile::default() }))),
+        sample(
+            "AccountFilter",
+            Value::of(&build!(AccountFilter { is_silenced: Some(true), ..AccountFilter::default() })),
+        ),
         sample("PersonalQuery.Inviter", Value::of(&PersonalQuery::Inviter)),
         sample("LinkPreview.image", preview),
     ];

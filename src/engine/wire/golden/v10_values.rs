@@ -16,6 +16,7 @@ use crate::social::model::response::Notification;
 use crate::social::model::tagged;
 use crate::wire::events::{Event, EventExchange, EventKind, Recorded};
 use crate::wire::files::{FileRequest, FileResponse};
+use gaggle_base::build;
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -46,7 +47,12 @@ pub(super) fn records() -> Vec<Sample> {
         sample("Cutoff.Dependent", cutoff(RecordKey::Post(post_id()), Collection::Like)),
         sample("Cutoff.Forgettable", Payload::cutoff(&Scope::Forgettable)),
         sample("Cutoff.owner", Scope::Forgettable.owner()),
-        sample("ClockCorrection", correction.record().map(|(id, record)| (id, Payload::Record(record))).unwrap()),
+        sample(
+            "ClockCorrection",
+            crate::social::dates::correction_record(correction)
+                .map(|(id, record)| (id, Payload::Record(record)))
+                .unwrap(),
+        ),
         value("Calendar", &Calendar(vec![correction])),
         value("AppSlot", &AppSlot { key: PublicKey([1; 32]), text: "app".into() }),
     ]
@@ -55,26 +61,25 @@ pub(super) fn records() -> Vec<Sample> {
 pub(super) fn dates() -> Vec<Sample> {
     let (date, mut post) = (Some(Wall(7)), post_view());
     post.details.dates = Some(Box::new(PostDates { created: date, edited: Some(Wall(8)), listed: Some(Wall(9)) }));
-    let delete = Revision { post: post_id(), change: Change::default() };
+    let delete = Revision::from_parts(post_id(), Change::default());
     let dated = Dated::from_parts(Hlc(400), DatedWrite::Revision(delete.clone()));
-    let item = ExportItem {
+    let item = build!(ExportItem {
         post_created: date,
-        post_recipients: None,
-        at: Hlc(400),
-        user: user(),
-        name: "ann".into(),
-        key: None,
-        request: post_id().request,
-        payload: Payload::Revision(delete),
         about: String::new(),
-        cursor: ExportCursor::default(),
-        restricted: None,
-    };
+        ..ExportItem::from_parts(
+            Hlc(400),
+            user(),
+            "ann".into(),
+            post_id().request,
+            Payload::Revision(delete),
+            ExportCursor::default()
+        )
+    });
     vec![
         value("PostView.dates", &post),
-        value("Notification.date", &Notification { date, post: None, ..notification() }),
-        value("Profile.date", &Profile { date, ..Profile::default() }),
-        value("Dated.post_created", &Dated { post_created: date, ..dated }),
+        value("Notification.date", &build!(Notification { date, post: None, ..notification() })),
+        value("Profile.date", &build!(Profile { date, ..Profile::default() })),
+        value("Dated.post_created", &build!(Dated { post_created: date, ..dated })),
         value("ExportItem.post_created", &item),
     ]
 }

@@ -23,6 +23,7 @@ use crate::social::model::remote::{
     RemoteProfile, RemoteTally, remote_key,
 };
 use crate::social::model::response::PostDetails;
+use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
 
 /// The sample of a tagged value, which must also decode to itself.
@@ -75,7 +76,7 @@ fn profile() -> Profile {
         featured: Some("f".into()),
         migration: migration(),
     };
-    Profile { remote: Some(Box::new(remote)), ..Profile::default() }
+    build!(Profile { remote: Some(Box::new(remote)), ..Profile::default() })
 }
 
 fn outgoing() -> Outgoing {
@@ -90,7 +91,7 @@ fn tally() -> RemoteTally {
 fn posts() -> Vec<Sample> {
     let federated = Federated { mentions: vec![user()], remote: Some(remote_post()), fetched: Some(Wall(6)) };
     let federated = Some(Box::new(federated));
-    let extension = PostExtension { federated: federated.clone(), ..PostExtension::default() };
+    let extension = build!(PostExtension { federated: federated.clone(), ..PostExtension::default() });
     let media = RemoteMedia {
         url: "m".into(),
         kind: "image".into(),
@@ -110,10 +111,13 @@ fn posts() -> Vec<Sample> {
     let split = Body::split("u", &content, 4).unwrap();
     let view = FederatedView { uri: "u".into(), mentions: vec![(user(), "ann".into())], remote: Some(content) };
     vec![
-        value("NewPost", NewPost { local_only: Some(true), federated: federated.clone(), ..NewPost::new(text()) }),
-        sample("Post", Payload::Post(Post { text: text(), reply_to: None, presentation: None, extension })),
-        sample("Change", Change { text: Some(text()), federated, ..Change::default() }),
-        value("PostDetails", PostDetails { federated: Some(Box::new(view)), ..PostDetails::default() }),
+        value(
+            "NewPost",
+            build!(NewPost { local_only: Some(true), federated: federated.clone(), ..NewPost::new(text()) }),
+        ),
+        sample("Post", Payload::Post(Post::from_parts(text(), extension))),
+        sample("Change", build!(Change { text: Some(text()), federated, ..Change::default() })),
+        value("PostDetails", build!(PostDetails { federated: Some(Box::new(view)), ..PostDetails::default() })),
         value("Body.split", split),
         sample("Register", Payload::Register(Register { key: remote_key("u"), name: "ann".parse().unwrap() })),
         sample("Uris", (account_uri("b", user()), post_uri("b", &post_id()))),

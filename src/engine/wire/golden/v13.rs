@@ -9,6 +9,7 @@ use crate::social::model::personal::PersonalQuery;
 use crate::social::model::query::Query;
 use crate::social::model::record::Value;
 use crate::wire::client::{ClientFrame, Request, RequestBody};
+use gaggle_base::build;
 use gaggle_base::id::{Origin, RequestId, Seq, SessionToken, UserId};
 use gaggle_base::time::{Hlc, Wall};
 
@@ -18,10 +19,21 @@ fn version_13_has_its_golden_bytes() {
     let body =
         RequestBody::Perform { id: id.clone(), command: Command::from(Action::CheckpointInbox(Hlc(5))), ack: None };
     let request = Request { number: 1, token: SessionToken::default(), key: None, body };
-    let terms = ActTerms { not_after: Some(Wall(400)), is_keyed: true, attempt: Attempt::Resend };
+    let terms = build!(ActTerms {
+        not_after: Some(Wall(400)),
+        is_keyed: true,
+        attempt: Attempt::Resend,
+        ..ActTerms::default()
+    });
     let query = |query| RequestBody::Query(Query::Personal(query));
     let held = [(Origin { host: host(), incarnation: 1 }, Seq(2))].into_iter().collect();
-    let state = InboxState { newest: Hlc(1), needs_checkpoint: true, stable: Hlc(2), cleared: Hlc(3) };
+    let state = build!(InboxState {
+        newest: Hlc(1),
+        needs_checkpoint: true,
+        stable: Hlc(2),
+        cleared: Hlc(3),
+        ..InboxState::default()
+    });
     let collections = [
         Collection::PostAttempt,
         Collection::InboxCheckpoint,

@@ -11,19 +11,19 @@ use crate::social::model::response::QueryResponse;
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::peer::PeerMessage;
+use gaggle_base::build;
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::Hlc;
 
 /// The entry that writes one of the cluster's own records.
 fn record<T: OperatorRecord>(value: &T) -> Sample {
-    let record = Record { collection: T::COLLECTION, key: RecordKey::Id(user()), value: Value::of(value) };
+    let record = Record::from_parts(T::COLLECTION, RecordKey::Id(user()), Value::of(value));
     sample(&format!("Record.{:?}", T::COLLECTION), Payload::Record(record))
 }
 
 fn cluster_records() -> Vec<Sample> {
     let issuer = acme::Issuer { der: vec![1, 2] };
-    let page =
-        QueryResponse::ClusterRecords { found: vec![(user(), Hlc(400), Value::of(&issuer))], next: Some(user()) };
+    let page = QueryResponse::new_cluster_records(vec![(user(), Hlc(400), Value::of(&issuer))], Some(user()));
     vec![
         sample("Query.ClusterRecords", RequestBody::Query(Query::ClusterRecords(Collection::AcmeIssuer, Some(user())))),
         sample("Queried.ClusterRecords", Response::Queried(page)),
@@ -49,33 +49,33 @@ fn membership() -> Vec<Sample> {
 
 fn health() -> Vec<Sample> {
     let (problem, certificate_expires) = (Some(Alarm::new("code", "problem", "next")), Some(500));
-    let report = ProcessReport {
-        process: process(),
-        gateway: Some(GatewayReport {
+    let report = build!(ProcessReport {
+        gateway: Some(build!(GatewayReport {
             problem: problem.clone(),
             is_listening: true,
             connections: 3,
             certificate_expires,
-        }),
+            ..GatewayReport::default()
+        })),
         alarms: problem.iter().cloned().collect(),
-        gauges: vec![Gauge { name: "bytes".into(), value: 300 }],
+        gauges: vec![Gauge::from_parts("bytes".into(), 300)],
         floating_clients: vec![([192, 0, 2, 1], 50_000).into()],
-    };
-    let gateway = GatewayStatus {
-        process: process(),
-        host: host(),
+        ..ProcessReport::from_parts(process())
+    });
+    let gateway = build!(GatewayStatus {
         problem,
         is_listening: true,
-        connections: 3,
         certificate_expires,
-    };
-    let health = ClusterHealth {
+        ..GatewayStatus::from_parts(process(), host(), 3)
+    });
+    let health = build!(ClusterHealth {
         alarms: Vec::new(),
         gateways: vec![gateway],
         processes: vec![report.clone()],
         hosts_up: vec![host()],
         starting: None,
-    };
+        ..ClusterHealth::default()
+    });
     vec![
         sample("ProcessReports", PeerMessage::ProcessReports(vec![report])),
         sample("Request.Health", RequestBody::Health),

@@ -17,40 +17,45 @@ use crate::social::model::tagged;
 use crate::social::model::text::Syntax;
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::files::{Consent, Content, Copies, FileRequest, FileResponse, Proposal};
+use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
 
 fn lists_and_tokens() -> Vec<Sample> {
-    let range =
-        TimeRange { before: Some(Hlc(500)), after: Some(Hlc(400)), from_oldest: true, limit: 20, ..TimeRange::ALL };
+    let range = build!(TimeRange {
+        before: Some(Hlc(500)),
+        after: Some(Hlc(400)),
+        from_oldest: true,
+        limit: 20,
+        ..TimeRange::ALL
+    });
     let query = |name, query| sample(name, RequestBody::Query(query));
     let response = |name, response| sample(name, Response::Queried(response));
     let record = |collection: Collection, key| {
-        let record = Record { collection, key, value: Value::Text(text()) };
+        let record = Record::from_parts(collection, key, Value::Text(text()));
         sample(&format!("Record.{collection:?}"), Payload::Record(record))
     };
     let familiar = Related::FamiliarFollowers("ann".into());
-    let suspended = Relationship { suspended: Some(true), ..Relationship::default() };
+    let suspended = build!(Relationship { suspended: Some(true), ..Relationship::default() });
     let mut boost = post_view();
     boost.details.boost_visibility = "unlisted".parse().ok();
     vec![
         query("Query.RelatedByTime", Query::RelatedByTime(familiar, range, Some("bob".into()))),
         query("Query.FollowedTagsByTime", Query::FollowedTagsByTime(range)),
-        query("Query.Directory", Query::Directory { order: DirectoryOrder::New, offset: 40, limit: 20 }),
+        query("Query.Directory", Query::new_directory(DirectoryOrder::New, 40, 20)),
         query("Query.AppToken", Query::AppToken(user())),
         response("Queried.DatedProfiles", QueryResponse::DatedProfiles(vec![(Hlc(400), Profile::default())])),
         response("Queried.DatedTags", QueryResponse::DatedTags(vec![(Hlc(400), "tea".into())])),
         response("Queried.Relationships.suspended", QueryResponse::Relationships(vec![suspended])),
-        response("Queried.Posts.boost", QueryResponse::Posts { posts: vec![boost], more: false, cursor: vector() }),
+        response("Queried.Posts.boost", QueryResponse::new_posts(vec![boost], false, vector())),
         record(Collection::AppToken, RecordKey::Own),
         record(Collection::BoostVisibility, RecordKey::Post(post_id())),
     ]
 }
 
 fn attachments() -> Vec<Sample> {
-    let file = FileRef { hash: FileHash([7; 32]), bytes: 300, content_type: "image/png".into() };
-    let files = MediaFiles { id: MediaId(user()), original: Some(file.clone()), preview: Some(file) };
-    let attachments = Some(vec![Attachment {
-        files: files.clone(),
+    let file = FileRef::from_parts(FileHash([7; 32]), 300, "image/png".into());
+    let files = MediaFiles::from_parts(MediaId(user()), Some(file.clone()), Some(file));
+    let attachments = Some(vec![build!(Attachment {
         size: Some((400, 300)),
         preview_size: Some((40, 30)),
         duration_ms: Some(500),
@@ -58,54 +63,44 @@ fn attachments() -> Vec<Sample> {
         description: Some("hé".into()),
         focus: Some((-50, 25)),
         processing: Some(Processing { deadline: 500, failure: Some("e".into()) }),
-    }]);
+        ..Attachment::new(files.clone())
+    })]);
     let replaced = Some(vec![files.clone()]);
-    let extension = PostExtension { attachments: attachments.clone(), replaced, ..PostExtension::default() };
-    let new = NewPost { attachments: attachments.clone(), ..NewPost::new(text()) };
+    let extension = build!(PostExtension { attachments: attachments.clone(), replaced, ..PostExtension::default() });
+    let new = build!(NewPost { attachments: attachments.clone(), ..NewPost::new(text()) });
     let revision =
-        Revision { post: post_id(), change: Change { text: Some(text()), attachments, ..Change::default() } };
+        Revision::from_parts(post_id(), build!(Change { text: Some(text()), attachments, ..Change::default() }));
     let execute = |op| RequestBody::Execute { id: post_id().request, op, ack: None };
-    let profile = Profile { avatar: Some(files.clone().into()), header: Some(files.into()), ..Profile::default() };
+    let profile =
+        build!(Profile { avatar: Some(files.clone().into()), header: Some(files.into()), ..Profile::default() });
     let mut post = post_view();
     post.details.attachments.clone_from(&new.attachments);
     vec![
-        sample("Post.attachments", Payload::Post(Post { text: text(), reply_to: None, presentation: None, extension })),
+        sample("Post.attachments", Payload::Post(Post::from_parts(text(), extension))),
         sample("Revision.attachments", Payload::Revision(revision.clone())),
         sample("Execute.Post.attachments", execute(Operation::Post(new))),
         sample("Execute.Revision.attachments", execute(Operation::Revision(revision))),
-        sample(
-            "Queried.Posts.attachments",
-            Response::Queried(QueryResponse::Posts { posts: vec![post], more: false, cursor: vector() }),
-        ),
-        sample(
-            "Queried.Profiles.pictures",
-            Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
-        ),
+        sample("Queried.Posts.attachments", Response::Queried(QueryResponse::new_posts(vec![post], false, vector()))),
+        sample("Queried.Profiles.pictures", Response::Queried(QueryResponse::new_profiles(vec![profile], None))),
     ]
 }
 
 fn texts() -> Vec<Sample> {
     let syntax = Some(Syntax::Second);
-    let extension = PostExtension { syntax, ..PostExtension::default() };
-    let revision = |change| Payload::Revision(Revision { post: post_id(), change });
-    let profile = Profile { mentions: Some(vec!["bob".into()]), ..Profile::default() };
+    let extension = build!(PostExtension { syntax, ..PostExtension::default() });
+    let revision = |change| Payload::Revision(Revision::from_parts(post_id(), change));
+    let profile = build!(Profile { mentions: Some(vec!["bob".into()]), ..Profile::default() });
     let mut post = post_view();
     (post.details.syntax, post.details.nearest_ancestor) = (Some(Syntax::SecondWithHyphens), Some(post_id()));
     vec![
-        sample("Post.syntax", Payload::Post(Post { text: text(), reply_to: None, presentation: None, extension })),
+        sample("Post.syntax", Payload::Post(Post::from_parts(text(), extension))),
         sample(
             "Revision.notifies",
-            revision(Change { text: Some(text()), syntax, notifies: Some(vec![user()]), ..Change::default() }),
+            revision(build!(Change { text: Some(text()), syntax, notifies: Some(vec![user()]), ..Change::default() })),
         ),
-        sample("Revision.parent", revision(Change { parent: Some(post_id()), ..Change::default() })),
-        sample(
-            "Queried.Posts.syntax",
-            Response::Queried(QueryResponse::Posts { posts: vec![post], more: false, cursor: vector() }),
-        ),
-        sample(
-            "Queried.Profiles.mentions",
-            Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
-        ),
+        sample("Revision.parent", revision(build!(Change { parent: Some(post_id()), ..Change::default() }))),
+        sample("Queried.Posts.syntax", Response::Queried(QueryResponse::new_posts(vec![post], false, vector()))),
+        sample("Queried.Profiles.mentions", Response::Queried(QueryResponse::new_profiles(vec![profile], None))),
     ]
 }
 
@@ -117,12 +112,12 @@ fn files() -> Vec<Sample> {
 
     let (hash, id) = (FileHash([7; 32]), MediaId(user()));
     let content = Content { hash, bytes: 300 };
-    let original = Some(FileRef { hash, bytes: 300, content_type: "image/png".into() });
-    let files = MediaFiles { id, original, preview: None };
+    let original = Some(FileRef::from_parts(hash, 300, "image/png".into()));
+    let files = MediaFiles::from_parts(id, original, None);
     let site = SitePictures { icon: Some(files.clone()), emoji: [("goose".to_owned(), files.clone())].into() };
     let value = Value::of(&Attachment::new(files));
     let record = |collection: Collection, key| {
-        sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value: value.clone() }))
+        sample(&format!("Record.{collection:?}"), Payload::Record(Record::from_parts(collection, key, value.clone())))
     };
     let proposal = Proposal { hosts: vec![host().to_string()], held: vector(), files: vec![(hash, 500)] };
     let consent = Consent { files: vec![hash], held: proposal.held.clone() };

@@ -2,8 +2,9 @@
 
 use super::{check, sample};
 use crate::wire::heartbeat::Pulse;
+use gaggle_base::build;
 
 #[test]
 fn every_version_8_message_has_its_golden_bytes() {
-    check("wire-8.txt", vec![sample("Pulse", Pulse { number: 300, is_quiet: true })]);
+    check("wire-8.txt", vec![sample("Pulse", build!(Pulse { is_quiet: true, ..Pulse::from_parts(300) }))]);
 }

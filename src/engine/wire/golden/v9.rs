@@ -14,14 +14,16 @@ use crate::social::model::evidence::Evidence;
 use crate::social::model::files::MediaId;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::operation::Operation;
-use crate::social::model::payload::{Entry, Payload};
+use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, NewPost, PostExtension, PostId, Revision, Visibility};
 use crate::social::model::query::{AdminQuery, Query, Scope, TimeRange};
 use crate::social::model::quote::QuotePolicy;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::response::QueryResponse;
+use crate::social::tables::schema::Entry;
 use crate::wire::client::{RequestBody, Response, Written};
 use crate::wire::health::ClusterHealth;
+use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::AckLevel;
@@ -31,12 +33,12 @@ fn post() -> PostId {
 }
 
 fn revision(text: Option<&str>) -> Revision {
-    Revision { post: post(), change: Change { text: text.map(|text| text.parse().unwrap()), ..Change::default() } }
+    Revision::from_parts(post(), build!(Change { text: text.map(|text| text.parse().unwrap()), ..Change::default() }))
 }
 
 fn record(collection: Collection, value: Value) -> Sample {
     let key: RecordKey = RecordKey::Id(user());
-    sample(&format!("Record.{collection:?}"), Record { collection, key, value })
+    sample(&format!("Record.{collection:?}"), Record::from_parts(collection, key, value))
 }
 
 fn commands() -> Vec<Sample> {
@@ -75,7 +77,7 @@ fn commands() -> Vec<Sample> {
 fn responses() -> Vec<Sample> {
     let accepted = Accepted { entry: entry(3), hlc: Hlc(400), user: user(), name: "a".into() };
     let written = Written { accepted, copies: 2, ack: AckLevel::Peer, host: host() };
-    let outcome = Outcome {
+    let outcome = build!(Outcome {
         next: None,
         unchanged: Some(Refusal::new(ErrorCode::AlreadyJoined, "done")),
         query: Some(Query::Profile(None)),
@@ -83,8 +85,9 @@ fn responses() -> Vec<Sample> {
         resolved: vec![(Hlc(400), post())],
         deleted: 7,
         has_more: true,
-    };
-    let health = ClusterHealth { starting: Some(true), ..ClusterHealth::default() };
+        ..Outcome::default()
+    });
+    let health = build!(ClusterHealth { starting: Some(true), ..ClusterHealth::default() });
     let mut samples = vec![
         sample("Performed", Response::Performed(Some(written), Box::new(outcome))),
         sample("Performed.unchanged", Response::Performed(None, Box::default())),
@@ -124,16 +127,13 @@ fn imports() -> Vec<Sample> {
         let op = Operation::Dated(Box::new(Dated::from_parts(Hlc(400), write)));
         sample(&format!("Replay.Dated.{name}"), RequestBody::Replay { id: post().request, op })
     };
-    let payload = Payload::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On });
+    let payload = Payload::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On));
     let (request, backdated) = (post().request, Some(Hlc(400)));
     let dated =
         Entry { id: entry(3), hlc: Hlc(500), user: user(), request, after: Default::default(), payload, backdated };
     vec![
         replay("Register", DatedWrite::Register(Login { name: "ann".parse().unwrap(), invite: None })),
-        replay(
-            "Record",
-            DatedWrite::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On }),
-        ),
+        replay("Record", DatedWrite::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On))),
         replay("Revision", DatedWrite::Revision(revision(Some("hé")))),
         replay("Tombstone", DatedWrite::Tombstone(revision(None))),
         sample("Entry.backdated", crate::replica::entry::encode(&dated).unwrap()),
@@ -148,7 +148,8 @@ fn profiles() -> Vec<Sample> {
         fields: vec![("n".into(), "v".into())],
     };
     let (stored, extras) = (Value::of(&extras), Some(Box::new(extras)));
-    let profile = Profile { search_opt_out: Some(true), hides_follows: Some(true), extras, ..Profile::default() };
+    let profile =
+        build!(Profile { search_opt_out: Some(true), hides_follows: Some(true), extras, ..Profile::default() });
     vec![
         record(Collection::SearchOptOut, Value::On),
         record(Collection::HiddenFollows, Value::On),

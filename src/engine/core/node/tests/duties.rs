@@ -8,6 +8,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::query::Query;
 use crate::wire::health::{Alarm, GatewayReport, ProcessReport};
 use crate::wire::heartbeat::{Heartbeat, Pulse};
+use gaggle_base::build;
 
 /// Two nodes that exchange more messages than this in one moment are taken for talking without end.
 const MESSAGES_MAX: usize = 200;
@@ -336,13 +337,13 @@ fn a_report_spreads_at_once_is_repeated_and_ends_with_its_process() {
     let mut two = TwoNodes::of(&topology);
     two.settle();
     let report = |process, gateway, alarms| {
-        Input::Reported(ProcessReport {
-            process: id(process),
+        Input::Reported(build!(ProcessReport {
             gateway,
             alarms,
             gauges: vec![],
             floating_clients: vec![],
-        })
+            ..ProcessReport::from_parts(id(process))
+        }))
     };
     let seen = |two: &mut TwoNodes| {
         let (status, health) = two.nodes[0].cluster_health(at(two.ms), Rank::Operator);
@@ -426,7 +427,11 @@ fn an_older_relay_gets_no_pulses() {
 fn a_host_is_down_150_ms_after_its_last_pulse_and_up_with_the_next() {
     let mut two = two_relays();
     let host = two.nodes[0].host;
-    let pulse = |number| Input::Pulse { from: id("W1"), boot_id: 1, pulse: Pulse { number, is_quiet: false } };
+    let pulse = |number| Input::Pulse {
+        from: id("W1"),
+        boot_id: 1,
+        pulse: build!(Pulse { is_quiet: false, ..Pulse::from_parts(number) }),
+    };
     two.handle(1, pulse(1_000));
     let is_up = [140, 10].map(|ms| {
         two.run(ms, &[1]);

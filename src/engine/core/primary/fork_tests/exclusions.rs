@@ -12,7 +12,7 @@ use crate::social::tables::derived::{Derived, STATE_KEY};
 const EVE: PublicKey = PublicKey([3; 32]);
 
 fn lock() -> Operation {
-    Operation::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On })
+    Operation::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On))
 }
 
 /// The ways to exclude Bob on the second branch, while he is a follower on the first.
@@ -254,7 +254,7 @@ fn a_message_without_its_tree_does_not_hide_its_conversation() {
     ours.pad_to(&theirs);
     theirs.run(ANN, post(Visibility::Direct, "@bob @eve third"));
     ours.copy_log(&theirs);
-    let response = ours.query(UserId::of(&EVE), Query::Conversations { before: None, limit: 5 });
+    let response = ours.query(UserId::of(&EVE), Query::new_conversations(None, 5));
     let Ok(QueryResponse::Conversations { found, .. }) = response else { panic!() };
     assert_eq!(Vec::from_iter(found.iter().map(|one| one.last.post_id())), [first]);
 }

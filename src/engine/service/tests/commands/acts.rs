@@ -15,6 +15,7 @@ use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::given_id;
 use crate::social::tables::view::View;
+use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -34,7 +35,7 @@ fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Perf
 
 #[test]
 fn an_expired_lease_rejects_a_new_write_but_not_the_retry_of_a_stored_one() {
-    let (mut host, expired) = (upgraded(), ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() });
+    let (mut host, expired) = (upgraded(), build!(ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() }));
     let error = act(&mut host, "a", expired, Operation::follow("bob")).unwrap_err();
     assert_eq!(error.reason(), Some(Reason::LeaseExpired));
     assert_eq!(act(&mut host, "a", ActTerms::default(), Operation::follow("bob")).unwrap().created, 1);
@@ -66,7 +67,7 @@ fn older_clusters_and_other_clients_store_no_repeat() {
 
 #[test]
 fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
-    let (mut host, keyed) = (upgraded(), ActTerms { is_keyed: true, ..ActTerms::default() });
+    let (mut host, keyed) = (upgraded(), build!(ActTerms { is_keyed: true, ..ActTerms::default() }));
     let text = |text: &str| Value::Text(text.parse().unwrap());
     let mut set =
         |collection, words| act(&mut host, "a", keyed, Operation::set_own(collection, text(words))).unwrap().created;
@@ -83,7 +84,7 @@ fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
 
 #[test]
 fn a_secret_gets_an_id_that_compaction_can_remove() {
-    let (mut host, keyed) = (upgraded(), ActTerms { is_keyed: true, ..ActTerms::default() });
+    let (mut host, keyed) = (upgraded(), build!(ActTerms { is_keyed: true, ..ActTerms::default() }));
     act(&mut host, "a", keyed, Operation::set_own(Collection::Totp, Value::of(&Totp { secret: vec![7; 20] }))).unwrap();
     let (_, row) = View::of_all(&host.rows).record(user(ANN), Collection::Totp, &RecordKey::Own).unwrap();
     assert!(row.cause.request.uuid().is_some());

@@ -3,12 +3,13 @@
 use super::*;
 use crate::replica::trim::RetentionLimits;
 use crate::social::jobs;
-use crate::social::model::calendar::Calendar;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::personal::MuteOptions;
 use crate::social::model::poll::{Poll, Vote};
 use crate::social::model::record::{RecordKey, operator_key};
+use crate::social::tables::calendar;
 use crate::social::tables::view::View;
+use gaggle_base::build;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -57,7 +58,7 @@ fn ids_rise_and_dates_are_exact_until_the_clock_has_caught_up_and_after() {
         host.wall = Wall(NOW + later);
         host.publish(ANN, public("later"));
         expected.push(host.wall);
-        assert_eq!(Calendar::load(&host.rows).timestamp(host.wall).0 / 16, host.store_state().hlc.0 / 16);
+        assert_eq!(calendar::load(&host.rows).timestamp(host.wall).0 / 16, host.store_state().hlc.0 / 16);
         assert!(!correct(&mut host));
     }
     let streamed = host.events(CAT, Scope::All, StreamKind::Public, &VersionVector::new()).into_iter();
@@ -77,7 +78,7 @@ fn a_second_accident_and_an_import_keep_their_dates() {
     }
     host.wall = Wall(NOW + 3 * DAY);
     assert!(correct(&mut host));
-    host.publish(ANN, NewPost { created: Some(Hlc::at(Wall(NOW + 2 * DAY))), ..public("imported") });
+    host.publish(ANN, build!(NewPost { created: Some(Hlc::at(Wall(NOW + 2 * DAY))), ..public("imported") }));
     assert_eq!(dates(&host), [0, 1, 2, 3].map(|days| Wall(NOW + days * DAY)));
 }
 
@@ -105,9 +106,9 @@ fn clocks_that_are_behind_redate_no_history_and_expire_nothing() {
 #[test]
 fn polls_and_mutes_end_on_time() {
     let mut host = corrected(|_| {});
-    let poll = Poll { options: vec!["a".into(), "b".into()], seconds: 3_600, ..Poll::default() };
+    let poll = build!(Poll { options: vec!["a".into(), "b".into()], seconds: 3_600, ..Poll::default() });
     let vote = Value::of(&Vote { poll: poll.fingerprint(), choices: vec![0] });
-    let post = host.publish(ANN, NewPost { poll: Some(poll.into()), ..public("which?") });
+    let post = host.publish(ANN, build!(NewPost { poll: Some(poll.into()), ..public("which?") }));
     let end = Wall(host.wall.0 + HOUR);
     assert_eq!(host.view(BOB, &post).unwrap().details.poll.unwrap().ends, end);
     host.run(CAT, Operation::set_account(Collection::Mute, "ann", Value::On));

@@ -5,6 +5,7 @@ use crate::service::admission::AdmissionRules;
 use crate::service::snapshot;
 use crate::social::model::dated::{Dated, DatedWrite};
 use crate::social::model::export::ExportCursor;
+use gaggle_base::build;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -20,7 +21,7 @@ fn upgraded_club() -> Host {
 }
 
 fn dated(micros: u64, post: NewPost) -> NewPost {
-    NewPost { created: Some(Hlc::at(Wall(micros))), ..post }
+    build!(NewPost { created: Some(Hlc::at(Wall(micros))), ..post })
 }
 
 fn public(micros: u64, words: &str) -> NewPost {
@@ -44,7 +45,7 @@ fn imported_posts_are_listed_at_their_time_and_never_streamed() {
     assert_eq!(streamed(&host), ["today"]);
     host.write(Write::Truncate(host.store_state().vector));
     assert_eq!(streamed(&host), ["today"], "from the tables");
-    let query = PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(Timeline::Public, 1) };
+    let query = build!(PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(Timeline::Public, 1) });
     let QueryResponse::Posts { posts, .. } = host.response(BOB, Query::Posts(query)) else { panic!() };
     assert_eq!(posts[0].text, "today", "a cursor after an imported post would have skipped it");
 }
@@ -148,7 +149,8 @@ fn pages_after_a_cursor_have_imported_posts_and_boosts_once_in_the_order_of_arri
     for limit in [1, 9, 1, 2] {
         let (mut since, mut found) = (start.clone(), Vec::new());
         for _ in 0..6 {
-            let query = PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::HomeWithHistory, limit) };
+            let query =
+                build!(PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::HomeWithHistory, limit) });
             let QueryResponse::Posts { posts, cursor, .. } = host.response(BOB, Query::Posts(query)) else { panic!() };
             found.extend(posts.first().map(|post| post.text.clone()));
             since = posts.first().map_or(cursor, |post| post.cursor.clone());
@@ -172,7 +174,8 @@ fn an_imported_post_whose_id_is_taken_keeps_its_own_edits_and_delete() {
         let post = PostId { author: user(ANN), request: id.parse().unwrap() };
         let Operation::Revision(revision) = Operation::delete(post.clone()) else { panic!() };
         let (at, write) = (Hlc::at(Wall(THEN + 9)), DatedWrite::Tombstone(revision));
-        let delete = Operation::Dated(Dated { at, write, post_created: Some(Wall(THEN)), post_audience: None }.into());
+        let delete =
+            Operation::Dated(build!(Dated { post_created: Some(Wall(THEN)), ..Dated::from_parts(at, write) }).into());
         assert_eq!(refused(host.try_run(ANN, delete.clone())), ErrorCode::IdReused);
         for _ in 0..2 {
             host.request(ANN, id, Operation::Post(public(THEN, "imported"))).unwrap();
@@ -219,7 +222,10 @@ fn the_imported_delete_of_a_restricted_post_connects_its_thread_only_for_its_aud
     let gone = PostId { author: user(ANN), request: "gone".parse().unwrap() };
     let leaf = host.publish(ANN, dated(THEN + 5, reply(&gone, Visibility::Public, "leaf")));
     let post_audience = Some((Visibility::Private, vec![user(CAT)]));
-    host.run(ANN, Operation::Dated(Dated { post_audience, ..dated_delete(THEN + 9, &gone, Some(&root)) }.into()));
+    host.run(
+        ANN,
+        Operation::Dated(build!(Dated { post_audience, ..dated_delete(THEN + 9, &gone, Some(&root)) }).into()),
+    );
     for (post, alone) in [(root, "root"), (leaf.clone(), "leaf")] {
         let seen = [BOB, CAT, DAN].map(|who| host.sees(who, Timeline::Thread(post.clone())).join(" "));
         assert_eq!(seen, ["root leaf", "root leaf", alone]);

@@ -3,6 +3,7 @@
 use super::*;
 use crate::social::model::export::ExportCursor;
 use crate::social::model::post::ConversationId;
+use gaggle_base::build;
 use gaggle_base::time::Hlc;
 
 /// The public part of the site: a post with a hashtag that Dan follows, likes and bookmarks.
@@ -54,7 +55,7 @@ fn every_query(public: &PostId, restricted: &[(PostId, Hlc)]) -> Vec<Query> {
     for name in ["ann", "bob", "cat"].map(str::to_owned) {
         timelines.extend([Timeline::By, Timeline::Profile, Timeline::PinnedBy].map(|of| of(name.clone())));
         queries.extend([Query::Profile(Some(name.clone())), Query::Profiles(vec![name.clone()])]);
-        queries.push(Query::SearchAccounts { text: name, after: String::new() });
+        queries.push(Query::new_search_accounts(name, String::new()));
     }
     for (post, created) in restricted {
         timelines.extend([Timeline::One, Timeline::Thread, Timeline::Versions].map(|of| of(post.clone())));
@@ -62,7 +63,8 @@ fn every_query(public: &PostId, restricted: &[(PostId, Hlc)]) -> Vec<Query> {
         let markers = |collection| Query::related(Related::ToPost(post.clone(), collection), 40);
         queries.extend([Collection::Like, Collection::Boost, Collection::Bookmark].map(markers));
     }
-    let since_start = |of| Query::Posts(PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(of, 40) });
+    let since_start =
+        |of| Query::Posts(build!(PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(of, 40) }));
     queries.extend(timelines.iter().cloned().map(since_start));
     queries.extend(timelines.into_iter().map(page));
     queries
@@ -192,7 +194,7 @@ fn an_unrestricted_export_names_no_restricted_post() {
             let (mut printed, mut from) = (String::new(), ExportCursor::default());
             loop {
                 let response = host.evaluate(operator_id(), scope, Query::Export(from, scope)).unwrap();
-                let QueryResponse::Exported { items, cursor, more } = response else { panic!("{response:?}") };
+                let QueryResponse::Exported { items, cursor, more, .. } = response else { panic!("{response:?}") };
                 printed.extend(items.iter().map(|item| format!("{:?}", (&item.request, &item.payload))));
                 if !more {
                     return printed;
@@ -236,7 +238,7 @@ fn a_restricted_post_does_not_move_an_outsiders_cursor() {
     let conversation = ConversationId::of([user(ANN), user(CAT)]);
     for of in [Timeline::Conversation(conversation), Timeline::Profile("ann".into()), Timeline::Public] {
         for since in [None, Some(VersionVector::new())] {
-            let query = PostsQuery { before, since, ..PostsQuery::newest(of.clone(), 40) };
+            let query = build!(PostsQuery { before, since, ..PostsQuery::newest(of.clone(), 40) });
             let QueryResponse::Posts { posts, cursor, .. } = host.response(DAN, Query::Posts(query)) else { panic!() };
             assert_eq!(cursor, host.store_state().vector, "{of:?}");
             assert!(posts.iter().all(|post| post.cursor == cursor), "{of:?}");

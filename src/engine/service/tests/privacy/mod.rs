@@ -31,6 +31,7 @@ use crate::social::model::record::{Value, operator_id, operator_key};
 use crate::social::model::response::{NotificationKind, PostView, QueryResponse, StreamEvent};
 use crate::social::query::QueryRequest;
 use crate::social::streams::{StreamSubscription, advance_streams};
+use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, PostText, UserId, VersionVector};
 use gaggle_base::topology::Readers;
@@ -50,11 +51,11 @@ fn text(text: &str) -> PostText {
 }
 
 fn new_post(visibility: Visibility, words: &str) -> NewPost {
-    NewPost { visibility: Some(visibility), ..NewPost::new(text(words)) }
+    build!(NewPost { visibility: Some(visibility), ..NewPost::new(text(words)) })
 }
 
 fn reply(to: &PostId, visibility: Visibility, words: &str) -> NewPost {
-    NewPost { reply_to: Some(to.clone()), ..new_post(visibility, words) }
+    build!(NewPost { reply_to: Some(to.clone()), ..new_post(visibility, words) })
 }
 
 fn mark(collection: Collection, post: &PostId) -> Operation {

@@ -13,9 +13,11 @@ use crate::social::model::poll::Poll;
 use crate::social::model::quote::QuoteState;
 use crate::social::model::record::RecordKey;
 use crate::wire::client::{FeedFrame, Response, ServerFrame};
+use gaggle_base::build;
 use gaggle_base::id::SessionToken;
 use gaggle_base::limits::{VERSION_6, VERSION_7};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::unknown_variant;
 
 const NOW: u64 = 1_780_000_000_000_000;
 /// A request id from that time, as clients make them. An import changes its form.
@@ -30,11 +32,11 @@ fn source() -> Host {
 
 fn with_poll(words: &str) -> NewPost {
     let poll = Poll::new(&["tea".into(), "milk".into()], 600);
-    NewPost { poll: Some(poll.into()), ..new_post(Visibility::Public, words) }
+    build!(NewPost { poll: Some(poll.into()), ..new_post(Visibility::Public, words) })
 }
 
 fn quoting(post: &PostId) -> NewPost {
-    NewPost { quote: Some(post.clone()), ..new_post(Visibility::Public, "look") }
+    build!(NewPost { quote: Some(post.clone()), ..new_post(Visibility::Public, "look") })
 }
 
 /// Writes a mute that has ended already.
@@ -69,13 +71,14 @@ fn moved(from: &mut Host) -> Host {
             Payload::Register(account) => Operation::register(account.name),
             Payload::Post(post) => {
                 let new = new_post(post.visibility(), post.text.as_str());
-                Operation::Post(NewPost { created: Some(item.at), poll: post.extension.poll, ..new })
+                Operation::Post(build!(NewPost { created: Some(item.at), poll: post.extension.poll, ..new }))
             }
             Payload::Record(record) => {
                 let key = record.key.try_map(|user| Ok::<_, ()>(format!("~{user}"))).unwrap();
                 Operation::set(record.collection, key, record.value)
             }
             Payload::Revision(_) | Payload::Trim(_) => panic!("not written here"),
+            _ => unknown_variant(),
         };
         let (key, id, rules) = (item.key.unwrap(), item.request, AdmissionRules::of_import());
         let outcome = host.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules, Scope::All)));
@@ -91,7 +94,7 @@ fn reports_filters_and_scheduled_posts_keep_their_posts_in_an_import() {
     let records = |host: &Host| {
         let view = host.views(BOB, Timeline::Public).remove(0);
         let (id, classification) = (view.post_id(), Classification::default());
-        let post = NewPost { reply_to: Some(id.clone()), ..quoting(&id) };
+        let post = build!(NewPost { reply_to: Some(id.clone()), ..quoting(&id) });
         let scheduled = ScheduledPost { at: Wall(2 * NOW), post, media: Vec::new(), created: None, failure: None };
         let report = Report { account: user(ANN), posts: vec![id.clone()], comment: String::new(), classification };
         [
@@ -201,7 +204,7 @@ fn an_older_client_gets_nothing_of_a_later_version() {
     host.run(ANN, Operation::post(PostText::stored("❤️".repeat(600)).unwrap()));
     host.run(ANN, Operation::set_own(Collection::DisplayName, Value::Text(PostText::stored("❤️".repeat(50)).unwrap())));
     let items = export(&host, Scope::All);
-    let all = QueryResponse::Exported { items: items.clone(), cursor: ExportCursor::default(), more: false };
+    let all = QueryResponse::new_exported(items.clone(), ExportCursor::default(), false);
     assert_eq!(sent(&all, VERSION_7), all);
     let QueryResponse::Exported { items: old, .. } = sent(&all, VERSION_6) else { panic!() };
     assert!(old.len() + 1 == items.len() && old.iter().all(|item| item.payload.since() < VERSION_7), "{old:?}");

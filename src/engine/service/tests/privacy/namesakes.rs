@@ -5,6 +5,7 @@ use crate::replica::payload::Payload as _;
 use crate::replica::rows::decode_first;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::tables::names;
+use gaggle_base::build;
 
 const FIRST: u8 = 5;
 const SECOND: u8 = 6;
@@ -38,7 +39,7 @@ fn a_restricted_reply_reaches_the_one_whose_thread_it_is_in() {
     let cases = [
         (reply(&seconds, Visibility::Direct, "@zoe psst"), SECOND),
         (reply(&below, Visibility::Private, "@cat @Zoe psst"), SECOND),
-        (NewPost { to: vec!["zoe".into()], ..reply(&seconds, Visibility::Direct, "psst") }, SECOND),
+        (build!(NewPost { to: vec!["zoe".into()], ..reply(&seconds, Visibility::Direct, "psst") }), SECOND),
         (reply(&seconds, Visibility::Direct, &explicit), FIRST),
         (reply(&firsts, Visibility::Direct, "@zoe psst"), FIRST),
         (new_post(Visibility::Direct, "@zoe psst"), FIRST),

@@ -1,6 +1,7 @@
 //! The audience that a post gets, and what may be done with a restricted post.
 
 use super::*;
+use gaggle_base::build;
 use gaggle_base::limits;
 
 #[test]
@@ -27,7 +28,8 @@ fn each_visibility_has_its_readers() {
 #[test]
 fn recipients_are_the_accounts_that_had_the_names_when_the_post_was_written() {
     let mut host = club();
-    let post = host.publish(ANN, NewPost { to: vec!["dan".into()], ..new_post(Visibility::Direct, "hello @eve") });
+    let post =
+        host.publish(ANN, build!(NewPost { to: vec!["dan".into()], ..new_post(Visibility::Direct, "hello @eve") }));
     host.register(ANONYMOUS, "eve");
     assert_eq!(host.readers(&post), [ANN, DAN]);
     assert_eq!(host.notifiers(ANONYMOUS), []);
@@ -55,7 +57,7 @@ fn a_post_without_a_visibility_gets_the_narrower_of_the_default_and_its_parents(
     for (parent, expected) in
         [(None, Visibility::Private), (Some(public), Visibility::Private), (Some(direct), Visibility::Direct)]
     {
-        let post = host.publish(ANN, NewPost { reply_to: parent, ..NewPost::new(text("hi")) });
+        let post = host.publish(ANN, build!(NewPost { reply_to: parent, ..NewPost::new(text("hi")) }));
         assert_eq!(host.view(ANN, &post).unwrap().visibility(), expected);
     }
 }

@@ -4,6 +4,7 @@ use super::*;
 use crate::replica::snapshot::Part;
 use crate::service::salvage::{Carved, VisitRow, Wanted};
 use crate::social::model::post::{Change, Revision};
+use gaggle_base::build;
 
 type Row = (Table, Vec<u8>, Vec<u8>);
 
@@ -31,7 +32,7 @@ fn history() -> (Host, Host, Vec<Row>) {
     host.register(7, "eve");
     host.run(ANN, Operation::set_account(Collection::Block, "bob", Value::On));
     for (post, text) in [(edited, Some(text("final"))), (deleted, None), (shared, None)] {
-        host.run(ANN, Operation::Revision(Revision { post, change: Change { text, ..Change::default() } }));
+        host.run(ANN, Operation::Revision(Revision::from_parts(post, build!(Change { text, ..Change::default() }))));
     }
     let rows = [outdated.clone(), rows_of(&host), outdated].concat();
     (host, peer, rows)

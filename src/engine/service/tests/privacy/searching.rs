@@ -7,6 +7,7 @@ use crate::social::model::post::Presentation;
 use crate::social::search::scan::Scan;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
+use gaggle_base::build;
 use gaggle_base::time::{DAY, micros};
 
 /// The first word of each result.
@@ -22,10 +23,13 @@ fn operators_select_posts() {
     host.wall.0 += micros(DAY);
     host.publish(BOB, reply(&first, Visibility::Public, "two geese, wild https://a.example"));
     let options = Presentation { sensitive: true, language: "de-AT".parse().ok(), ..Presentation::default() };
-    host.publish(BOB, NewPost { presentation: Some(Box::new(options)), ..public("three for @cat") });
+    host.publish(BOB, build!(NewPost { presentation: Some(Box::new(options)), ..public("three for @cat") }));
     host.wall.0 += micros(DAY);
-    host.publish(ANN, NewPost { poll: Some(Box::new(Poll::new(&["a".into(), "b".into()], 600))), ..public("four") });
-    host.publish(CAT, NewPost { quote: Some(first.clone()), ..new_post(Visibility::Unlisted, "five") });
+    host.publish(
+        ANN,
+        build!(NewPost { poll: Some(Box::new(Poll::new(&["a".into(), "b".into()], 600))), ..public("four") }),
+    );
+    host.publish(CAT, build!(NewPost { quote: Some(first.clone()), ..new_post(Visibility::Unlisted, "five") }));
     host.run(CAT, mark(Collection::Boost, &first));
     for (search, expected) in [
         ("from:bob", "two three"),
@@ -85,7 +89,7 @@ fn a_scan_that_stops_at_its_limit_continues_without_a_gap() {
         let (mut before, mut texts, mut stops) = (None, Vec::new(), 0);
         loop {
             let response = Scan::new(&viewer, search, 3).unwrap().page(before, 40);
-            if let QueryResponse::OnlyHidden { upto } = response {
+            if let QueryResponse::OnlyHidden { upto, .. } = response {
                 assert!(public.iter().any(|post| post.timestamp.hlc == upto), "it stopped at a direct message");
                 (before, stops) = (Timestamp::first_of(upto), stops + 1);
                 continue;

@@ -4,6 +4,7 @@ use super::*;
 use crate::social::model::export::ExportCursor;
 use crate::social::model::record::RecordKey;
 use crate::social::model::text::{Part, compose};
+use gaggle_base::build;
 use gaggle_base::limits;
 
 fn upgrade(host: &mut Host) {
@@ -134,7 +135,10 @@ fn searches_fold_and_match_the_starts_of_words() {
     let texts = ["Grüße aus München", "tomorrow", "Rowing 😀", "東京都庁でＲｕｓｔ", "Łódź"];
     let posts = texts.map(|words| host.publish(ANN, public(words)));
     let warning = crate::social::model::post::Presentation { warning: Some(text("Café")), ..Default::default() };
-    host.publish(ANN, NewPost { presentation: Some(warning.into()), ..reply(&posts[1], Visibility::Public, "behind") });
+    host.publish(
+        ANN,
+        build!(NewPost { presentation: Some(warning.into()), ..reply(&posts[1], Visibility::Public, "behind") }),
+    );
     let searches =
         [("munchen GRUSSE", 0), ("\"aus münch\"", 0), ("tomórrow", 1), ("row", 2), ("京都 rust", 3), ("lodz", 4)];
     for (words, at) in searches {
@@ -144,8 +148,7 @@ fn searches_fold_and_match_the_starts_of_words() {
     assert_eq!(host.sees(CAT, Timeline::Search("\"us munchen\"".into())), [""; 0]);
 
     host.run(BOB, Operation::set_own(Collection::DisplayName, Value::Text(text("José Müller"))));
-    let people =
-        |words: &str| host.listed_names(CAT, Query::SearchAccounts { text: words.into(), after: String::new() });
+    let people = |words: &str| host.listed_names(CAT, Query::new_search_accounts(words.into(), String::new()));
     assert_eq!(["jose", "mull JOS", "ＢＯ", "bob müller"].map(people), [["bob"]; 4]);
     assert_eq!((people("an"), people("ller").len(), people("").len()), (vec!["ann".into()], 0, 4));
 }

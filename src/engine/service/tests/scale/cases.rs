@@ -10,6 +10,7 @@ use crate::social::model::personal::{FilterRule, PersonalQuery};
 use crate::social::model::post::ConversationId;
 use crate::social::model::query::{AdminQuery, DirectoryOrder, ListPart};
 use crate::social::model::trend::TrendKind;
+use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
 
 /// The size of a page.
@@ -95,15 +96,15 @@ fn account_lists(post: &PostId) -> impl Iterator<Item = Case<Query>> {
         [
             (format!("{label} by id"), 0, Query::related(list.clone(), PAGE)),
             (format!("newest {label}"), 0, by_time(newest(PAGE))),
-            (format!("oldest {label}"), 0, by_time(TimeRange { from_oldest: true, ..newest(PAGE) })),
+            (format!("oldest {label}"), 0, by_time(build!(TimeRange { from_oldest: true, ..newest(PAGE) }))),
         ]
     })
 }
 
 fn others(post: &PostId, now: Wall) -> Vec<(&'static str, Query)> {
-    let names = |part| Query::Names { part, after: String::new() };
-    let trends = |kind| Query::Trends { kind, now, offset: 0, limit: PAGE };
-    let directory = |order| Query::Directory { order, offset: 1, limit: PAGE };
+    let names = |part| Query::new_names(part, String::new());
+    let trends = |kind| Query::new_trends(kind, now, 0, PAGE);
+    let directory = |order| Query::new_directory(order, 1, PAGE);
     vec![
         ("who am I", Query::WhoAmI),
         ("all names", names(ListPart::Users)),
@@ -113,8 +114,8 @@ fn others(post: &PostId, now: Wall) -> Vec<(&'static str, Query)> {
         ("other profile", Query::Profile(Some(name(1)))),
         ("profiles", Query::Profiles(vec![name(0), name(1)])),
         ("devices", Query::Devices),
-        ("account search", Query::SearchAccounts { text: format!("u {}", name(1)), after: String::new() }),
-        ("display name search", Query::SearchAccounts { text: "ZOE".into(), after: String::new() }),
+        ("account search", Query::new_search_accounts(format!("u {}", name(1)), String::new())),
+        ("display name search", Query::new_search_accounts("ZOE".into(), String::new())),
         ("notifications", Query::notifications(PAGE)),
         ("relationships", Query::Relationships(vec![name(1), name(2)])),
         ("record", Query::Record(Collection::About, RecordKey::Own)),

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::social::counts::Counter;
+use gaggle_base::build;
 
 #[test]
 fn a_suspension_or_an_unlock_of_a_large_account_is_counted_in_bounded_steps() {
@@ -36,8 +37,8 @@ fn counts_omit_suspended_accounts_and_restricted_replies_at_once() {
     let mut site = Site::new(limits::VERSION_10, 3);
     let post = site.run(0, with_poll());
     for who in [1, 2] {
-        let reply = NewPost { reply_to: Some(post.clone()), ..NewPost::new(text("so")) };
-        let restricted = NewPost { visibility: Some(Visibility::Private), ..reply.clone() };
+        let reply = build!(NewPost { reply_to: Some(post.clone()), ..NewPost::new(text("so")) });
+        let restricted = build!(NewPost { visibility: Some(Visibility::Private), ..reply.clone() });
         let marks = [
             mark(Collection::Like, &post),
             mark(Collection::Boost, &post),
@@ -79,7 +80,9 @@ fn a_long_conversation_hides_no_other_and_keeps_their_order() {
     for (who, count) in [(3, 1), (1, 1), (4, 1), (2, 200)] {
         site.run_all(vec![(who, Operation::direct(vec![name(0)], text("hello"))); count]);
     }
-    let QueryResponse::Conversations { found, next: None } = site.read(0, Query::conversations(3)) else { panic!() };
+    let QueryResponse::Conversations { found, next: None, .. } = site.read(0, Query::conversations(3)) else {
+        panic!()
+    };
     assert_eq!(Vec::from_iter(found.into_iter().map(|one| one.last.author)), [2, 4, 1].map(name));
 }
 

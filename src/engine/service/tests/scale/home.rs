@@ -1,6 +1,7 @@
 //! The home timeline of an account that follows thousands.
 
 use super::*;
+use gaggle_base::build;
 
 /// The rows that the first two pages take while the followed accounts post.
 fn cost(follows: u32) -> [usize; 2] {
@@ -15,7 +16,7 @@ fn cost(follows: u32) -> [usize; 2] {
     site.run_all((0..40).map(|number| (1 + number * 37 % follows, Operation::post(text("new")))));
     let mut before = None;
     [(); 2].map(|()| {
-        let query = Query::Posts(PostsQuery { before, ..first.clone() });
+        let query = Query::Posts(build!(PostsQuery { before, ..first.clone() }));
         let (response, cost) = site.measure(&site.request(0, query.clone()), cache);
         assert_eq!(response, site.read(0, query));
         let QueryResponse::Posts { posts, .. } = response else { panic!("not posts") };

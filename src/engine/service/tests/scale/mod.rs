@@ -27,6 +27,7 @@ use crate::social::model::query::{PostsQuery, Query, Related, Scope, TimeRange, 
 use crate::social::model::record::{RecordKey, Value, operator_key};
 use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::query::QueryRequest;
+use gaggle_base::build;
 use gaggle_base::id::{PostText, PublicKey, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::topology::Readers;
@@ -61,15 +62,15 @@ fn poll() -> Poll {
 }
 
 fn with_poll() -> Operation {
-    Operation::Post(NewPost { poll: Some(Box::new(poll())), ..NewPost::new(text("well? #vote")) })
+    Operation::Post(build!(NewPost { poll: Some(Box::new(poll())), ..NewPost::new(text("well? #vote")) }))
 }
 
 fn private(words: &str) -> Operation {
-    Operation::Post(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text(words)) })
+    Operation::Post(build!(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text(words)) }))
 }
 
 fn quote(post: &PostId) -> Operation {
-    Operation::Post(NewPost { quote: Some(post.clone()), ..NewPost::new(text("look")) })
+    Operation::Post(build!(NewPost { quote: Some(post.clone()), ..NewPost::new(text("look")) }))
 }
 
 fn mark(collection: Collection, post: &PostId) -> Operation {
@@ -81,7 +82,7 @@ fn relate(collection: Collection, who: u32) -> Operation {
 }
 
 fn newest(limit: u32) -> TimeRange {
-    TimeRange { limit, ..TimeRange::ALL }
+    build!(TimeRange { limit, ..TimeRange::ALL })
 }
 
 /// Rows that count each seek, visit and write, and that report their changes to a cache.

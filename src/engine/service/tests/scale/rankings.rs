@@ -5,7 +5,7 @@ use crate::social::model::trend::TrendKind;
 use gaggle_base::time::{DAY, micros};
 
 fn trends(site: &Site, kind: TrendKind) -> Query {
-    Query::Trends { kind, now: site.host.wall, offset: 0, limit: 3 }
+    Query::new_trends(kind, site.host.wall, 0, 3)
 }
 
 /// The trending posts, hashtags and links that account 0 sees, the last two with their numbers of posts.

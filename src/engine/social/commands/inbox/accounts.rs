@@ -3,7 +3,6 @@
 use super::steps::{Sender, remove_parts};
 use crate::replica::meta;
 use crate::social::auth::credentials::derived_id;
-use crate::social::commands::plan::{Condition, Plan};
 use crate::social::context::bad_request;
 use crate::social::model::activity_id::{self, Purpose};
 use crate::social::model::collection::Collection;
@@ -15,6 +14,7 @@ use crate::social::tables::remote;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserName;
 use gaggle_base::limits;
+use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// Writes what differs from the stored account.
 pub(super) fn store(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> Result<(), Refusal> {

@@ -14,7 +14,6 @@ use std::convert::Infallible;
 pub(crate) use steps::Sender;
 use steps::name;
 
-use super::plan::{Condition, Plan};
 use crate::replica::rows;
 use crate::social::context::bad_request;
 use crate::social::federation::arrivals::{Arrivals, Form};
@@ -27,6 +26,7 @@ use crate::social::tables::{names, records};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// Plans the command with this id.
 pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> Result<Plan, Refusal> {

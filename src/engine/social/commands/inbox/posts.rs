@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::steps::{Sender, name, remove_parts};
 use crate::replica::payload::KnownRevision;
 use crate::social::auth::credentials::derived_id;
-use crate::social::commands::plan::{Condition, Plan};
 use crate::social::federation::expiry;
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
@@ -17,10 +16,12 @@ use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::model::remote::Federated;
 use crate::social::posts::polls;
 use crate::social::tables::{names, posts, remote};
+use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// The id of the post whose URI has this key. A delete is permanent, so a post that version 11 has expired gets a new one.
 fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
@@ -41,9 +42,9 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
         |fetched| Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(draft.post.clone()), fetched }));
     let edit = |plan: &mut Plan, poll, fetched| {
         let (text, presentation, federated) = (Some(draft.text.clone()), presentation.clone(), federated(fetched));
-        let change = Change { text, presentation, poll, federated, ..Change::default() };
+        let change = build!(Change { text, presentation, poll, federated, ..Change::default() });
         let version = key_of([&draft.post.key.0[..], &draft.post.updated.unwrap_or(Wall(0)).0.to_be_bytes()].concat());
-        let op = Operation::Revision(Revision { post: id.clone(), change });
+        let op = Operation::Revision(Revision::from_parts(id.clone(), change));
         plan.push_as(derived_id("edit", version), op, Condition::Always);
     };
     // The acknowledgement of a repeat waits for the replicas of the first attempt.
@@ -51,7 +52,7 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
     // An edit may be all that is left of a post that has expired.
     if posts::request(rows, &id).is_none_or(|row| row.entries.is_empty() && !row.is_deleted()) {
         let (poll, fetched) = (poll(draft, draft.backdated.unwrap_or(sender.now)), draft.backdated.map(|_| sender.now));
-        let post = NewPost {
+        let post = build!(NewPost {
             created: draft.backdated.map(Hlc::at),
             reply_to: draft.parent.clone(),
             presentation: presentation.clone(),
@@ -61,7 +62,7 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
             quote: draft.quote.clone(),
             federated: federated(fetched),
             ..NewPost::new(draft.text.clone())
-        };
+        });
         plan.push_as(id.request.clone(), Operation::Post(post), Condition::Always);
         // An unreachable host may have stored an earlier version, whose entry would replace this one.
         if sender.is_cut_off && draft.post.updated.is_some() {
@@ -101,7 +102,7 @@ fn mentions(sender: Sender<'_>, draft: &RemoteDraft) -> Vec<UserId> {
 fn poll(draft: &RemoteDraft, created: Wall) -> Option<Box<Poll>> {
     let (poll, end, _) = draft.poll.as_ref()?;
     let seconds = end.map(|end| u32::try_from(end.0.saturating_sub(created.0) / 1_000_000).unwrap_or(u32::MAX));
-    Some(Box::new(Poll { seconds: seconds.unwrap_or(limits::POLL_SECONDS_MAX), ..poll.clone() }))
+    Some(Box::new(build!(Poll { seconds: seconds.unwrap_or(limits::POLL_SECONDS_MAX), ..poll.clone() })))
 }
 
 pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: UserId) {

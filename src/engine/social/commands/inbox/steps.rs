@@ -1,12 +1,12 @@
 //! What the plans of all activities share.
 
-use crate::social::commands::plan::{Condition, Plan};
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
+use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// The account whose activity is planned, and all that the host holds.
 #[derive(Clone, Copy)]

@@ -8,6 +8,7 @@ use crate::social::model::post::PostId;
 use crate::social::model::query::TimeRange;
 use crate::social::model::trend::TrendKind;
 use crate::social::tables::scan::{Direction, Ids, keys_in};
+use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 
@@ -59,7 +60,7 @@ impl<'a> Derived<'a> {
 
     /// The items of a dated index before a timestamp, the newest first.
     pub(crate) fn newest(self, index: Index<'_>, before: Option<Hlc>) -> impl Iterator<Item = (Hlc, UserId)> + use<'a> {
-        self.dated(index, TimeRange { before, ..TimeRange::ALL })
+        self.dated(index, build!(TimeRange { before, ..TimeRange::ALL }))
     }
 
     /// The ids with which the keys of an index end, by descending key.

@@ -5,12 +5,13 @@ use crate::social::model::payload::Payload;
 use crate::social::model::post::{NewPost, Post, PostExtension};
 use crate::wire::client::RequestBody;
 use crate::wire::golden::{Sample, sample};
+use gaggle_base::build;
 use gaggle_base::time::Hlc;
 
 pub(super) fn samples() -> Vec<Sample> {
-    let new = NewPost { created: Some(Hlc(400)), ..NewPost::new("old".parse().unwrap()) };
-    let extension = PostExtension { created: new.created, ..PostExtension::default() };
-    let post = Post { text: new.text.clone(), reply_to: None, presentation: None, extension };
+    let new = build!(NewPost { created: Some(Hlc(400)), ..NewPost::new("old".parse().unwrap()) });
+    let extension = build!(PostExtension { created: new.created, ..PostExtension::default() });
+    let post = Post::from_parts(new.text.clone(), extension);
     let execute = RequestBody::Execute { id: "a".parse().unwrap(), op: Operation::Post(new), ack: None };
     vec![sample("Post.created", Payload::Post(post)), sample("Execute.created", execute)]
 }

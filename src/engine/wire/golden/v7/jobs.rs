@@ -14,7 +14,10 @@ use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
 
 fn record(collection: Collection, value: Value) -> Sample {
-    sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key: RecordKey::Id(user()), value }))
+    sample(
+        &format!("Record.{collection:?}"),
+        Payload::Record(Record::from_parts(collection, RecordKey::Id(user()), value)),
+    )
 }
 
 pub(super) fn samples() -> Vec<Sample> {

@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::service::faults::lose_request;
+use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
+use gaggle_protocol::unknown_variant;
 
 impl Branch {
     fn lose(&mut self, user: UserId, request: &RequestId) {
@@ -35,6 +37,7 @@ impl Branch {
             StreamEvent::Edited(_) => "edit",
             StreamEvent::Deleted { .. } => "delete",
             StreamEvent::Gone { .. } | StreamEvent::Notification { .. } => "other",
+            _ => unknown_variant(),
         };
         Ok(events.iter().map(name).collect())
     }
@@ -56,7 +59,7 @@ fn no_cursor_passes_a_post_that_an_unfinished_snapshot_hides() {
     let bytes = theirs.chunk_with(&secret.request);
     ours.write(Write::Snapshot(Part { at: Vec::new(), bytes, next: Some(vec![1]), vector: theirs.held() }));
     assert_eq!(ours.events(&cursor), Err(ErrorCode::Behind));
-    let page = PostsQuery { since: Some(cursor.clone()), ..PostsQuery::newest(Timeline::By("ann".into()), 5) };
+    let page = build!(PostsQuery { since: Some(cursor.clone()), ..PostsQuery::newest(Timeline::By("ann".into()), 5) });
     assert_eq!(ours.query(UserId::of(&BOB), Query::Posts(page)).unwrap_err().code, ErrorCode::Behind);
     assert_eq!(ours.events(&ours.held()), Ok(Vec::new()), "other streams continue");
 
@@ -113,7 +116,7 @@ fn a_stream_gets_the_edit_boost_or_delete_that_it_passed_without_a_tree() {
             |theirs, _| {
                 let new = theirs.run(ANN, post(Visibility::Private, "new"));
                 theirs.wall.0 += micros(limits::BOOST_APART);
-                let boost = Record { collection: Collection::Boost, key: RecordKey::Post(new), value: Value::On };
+                let boost = Record::from_parts(Collection::Boost, RecordKey::Post(new), Value::On);
                 theirs.run(ANN, Operation::Record(boost));
             },
             &["post", "boost"],

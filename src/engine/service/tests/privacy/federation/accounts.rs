@@ -13,6 +13,7 @@ use crate::social::model::remote::RemoteProfile;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
+use gaggle_base::build;
 
 fn is_known(host: &Host, remote: Remote<'_>) -> bool {
     host.lookup(&remote.url("actor")).is_some()
@@ -175,7 +176,8 @@ fn an_approved_follower_keeps_older_private_posts_when_the_history_shrinks() {
     let [.., follow] = toggles(&mut host);
     host.run(ANN, lock(Value::On));
     arrive(&mut host, &follow.0, "aA");
-    let post = host.publish(ANN, NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("ours")) });
+    let post =
+        host.publish(ANN, build!(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("ours")) }));
     arrive(&mut host, &follow.0, "bBc");
     host.run(ANN, Operation::approve_follower(FAY.handle()));
     arrive(&mut host, &follow.0, "def");

@@ -13,6 +13,7 @@ use crate::social::model::query::{DirectoryOrder, ListPart};
 use crate::social::model::remote::{Federated, RemoteProfile, RemoteTally};
 use crate::social::model::tagged;
 use crate::social::tables::remote;
+use gaggle_base::build;
 
 fn names(response: QueryResponse) -> Vec<String> {
     let QueryResponse::Profiles { profiles, .. } = response else { panic!("{response:?}") };
@@ -59,7 +60,7 @@ fn a_local_account_cannot_write_what_other_servers_send() {
         assert_eq!(host.perform(key(ANN), action).unwrap_err().code, ErrorCode::NotOperator);
     }
     for op in [
-        Operation::Post(NewPost { federated: federated.clone(), ..NewPost::new(text("forged")) }),
+        Operation::Post(build!(NewPost { federated: federated.clone(), ..NewPost::new(text("forged")) })),
         Operation::set_own(Collection::RemoteActor, Value::of(&EVE.actor().actor)),
         Operation::set(Collection::RemoteHandle, RecordKey::Id(EVE.id()), Value::On),
         Operation::set_own(Collection::Federating, Value::Off),
@@ -67,8 +68,8 @@ fn a_local_account_cannot_write_what_other_servers_send() {
         assert!(host.try_run(ANN, op.clone()).is_err(), "{op:?}");
     }
     let post = host.publish(ANN, NewPost::new(text("mine")));
-    let change = Change { text: Some(text("forged")), federated, ..Change::default() };
-    host.run(ANN, Operation::Revision(Revision { post: post.clone(), change }));
+    let change = build!(Change { text: Some(text("forged")), federated, ..Change::default() });
+    host.run(ANN, Operation::Revision(Revision::from_parts(post.clone(), change)));
     assert_eq!((host.view(BOB, &post).unwrap().details.remote(), host.lookup(&EVE.url("1"))), (None, None));
     let query = Query::Federation(FederationQuery::Outbox(None));
     assert_eq!(host.evaluate(user(ANN), Scope::All, query).unwrap_err().code, ErrorCode::NotOperator);
@@ -99,13 +100,13 @@ fn remote_accounts_and_posts_are_not_among_those_of_the_site() {
         host.run(follower, Operation::follow(followee));
     }
     host.receive(FAY, Received::Accept(user(ANN)));
-    let directory = Query::Directory { order: DirectoryOrder::Active, offset: 0, limit: 1 };
+    let directory = Query::new_directory(DirectoryOrder::Active, 0, 1);
     assert_eq!(names(host.response(BOB, directory)), ["ann"]);
     let QueryResponse::Suggestions(suggested) = host.response(BOB, Query::Suggestions(9)) else { panic!() };
     assert_eq!(Vec::from_iter(suggested.into_iter().map(|(_, profile)| profile.name)), ["cat"]);
-    let listed = host.response(BOB, Query::Names { part: ListPart::Users, after: String::new() });
-    assert_eq!(listed, QueryResponse::Names { names: ["ann", "bob", "cat"].map(String::from).into(), next: None });
-    assert_eq!(host.response(BOB, Query::Totals), QueryResponse::Totals { accounts: 3, posts: 1 });
+    let listed = host.response(BOB, Query::new_names(ListPart::Users, String::new()));
+    assert_eq!(listed, QueryResponse::new_names(["ann", "bob", "cat"].map(String::from).into(), None));
+    assert_eq!(host.response(BOB, Query::Totals), QueryResponse::new_totals(3, 1));
     let QueryResponse::Activity(weeks) = host.response(BOB, Query::Activity(host.wall)) else { panic!() };
     assert_eq!((weeks[0].posts, weeks[0].authors, weeks[0].registrations), (1, 1, 3));
     host.write(Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 }));
@@ -117,10 +118,7 @@ fn remote_accounts_and_posts_are_not_among_those_of_the_site() {
 fn a_search_finds_more_remote_accounts_than_the_site_has_users() {
     let mut host = site();
     (0..30).for_each(|number| host.meet(Remote(&format!("goose{number}"))));
-    assert_eq!(
-        names(host.response(ANN, Query::SearchAccounts { text: "goose".into(), after: String::new() })).len(),
-        30
-    );
+    assert_eq!(names(host.response(ANN, Query::new_search_accounts("goose".into(), String::new()))).len(), 30);
 }
 
 #[test]
@@ -132,7 +130,7 @@ fn an_export_has_nothing_of_other_servers_and_version_10_reads_it() {
     let (mut cursor, mut payloads) = (Some(ExportCursor::default()), Vec::new());
     while let Some(from) = cursor {
         let response = host.evaluate(operator_id(), Scope::All, Query::Export(from, Scope::All)).unwrap();
-        let QueryResponse::Exported { items, cursor: next, more } = response else { panic!() };
+        let QueryResponse::Exported { items, cursor: next, more, .. } = response else { panic!() };
         payloads.extend(items.into_iter().map(|item| item.payload));
         cursor = more.then_some(next);
     }
@@ -166,7 +164,8 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
     });
     host.run(ANN, Operation::set_account(Collection::Block, FAY.handle(), Value::On));
     let options = Vec::from_iter((0..10).map(|digit| digit.to_string().repeat(limits::REMOTE_POLL_BYTES_MAX / 10 - 8)));
-    let poll = (Poll { options, multiple: true, ..Poll::default() }, Some(Wall(u64::MAX)), RemoteTally::default());
+    let poll =
+        (build!(Poll { options, multiple: true, ..Poll::default() }), Some(Wall(u64::MAX)), RemoteTally::default());
     for (visibility, path) in [(Visibility::Direct, "direct"), (Visibility::Public, "public")] {
         for version in 0..2 {
             let mut draft = EVE.note(path, "short");

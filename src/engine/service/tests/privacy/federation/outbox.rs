@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::social::model::post::{Change, Revision};
+use gaggle_base::build;
 
 fn inboxes(all: &[Remote<'_>]) -> Vec<String> {
     all.iter().map(|remote| remote.url("inbox")).collect()
@@ -40,7 +41,7 @@ fn a_post_its_edit_and_its_delete_go_only_to_its_audience() {
 #[test]
 fn a_local_post_does_not_exist_for_other_servers_until_its_author_shares_it() {
     let mut host = connected();
-    let local = |visibility, words| NewPost { local_only: Some(true), ..new_post(visibility, words) };
+    let local = |visibility, words| build!(NewPost { local_only: Some(true), ..new_post(visibility, words) });
     let chosen = host.publish(ANN, local(Visibility::Public, "here, @eve@eve.example"));
     let below = host.publish(ANN, reply(&chosen, Visibility::Public, "below"));
     host.run_as_operator(Operation::set_own(Collection::Federating, Value::Off));
@@ -58,8 +59,8 @@ fn a_local_post_does_not_exist_for_other_servers_until_its_author_shares_it() {
     host.run(ANN, Operation::delete(below));
     let unreachable = Operation::Post(local(Visibility::Direct, "@eve@eve.example"));
     assert_eq!((refused(host.try_run(ANN, unreachable)), host.drain()), (ErrorCode::BadRequest, Vec::new()));
-    let change = Change { text: Some(text("edited")), federated: Some(Box::default()), ..Change::default() };
-    host.run(ANN, Operation::Revision(Revision { post: earlier.clone(), change }));
+    let change = build!(Change { text: Some(text("edited")), federated: Some(Box::default()), ..Change::default() });
+    host.run(ANN, Operation::Revision(Revision::from_parts(earlier.clone(), change)));
     assert_eq!(host.drain(), [(Activity::Create(earlier), inboxes(&[EVE]))]);
 }
 

@@ -12,6 +12,7 @@ use crate::social::counts;
 use crate::social::model::poll::Poll;
 use crate::social::model::record::key_of;
 use crate::social::tables::records;
+use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 
 const SEEDS: u64 = 8;
@@ -63,8 +64,8 @@ struct World {
 impl World {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
         let mut first = site();
-        let poll = Some(Box::new(Poll { multiple: true, ..Poll::new(&["yes".into(), "no".into()], 86_400) }));
-        let poll = first.publish(ANN, NewPost { poll, ..NewPost::new(text("well?")) });
+        let poll = Some(Box::new(build!(Poll { multiple: true, ..Poll::new(&["yes".into(), "no".into()], 86_400) })));
+        let poll = first.publish(ANN, build!(NewPost { poll, ..NewPost::new(text("well?")) }));
         let mut hosts = Vec::from(["b", "c"].map(|name| current(name, Some(&first))));
         hosts.push(first);
         let (random, (sides, arrivals, expected)) = (ChaCha8Rng::seed_from_u64(seed), Default::default());

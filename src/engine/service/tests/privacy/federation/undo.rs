@@ -8,6 +8,7 @@ use crate::social::model::record::key_of;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
+use gaggle_base::build;
 
 /// Ann's post, and each toggle of Fay's with its record.
 pub(super) fn toggles(host: &mut Host) -> [(Toggle, Collection, RecordKey); 4] {
@@ -130,8 +131,8 @@ fn a_removed_follower_stays_removed_when_an_undo_is_explained() {
 #[test]
 fn the_choices_of_a_vote_count_from_both_sides_of_a_partition() {
     let mut host = connected();
-    let poll = Poll { multiple: true, ..Poll::new(&["a", "b", "c"].map(String::from), 600) };
-    let post = host.publish(ANN, NewPost { poll: Some(Box::new(poll)), ..NewPost::new(text("which?")) });
+    let poll = build!(Poll { multiple: true, ..Poll::new(&["a", "b", "c"].map(String::from), 600) });
+    let post = host.publish(ANN, build!(NewPost { poll: Some(Box::new(poll)), ..NewPost::new(text("which?")) }));
     let mut other = current("b", Some(&host));
     for (host, option) in [(&mut host, "a"), (&mut other, "c")] {
         host.receive(FAY, Received::Vote(FAY.url(option), post.clone(), option.into()));

@@ -1,0 +1,109 @@
+//! Who may read a post.
+
+use std::fmt;
+use std::str::FromStr;
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use super::conversation::ConversationId;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// Who may read a post, from the widest audience to the narrowest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Visibility {
+    /// Everybody who may read the site.
+    #[default]
+    #[n(0)]
+    Public,
+    /// The same readers, but the post is not in public timelines or searches.
+    #[n(1)]
+    Unlisted,
+    /// The author's followers, and the recipients.
+    #[n(2)]
+    Private,
+    /// Only the recipients.
+    #[n(3)]
+    Direct,
+}
+
+impl Visibility {
+    /// The name in Mastodon's API and in JSON output.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Public => "public",
+            Self::Unlisted => "unlisted",
+            Self::Private => "private",
+            Self::Direct => "direct",
+        }
+    }
+
+    /// Whether only some accounts may read the post.
+    pub fn is_restricted(self) -> bool {
+        self >= Self::Private
+    }
+}
+
+impl fmt::Display for Visibility {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl FromStr for Visibility {
+    type Err = String;
+
+    /// Accepts each [name](Self::name), and `followers` for [`Self::Private`].
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.to_ascii_lowercase().as_str() {
+            "public" => Ok(Self::Public),
+            "unlisted" => Ok(Self::Unlisted),
+            "private" | "followers" => Ok(Self::Private),
+            "direct" => Ok(Self::Direct),
+            _ => Err("the visibility must be public, unlisted, private (or followers) or direct".to_owned()),
+        }
+    }
+}
+
+/// The readers of a restricted post. It is fixed when the post is written.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Audience {
+    /// [`Visibility::Private`] or [`Visibility::Direct`].
+    #[n(0)]
+    pub visibility: Visibility,
+    /// The accounts that may read it whether or not they follow the author. Sorted, and without the author.
+    #[n(1)]
+    pub recipients: Vec<UserId>,
+    /// The root of the author's exclusions when the text was written. No client gets it. Since version 10.
+    #[n(210)]
+    #[doc(hidden)]
+    pub exclusions: Option<UserId>,
+}
+
+impl Audience {
+    /// The audience that is assumed when the real one is unknown: only the author.
+    #[doc(hidden)]
+    pub const NOBODY: Self = Self { visibility: Visibility::Direct, recipients: Vec::new(), exclusions: None };
+
+    /// The conversation of a direct message with this audience: the hash of the set of participants.
+    pub fn conversation(&self, author: UserId) -> Option<ConversationId> {
+        let participants = self.recipients.iter().copied().chain([author]);
+        (self.visibility == Visibility::Direct).then(|| ConversationId::of(participants))
+    }
+
+    /// Rejects an audience that admission never creates.
+    #[doc(hidden)]
+    pub fn check(&self, author: UserId) -> Result<(), &'static str> {
+        let is_valid = self.visibility.is_restricted()
+            && self.recipients.len() <= limits::POST_RECIPIENTS_MAX
+            && self.recipients.is_sorted_by(|one, next| one < next)
+            && !self.recipients.contains(&author);
+        if is_valid { Ok(()) } else { Err("an invalid audience") }
+    }
+}

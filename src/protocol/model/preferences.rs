@@ -1,0 +1,81 @@
+//! The JSON in the `Preferences` record.
+
+use serde::{Deserialize, Serialize};
+
+use super::account::Profile;
+use super::post::{Presentation, Visibility};
+use super::quote::QuotePolicy;
+use gaggle_base::convert;
+
+/// The account settings that only apps use.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
+pub struct Preferences {
+    pub bot: bool,
+    pub discoverable: bool,
+    /// The default visibility of the user's posts, as stored before cluster version 4.
+    pub privacy: String,
+    pub sensitive: bool,
+    pub language: Option<String>,
+    /// Who may quote the posts that have no policy of their own. The cluster reads this key too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quote_policy: Option<QuotePolicy>,
+    /// The name-value fields shown on the profile.
+    pub fields: Vec<(String, String)>,
+}
+
+impl Default for Preferences {
+    fn default() -> Self {
+        Self {
+            bot: false,
+            discoverable: true,
+            privacy: "public".to_owned(),
+            sensitive: false,
+            language: None,
+            quote_policy: None,
+            fields: Vec::new(),
+        }
+    }
+}
+
+impl Preferences {
+    /// Parses the preferences of a profile, and adds the fields in its extras.
+    pub fn of(profile: &Profile) -> Self {
+        let mut read = Self::parse(&profile.preferences);
+        let more = profile.extras.iter().flat_map(|extras| &extras.fields);
+        read.fields.extend(more.map(|(name, value)| (convert::plain(name), convert::plain(value))));
+        read
+    }
+
+    /// Parses the text of the record. An invalid one has the defaults.
+    pub fn parse(text: &str) -> Self {
+        let mut read: Self = serde_json::from_str(text).unwrap_or_default();
+        // JSON escapes hide control characters from the cluster's validation, and terminal apps would execute them.
+        for text in read.fields.iter_mut().flat_map(|(name, value)| [name, value]) {
+            *text = convert::plain(text);
+        }
+        read
+    }
+
+    /// The preferences with the members of a JSON object replaced. A null keeps the current value.
+    pub(crate) fn patched(&self, patch: &str) -> serde_json::Result<Self> {
+        let mut merged = serde_json::to_value(self)?;
+        let patch: serde_json::Map<_, _> = serde_json::from_str(patch)?;
+        for (name, value) in patch.into_iter().filter(|(_, value)| !value.is_null()) {
+            merged[name] = value;
+        }
+        serde_json::from_value(merged)
+    }
+
+    /// The visibility in [`Self::privacy`]. An unknown one must not widen an audience.
+    pub fn visibility(&self) -> Visibility {
+        self.privacy.parse().unwrap_or(Visibility::Private)
+    }
+
+    /// The default presentation of the user's posts, apart from their visibility.
+    pub fn presentation(&self) -> Presentation {
+        let language = self.language.as_ref().and_then(|language| language.parse().ok());
+        Presentation { sensitive: self.sensitive, language, ..Presentation::default() }
+    }
+}

@@ -1,0 +1,556 @@
+//! The reads that a client can request: queries and streams.
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use super::admin::{AccountFilter, ReportFilter};
+use super::collection::Collection;
+use super::export::ExportCursor;
+use super::federation::FederationQuery;
+use super::files::MediaId;
+use super::personal::PersonalQuery;
+use super::post::{ConversationId, PostId};
+use super::record::RecordKey;
+use super::tagged::positional;
+pub use super::time_range::TimeRange;
+use super::trend::TrendKind;
+use crate::order::Timestamp;
+use gaggle_base::id::{Hashtag, UserId, VersionVector, spelling};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
+
+/// Which posts a reader can handle.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
+#[non_exhaustive]
+pub enum Scope {
+    /// Only public and unlisted posts. This is the scope of version 1 clients, which would show any post as public.
+    #[n(0)]
+    Unrestricted,
+    /// Every post that the reader may read.
+    #[n(1)]
+    All,
+}
+
+/// A list of posts. Each holds only posts that the viewer may read.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub enum Timeline {
+    /// The viewer's posts, and the posts and boosts of followed accounts and hashtags since each was followed.
+    #[n(0)]
+    Home,
+    /// The posts of an account.
+    #[n(1)]
+    By(#[n(0)] String),
+    /// All public posts.
+    #[n(2)]
+    Public,
+    /// The public posts with a hashtag.
+    #[n(3)]
+    Hashtag(#[n(0)] String),
+    /// The posts that the viewer has liked, bookmarked or pinned. With [`Collection::Remove`], the viewer's posts that
+    /// operators have removed.
+    #[n(4)]
+    Marked(#[n(0)] Collection),
+    /// The whole thread of a post.
+    #[n(5)]
+    Thread(#[n(0)] PostId),
+    /// The posts that match all words and operators of a search, such as `geese from:ann -is:reply`: public ones, and
+    /// those that the viewer wrote, received or marked.
+    #[n(6)]
+    Search(#[n(0)] String),
+    /// The post or boost with this timestamp. If two hosts accepted a retried post, both timestamps resolve.
+    #[n(7)]
+    At(#[n(0)] Hlc),
+    /// The posts and boosts of an account.
+    #[n(8)]
+    Profile(#[n(0)] String),
+    /// The posts that an account has pinned.
+    #[n(9)]
+    PinnedBy(#[n(0)] String),
+    /// Every version of a post, the oldest first.
+    #[n(10)]
+    Versions(#[n(0)] PostId),
+    /// [`Self::Home`] with what the followed accounts posted before they were followed.
+    #[n(11)]
+    HomeWithHistory,
+    /// The post with this permanent id.
+    #[n(12)]
+    One(#[n(0)] PostId),
+    /// Every post that the viewer may read, of any visibility. For operators, every post.
+    #[n(13)]
+    Readable,
+    /// The direct messages that the viewer sent or received.
+    #[n(14)]
+    Direct,
+    /// The messages of one conversation.
+    #[n(15)]
+    Conversation(#[n(0)] ConversationId),
+    /// The posts that quote a post, or did until its author revoked that.
+    #[n(50)]
+    Quotes(#[n(0)] PostId),
+    /// The posts and boosts of the members of one of the viewer's lists.
+    #[n(80)]
+    List(#[n(0)] u64),
+    /// The public posts of this site's accounts. Since cluster version 11.
+    #[n(240)]
+    Local,
+    /// The public posts of other servers' accounts. Since cluster version 11.
+    #[n(241)]
+    Remote,
+}
+
+impl Timeline {
+    /// The list for a search text: a hashtag if the text is one, or else a search for its words.
+    pub fn searched(text: &str) -> Self {
+        match text.strip_prefix(spelling::SIGNS).filter(|tag| Hashtag::fold(tag).parse::<Hashtag>().is_ok()) {
+            Some(tag) => Self::Hashtag(tag.to_owned()),
+            None => Self::Search(text.to_owned()),
+        }
+    }
+}
+
+/// What a stream delivers.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub enum StreamKind {
+    /// The home timeline and the notifications.
+    #[n(0)]
+    Home,
+    /// Only the notifications.
+    #[n(1)]
+    Notifications,
+    /// All public posts.
+    #[n(2)]
+    Public,
+    /// The posts of an account.
+    #[n(3)]
+    By(#[n(0)] String),
+    /// The public posts with a hashtag.
+    #[n(4)]
+    Hashtag(#[n(0)] String),
+    /// The posts that the viewer likes, bookmarks or pins.
+    #[n(5)]
+    Marked(#[n(0)] Collection),
+    /// The direct messages that the viewer sends or receives.
+    #[n(6)]
+    Direct,
+    /// The posts and boosts of the members of one of the viewer's lists.
+    #[n(80)]
+    List(#[n(0)] u64),
+}
+
+impl StreamKind {
+    /// The timeline with the same posts; `None` for notifications.
+    pub fn posts(&self) -> Option<Timeline> {
+        Some(match self {
+            Self::Notifications => return None,
+            Self::Home => Timeline::Home,
+            Self::Public => Timeline::Public,
+            Self::By(name) => Timeline::By(name.clone()),
+            Self::Hashtag(tag) => Timeline::Hashtag(tag.clone()),
+            Self::Marked(collection) => Timeline::Marked(*collection),
+            Self::Direct => Timeline::Direct,
+            Self::List(id) => Timeline::List(*id),
+        })
+    }
+}
+
+/// A query for one page of a timeline.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct PostsQuery {
+    /// The timeline.
+    #[n(0)]
+    pub of: Timeline,
+    /// The maximum number of posts to return.
+    #[n(1)]
+    pub limit: u32,
+    /// Return the first posts after this cursor instead of the newest.
+    #[n(2)]
+    pub since: Option<VersionVector>,
+    /// Return only posts before this timestamp.
+    #[n(3)]
+    pub before: Option<Timestamp>,
+    /// Return the first posts after this timestamp instead of the newest.
+    #[n(4)]
+    pub after: Option<Hlc>,
+}
+
+impl PostsQuery {
+    /// The newest posts of a timeline.
+    pub fn newest(of: Timeline, limit: u32) -> Self {
+        Self { of, limit, since: None, before: None, after: None }
+    }
+}
+
+/// A list of accounts.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub enum Related {
+    /// The accounts about which this account (the viewer for `None`) has a record in the collection, such as a follow.
+    #[n(0)]
+    Of(#[n(0)] Option<String>, #[n(1)] Collection),
+    /// The accounts that have a record in the collection about this account, such as its followers.
+    #[n(1)]
+    To(#[n(0)] String, #[n(1)] Collection),
+    /// The accounts that have a record in the collection about this post, such as those that liked or boosted it.
+    #[n(2)]
+    ToPost(#[n(0)] PostId, #[n(1)] Collection),
+    /// The accounts whose follow requests the viewer has not decided.
+    #[n(3)]
+    FollowRequests,
+    /// The followers of this account whom the viewer follows.
+    #[n(4)]
+    FamiliarFollowers(#[n(0)] String),
+}
+
+/// The order of the directory of accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode, Deserialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DirectoryOrder {
+    /// The account that posted last comes first.
+    #[default]
+    #[n(0)]
+    Active,
+    /// The account that registered last comes first.
+    #[n(1)]
+    New,
+}
+
+/// Whether a response includes notifications that were marked as read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReadOnes {
+    /// It includes them.
+    Included,
+    /// It omits them.
+    LeftOut,
+}
+
+/// The three parts of the LIST command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum ListPart {
+    /// All users.
+    Users,
+    /// The accounts that the caller follows.
+    Joined,
+    /// The caller's followers.
+    JoinedBy,
+}
+
+positional!(ReadOnes, ListPart);
+
+/// A read for administration. A gateway sends it after it has checked the user's role.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub enum AdminQuery {
+    /// The site's settings and announcements.
+    #[n(0)]
+    Site,
+    /// The account with this name, even if it is suspended.
+    #[n(1)]
+    Account(#[n(0)] String),
+    /// One page of accounts, by the time of their registration.
+    #[n(2)]
+    Accounts(#[n(0)] AccountFilter, #[n(1)] TimeRange),
+    /// One page of reports.
+    #[n(3)]
+    Reports(#[n(0)] ReportFilter, #[n(1)] TimeRange),
+    /// One page of the audit log.
+    #[n(4)]
+    Log(#[n(0)] TimeRange),
+    /// One page of the removed posts that this moderator may see.
+    #[n(5)]
+    Removed(#[n(0)] UserId, #[n(1)] TimeRange),
+    /// The post with this timestamp, removed or not, if this moderator may see it.
+    #[n(6)]
+    Post(#[n(0)] UserId, #[n(1)] Hlc),
+    /// One page of reports, with the evidence that has not expired at this time.
+    #[n(7)]
+    ReportsAt(#[n(0)] ReportFilter, #[n(1)] TimeRange, #[n(2)] Wall),
+}
+
+/// A read request. "As a value" means that the response is a `QueryResponse::Value`, which `Value::get` decodes.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub enum Query {
+    /// The caller's name and first key.
+    #[n(0)]
+    WhoAmI,
+    /// One page of names.
+    #[n(1)]
+    #[non_exhaustive]
+    Names {
+        /// Which names.
+        #[n(0)]
+        part: ListPart,
+        /// The page starts after this lowercase name; empty for the first page.
+        #[n(1)]
+        after: String,
+    },
+    /// One page of a timeline.
+    #[n(2)]
+    Posts(#[n(0)] PostsQuery),
+    /// The profile of this account, or the caller's.
+    #[n(3)]
+    Profile(#[n(0)] Option<String>),
+    /// The caller's devices.
+    #[n(4)]
+    Devices,
+    /// One page of the accounts whose name or display name contains a text.
+    #[n(5)]
+    #[non_exhaustive]
+    SearchAccounts {
+        /// The text.
+        #[n(0)]
+        text: String,
+        /// The page starts after this name; empty for the first page.
+        #[n(1)]
+        after: String,
+    },
+    /// The caller's notifications, the newest first.
+    #[n(6)]
+    #[non_exhaustive]
+    Notifications {
+        /// Whether to include those that were read.
+        #[n(0)]
+        read: ReadOnes,
+        /// Return only earlier ones.
+        #[n(1)]
+        before: Option<Timestamp>,
+        /// The maximum number to return.
+        #[n(2)]
+        limit: u32,
+    },
+    /// The profiles of these accounts, as an anonymous reader sees them. Unknown names are omitted.
+    #[n(7)]
+    Profiles(#[n(0)] Vec<String>),
+    /// One page of profiles, by descending account id.
+    #[n(8)]
+    #[non_exhaustive]
+    Related {
+        /// Which accounts.
+        #[n(0)]
+        accounts: Related,
+        /// Return only accounts with a lower id.
+        #[n(1)]
+        before: Option<UserId>,
+        /// The maximum number to return.
+        #[n(2)]
+        limit: u32,
+    },
+    /// The caller's relationships with these accounts. Unknown names are omitted.
+    #[n(9)]
+    Relationships(#[n(0)] Vec<String>),
+    /// The value of one of the caller's records.
+    #[n(10)]
+    Record(#[n(0)] Collection, #[n(1)] RecordKey<String>),
+    /// The registration of an OAuth app.
+    #[n(11)]
+    App(#[n(0)] UserId),
+    /// The hashtags of public posts that start with a text.
+    #[n(12)]
+    Hashtags(#[n(0)] String),
+    /// The hashtags that the caller follows.
+    #[n(13)]
+    FollowedTags,
+    /// The numbers of accounts and of unrestricted posts.
+    #[n(14)]
+    Totals,
+    /// The entries after a cursor, with or without restricted posts and all that refers to them. Only for operators.
+    #[n(15)]
+    Export(#[n(0)] ExportCursor, #[n(1)] Scope),
+    /// The caller's conversations, the one with the newest message first.
+    #[n(16)]
+    #[non_exhaustive]
+    Conversations {
+        /// Return only those whose last message is earlier.
+        #[n(0)]
+        before: Option<Hlc>,
+        /// The maximum number to return.
+        #[n(1)]
+        limit: u32,
+    },
+    /// One of the caller's conversations.
+    #[n(17)]
+    Conversation(#[n(0)] ConversationId),
+    /// One page of a collection of the cluster's own records, after a key. Only for operators.
+    #[n(18)]
+    ClusterRecords(#[n(0)] Collection, #[n(1)] Option<UserId>),
+    /// The files that the URL of an account's upload serves at a time, as a value. Only for gateways.
+    #[n(20)]
+    MediaFiles(#[n(0)] UserId, #[n(1)] MediaId, #[n(2)] Wall),
+    /// The bytes of media that the caller uses at a time, as a value.
+    #[n(21)]
+    MediaUsage(#[n(0)] Wall),
+    /// One page of profiles, by the time at which each relation began. If an account is named, the page continues after
+    /// it. Only for gateways.
+    #[n(30)]
+    RelatedByTime(#[n(0)] Related, #[n(1)] TimeRange, #[n(2)] Option<String>),
+    /// One page of the hashtags that the caller follows, by the time of the follow.
+    #[n(31)]
+    FollowedTagsByTime(#[n(0)] TimeRange),
+    /// A read of lists, options of follows and mutes, or other personal settings.
+    #[n(80)]
+    Personal(#[n(0)] PersonalQuery),
+    /// One page of the discoverable accounts.
+    #[n(32)]
+    #[non_exhaustive]
+    Directory {
+        /// The order of the accounts.
+        #[n(0)]
+        order: DirectoryOrder,
+        /// The number of accounts to skip.
+        #[n(1)]
+        offset: u32,
+        /// The maximum number to return.
+        #[n(2)]
+        limit: u32,
+    },
+    /// One page of what is popular. Posts come as a page of posts, the most popular first.
+    #[n(50)]
+    #[non_exhaustive]
+    Trends {
+        /// What is ranked.
+        #[n(0)]
+        kind: TrendKind,
+        /// The end of the week that counts.
+        #[n(1)]
+        now: Wall,
+        /// The number of items to skip.
+        #[n(2)]
+        offset: u32,
+        /// The maximum number to return.
+        #[n(3)]
+        limit: u32,
+    },
+    /// Up to this many accounts that the caller might want to follow.
+    #[n(51)]
+    Suggestions(#[n(0)] u32),
+    /// The activity of the twelve weeks up to a time.
+    #[n(52)]
+    Activity(#[n(0)] Wall),
+    /// The state of an app's own token, by the hash of its key, as a value. Only for gateways.
+    #[n(33)]
+    AppToken(#[n(0)] UserId),
+    /// The background jobs that are due at a time, and those of the entries after a cursor, as a value. Only for gateways.
+    #[n(40)]
+    Jobs(#[n(0)] VersionVector, #[n(1)] Wall),
+    /// A record of any account, as a page of at most one. Only for gateways.
+    #[n(41)]
+    AccountRecord(#[n(0)] UserId, #[n(1)] Collection, #[n(2)] RecordKey),
+    /// The invites that can be used at a time, as a value. Only for gateways and operators.
+    #[n(70)]
+    Invites(#[n(0)] Wall),
+    /// The accounts with a confirmed e-mail address that have this name or address, as a value. Only for gateways.
+    #[n(71)]
+    Mailboxes(#[n(0)] String),
+    /// The state of the caller's two-factor authentication and e-mail address, as a value. Only for gateways.
+    #[n(72)]
+    Security,
+    /// The site's icon and custom emoji, as a value. Only for gateways and operators.
+    #[n(22)]
+    SitePictures,
+    /// A read for administration, as a value. Only for gateways and operators.
+    #[n(60)]
+    Admin(#[n(0)] AdminQuery),
+    /// One page of the caller's records in a collection, after a key.
+    #[n(34)]
+    Records(#[n(0)] Collection, #[n(1)] Option<RecordKey>),
+    /// The corrections of the cluster's dates, as a value. Since cluster version 10.
+    #[n(150)]
+    #[doc(hidden)]
+    Calendar,
+    /// A read for federation. Only for gateways and operators. Since cluster version 11.
+    #[n(240)]
+    #[doc(hidden)]
+    Federation(#[n(0)] FederationQuery),
+}
+
+impl Query {
+    /// The caller's newest notifications, read or not.
+    pub fn notifications(limit: u32) -> Self {
+        Self::Notifications { read: ReadOnes::Included, before: None, limit }
+    }
+
+    /// The caller's most recent conversations.
+    pub fn conversations(limit: u32) -> Self {
+        Self::Conversations { before: None, limit }
+    }
+
+    /// The first page of a list of accounts.
+    pub fn related(accounts: Related, limit: u32) -> Self {
+        Self::Related { accounts, before: None, limit }
+    }
+
+    /// Whether it reads a short page of the home timeline. That is the most frequent query, and is served from the cache.
+    #[doc(hidden)]
+    pub fn is_home_page(&self) -> bool {
+        matches!(
+            self,
+            Self::Posts(PostsQuery { of: Timeline::Home | Timeline::HomeWithHistory, since: None, after: None, limit, .. })
+                if *limit <= limits::TIMELINE_POSTS * 2
+        )
+    }
+
+    /// Whether it reads a single post by its id.
+    #[doc(hidden)]
+    pub fn is_one_post(&self) -> bool {
+        matches!(self, Self::Posts(PostsQuery { of: Timeline::One(_), .. }))
+    }
+
+    /// Whether it may scan all posts, all accounts, or a list that a user can make very long.
+    #[doc(hidden)]
+    pub fn is_long(&self) -> bool {
+        match self {
+            Self::Posts(query) => query.since.is_some() || matches!(query.of, Timeline::Search(_)),
+            Self::SearchAccounts { .. } | Self::Related { .. } | Self::Export(..) | Self::Devices => true,
+            Self::Names { part, .. } => *part == ListPart::JoinedBy,
+            Self::Notifications { before, .. } => before.is_some(),
+            Self::Conversations { .. } | Self::MediaUsage(_) => true,
+            Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => true,
+            Self::RelatedByTime(..) | Self::Directory { .. } => true,
+            Self::Personal(PersonalQuery::InboxPage(before, _)) => before.is_some(),
+            Self::Personal(query) => {
+                matches!(
+                    query,
+                    PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications | PersonalQuery::DeletedBy(_)
+                )
+            }
+            Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
+            Self::Jobs(..) | Self::AccountRecord(..) => false,
+            Self::Invites(_) | Self::Mailboxes(_) => true,
+            Self::Security | Self::Calendar | Self::Federation(_) => false,
+            Self::MediaFiles(..) | Self::SitePictures => false,
+            Self::Admin(query) => !matches!(query, AdminQuery::Site | AdminQuery::Account(_)),
+            Self::ClusterRecords(..) | Self::Records(..) => false,
+            Self::WhoAmI | Self::Profile(_) | Self::Profiles(_) | Self::Relationships(_) | Self::Record(..) => false,
+            Self::App(_) | Self::Hashtags(_) | Self::FollowedTags | Self::Totals | Self::Conversation(_) => false,
+        }
+    }
+
+    /// Whether only a process of the cluster or an operator may send it.
+    #[doc(hidden)]
+    pub fn is_for_operators(&self) -> bool {
+        matches!(self, Self::Export(..) | Self::MediaFiles(..) | Self::RelatedByTime(..) | Self::SitePictures)
+            || matches!(self, Self::Admin(_))
+            || matches!(self, Self::Personal(query) if query.is_for_apps())
+            || self.reads_secrets()
+    }
+
+    /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
+    #[doc(hidden)]
+    pub fn reads_secrets(&self) -> bool {
+        matches!(self, Self::ClusterRecords(..) | Self::AppToken(_) | Self::Jobs(..) | Self::AccountRecord(..))
+            || matches!(self, Self::Invites(_) | Self::Mailboxes(_) | Self::Security | Self::Federation(_))
+            || matches!(self, Self::Record(collection, _) | Self::Records(collection, _) if collection.is_secret())
+    }
+}

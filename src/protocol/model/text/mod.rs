@@ -1,0 +1,61 @@
+//! Users' text: its mentions, hashtags and links, its length, and which texts are equal. The API, the CLI and the cluster all
+//! use this module.
+//!
+//! Parsing decides which index rows a post has, so the rules are versioned. A post or edit records the current rules only if
+//! they read its text differently from those of the first release, or if it exceeds that release's length limit. Every other
+//! entry keeps the bytes that older processes understand. `fuzz/fuzz_targets/text.rs` fuzzes the parser.
+
+mod compose;
+mod first;
+mod fold;
+mod keyword;
+mod length;
+mod link;
+mod part;
+mod syntax;
+#[cfg(test)]
+mod tests;
+
+#[doc(hidden)]
+pub use compose::NO_TEXT;
+#[doc(hidden)]
+pub use compose::check_length;
+pub use compose::{TextError, compose};
+#[doc(hidden)]
+pub use fold::tag_key;
+#[doc(hidden)]
+pub use fold::{VARIANTS, fold, has_word, is_variant, terms};
+#[doc(hidden)]
+pub use keyword::{FilteredText, Keyword};
+pub use length::length;
+#[doc(hidden)]
+pub use length::{graphemes, shorten_local_mentions};
+use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
+pub use part::Part;
+#[doc(hidden)]
+pub use syntax::{Syntax, remote_mentions};
+
+/// Divides a text into its parts, by the current rules. Every hashtag starts with the ASCII `#`; one with the full-width sign
+/// is plain text here.
+///
+/// For a stored post, prefer `PostView::parts`.
+pub fn parts(text: &str) -> Vec<Part<'_>> {
+    // Released programs slice off the sign as one byte.
+    let narrow = |part| match part {
+        Part::Hashtag(tag) if !tag.starts_with('#') => Part::Plain(tag),
+        Part::Plain(_) | Part::Mention(_) | Part::Hashtag(_) | Part::Link(_) => part,
+    };
+    Syntax::SecondWithHyphens.parts(text).into_iter().map(narrow).collect()
+}
+
+impl<C> Encode<C> for Syntax {
+    fn encode<W: encode::Write>(&self, out: &mut Encoder<W>, _: &mut C) -> Result<(), encode::Error<W::Error>> {
+        out.u8(*self as u8)?.ok()
+    }
+}
+
+impl<'b, C> Decode<'b, C> for Syntax {
+    fn decode(input: &mut Decoder<'b>, _: &mut C) -> Result<Self, decode::Error> {
+        Self::ALL.get(usize::from(input.u8()?)).copied().ok_or_else(|| decode::Error::message("unknown parsing rules"))
+    }
+}

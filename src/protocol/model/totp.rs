@@ -1,0 +1,52 @@
+//! Time-based one-time passwords (RFC 6238), and recovery codes.
+
+use data_encoding::BASE32_NOPAD;
+use ring::hmac;
+
+use super::access::Totp;
+use gaggle_base::time::Wall;
+
+/// The time for which an app shows one code.
+const STEP_MICROS: u64 = 30_000_000;
+
+const RECOVERY_CODES: u8 = 10;
+
+impl Totp {
+    fn code(&self, step: u64) -> String {
+        let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &self.secret), &step.to_be_bytes());
+        let tag = tag.as_ref();
+        let at = usize::from(tag[tag.len() - 1] & 0xf);
+        let number = u32::from_be_bytes([tag[at] & 0x7f, tag[at + 1], tag[at + 2], tag[at + 3]]);
+        format!("{:06}", number % 1_000_000)
+    }
+
+    /// Whether an app shows this code now, or one step earlier or later.
+    pub fn is_current(&self, code: &str, now: Wall) -> bool {
+        let step = now.0 / STEP_MICROS;
+        (step.saturating_sub(1)..=step + 1).any(|step| self.code(step) == code)
+    }
+
+    /// The codes for a user who has lost the app. Whoever has the secret can log in anyway, so they are derived from it.
+    pub fn recovery_codes(&self) -> impl Iterator<Item = String> {
+        (0..RECOVERY_CODES).map(|number| {
+            let bytes = blake3::derive_key("gaggle recovery code", &[&self.secret[..], &[number]].concat());
+            BASE32_NOPAD.encode(&bytes[..10]).to_lowercase()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The last six digits of the SHA-1 vectors in appendix B of RFC 6238.
+    #[test]
+    fn a_code_is_that_of_the_rfc_and_is_valid_for_three_steps() {
+        let totp = Totp { secret: b"12345678901234567890".to_vec() };
+        for (seconds, code) in [(1_111_111_109, "081804"), (1_234_567_890, "005924"), (2_000_000_000, "279037")] {
+            let valid =
+                [0, 30, 60, 90, 120].map(|later| totp.is_current(code, Wall((seconds - 60 + later) * 1_000_000)));
+            assert_eq!(valid, [false, true, true, true, false], "{seconds}");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Turns a command into the operations that it stands for.
+//!
+//! Planning reads only through [`Facts`], so the same rules run in a primary's transaction and, during an
+//! upgrade, in a client whose primary knows no commands. Each step then passes the ordinary admission.
+
+mod deletion;
+pub mod plan;
+mod posts;
+mod settings;
+mod staff;
+
+use plan::{Condition, Facts, Plan};
+
+use crate::model::command::Action;
+use crate::model::operation::Operation;
+use crate::rejection::bad_request;
+use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+
+/// Plans the command with this id.
+pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Plan, Refusal> {
+    let mut plan = Plan::new(id.clone());
+    match action {
+        Action::Write(ops) if action.is_sign_up() => ops.iter().for_each(|op| plan.push_login(op.clone())),
+        Action::Write(ops) => write(facts, &mut plan, ops)?,
+        Action::UpdateProfile(update) => {
+            check_count(update.preferences.len())?;
+            write(facts, &mut plan, &update.ops)?;
+            settings::update_profile(facts, &mut plan, update)?;
+        }
+        Action::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
+        Action::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
+        Action::Edit(revision, media, policy) => posts::edit(facts, &mut plan, revision, media, *policy)?,
+        Action::Vote(post, scope, choices) => {
+            let target = posts::returned(facts, &mut plan, post, *scope)?;
+            plan.push(posts::vote(target, choices)?, Condition::UnlessDone);
+        }
+        Action::Mark(post, scope, collection, value) => {
+            let target = posts::returned(facts, &mut plan, post, *scope)?;
+            plan.push(Operation::set_post(*collection, target.id, value.clone()), Condition::UnlessDone);
+        }
+        Action::Block(name) => {
+            let [block, unfollow] = Operation::block(name);
+            plan.push(block, Condition::UnlessDone);
+            plan.push(unfollow, Condition::WhileFirstHolds);
+        }
+        Action::MarkRead { home, notifications } => settings::mark_read(facts, &mut plan, *home, *notifications)?,
+        Action::Moderate(events, ops) => {
+            check_count(events.len())?;
+            check_operations(ops)?;
+            staff::moderate(&mut plan, events, ops);
+        }
+        Action::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
+        // Only a primary plans these, on its rows.
+        Action::Receive(_) | Action::ExpireRemote(..) | Action::CheckpointInbox(_) => {
+            return Err(Reason::OldCluster.into());
+        }
+    }
+    Ok(plan)
+}
+
+fn write(facts: &mut dyn Facts, plan: &mut Plan, ops: &[Operation]) -> Result<(), Refusal> {
+    check_operations(ops)?;
+    ops.iter().for_each(|op| plan.push(op.clone(), Condition::UnlessDone));
+    posts::end_used_uploads(facts, plan)
+}
+
+fn check_count(count: usize) -> Result<(), Refusal> {
+    let max = limits::COMMAND_ITEMS_MAX;
+    if count <= max { Ok(()) } else { Err(bad_request(format!("a request may have up to {max} operations"))) }
+}
+
+/// Logins have rate limits and request ids of their own, which a command would bypass.
+fn check_operations(ops: &[Operation]) -> Result<(), Refusal> {
+    if ops.iter().any(|op| matches!(op, Operation::Register(_)) || op.presents_code()) {
+        return Err(bad_request("a login cannot be combined with other operations: send it alone"));
+    }
+    check_count(ops.len())
+}

@@ -1,0 +1,81 @@
+//! The commands that change an account's own settings, and the defaults that those give its posts.
+
+use super::plan::{Condition, Facts, Plan};
+use crate::model::collection::{Collection, PostingDefaults};
+use crate::model::command::ProfileUpdate;
+use crate::model::operation::Operation;
+use crate::model::post::Visibility;
+use crate::model::preferences::Preferences;
+use crate::model::query::Query;
+use crate::model::record::{RecordKey, Value};
+use crate::rejection::bad_request;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::PostText;
+use gaggle_base::time::Hlc;
+
+pub(super) fn update_profile(facts: &mut dyn Facts, plan: &mut Plan, update: &ProfileUpdate) -> Result<(), Refusal> {
+    if let Some(locked) = update.locked {
+        let (before, after) =
+            (facts.record(Collection::Locked, RecordKey::Own)?, if locked { Value::On } else { Value::Off });
+        change(plan, &before, &after, Operation::set_own(Collection::Locked, after.clone()));
+    }
+    if let Some(visibility) = update.visibility {
+        change(plan, &default_visibility(facts)?, &visibility, Operation::set_default_visibility(visibility));
+    }
+    let invalid = |error| bad_request(format!("the preferences are invalid: {error}"));
+    let before = Preferences::parse(&text(facts, Collection::Preferences)?);
+    let after = update.preferences.iter().try_fold(before.clone(), |now, patch| now.patched(patch)).map_err(invalid)?;
+    change(plan, &before, &after, set_text(Collection::Preferences, serde_json::to_string(&after).map_err(invalid)?)?);
+    plan.outcome.query = Some(Query::Profile(None));
+    Ok(())
+}
+
+pub(super) fn mark_read(
+    facts: &mut dyn Facts,
+    plan: &mut Plan,
+    home: Option<Hlc>,
+    notifications: Option<Hlc>,
+) -> Result<(), Refusal> {
+    for (collection, read) in [(Collection::HomeRead, home), (Collection::NotificationsRead, notifications)] {
+        let Some(read) = read else { continue };
+        let before = Hlc(text(facts, collection)?.parse().unwrap_or_default());
+        // A device that was offline must not move the marker back. A marker in the future was a mistake, and may move.
+        let is_kept = collection == Collection::NotificationsRead && facts.date(before) <= facts.now();
+        let read = if is_kept { read.max(before) } else { read };
+        change(plan, &before, &read, set_text(collection, read.0.to_string())?);
+    }
+    plan.outcome.query = notifications.map(|_| Query::Record(Collection::NotificationsRead, RecordKey::Own));
+    Ok(())
+}
+
+/// Plans a write unless it changes nothing. Apps send the same values repeatedly, and every entry is kept.
+fn change<T: PartialEq>(plan: &mut Plan, before: &T, after: &T, op: Operation) {
+    if before == after { plan.omit(&op) } else { plan.push_derived(op, Condition::UnlessDone) }
+}
+
+/// The visibility of the caller's posts that name none.
+pub(super) fn default_visibility(facts: &mut dyn Facts) -> Result<Visibility, Refusal> {
+    Ok(stored_visibility(facts)?.or(legacy_visibility(facts)?).unwrap_or_default())
+}
+
+/// The default in the preferences, where it was stored before cluster version 4, unless the user has set one since.
+pub(super) fn legacy_visibility(facts: &mut dyn Facts) -> Result<Option<Visibility>, Refusal> {
+    if stored_visibility(facts)?.is_some() {
+        return Ok(None);
+    }
+    Ok(Some(Preferences::parse(&text(facts, Collection::Preferences)?).visibility()))
+}
+
+fn stored_visibility(facts: &mut dyn Facts) -> Result<Option<Visibility>, Refusal> {
+    let defaults = facts.record(Collection::PostingDefaults, RecordKey::Own)?.get::<PostingDefaults>();
+    Ok(defaults.and_then(|defaults| defaults.visibility))
+}
+
+fn text(facts: &mut dyn Facts, collection: Collection) -> Result<String, Refusal> {
+    Ok(facts.record(collection, RecordKey::Own)?.into_text().map(String::from).unwrap_or_default())
+}
+
+fn set_text(collection: Collection, text: String) -> Result<Operation, Refusal> {
+    let text = PostText::stored(text).map_err(|error| bad_request(error.to_string()))?;
+    Ok(Operation::set_own(collection, Value::Text(text)))
+}

@@ -1,0 +1,530 @@
+//! Messages between clients and processes.
+//!
+//! A client opens one bidirectional stream for its requests: `ClientFrame`s one way, `ServerFrame`s the other. Any
+//! number of requests may be in flight, and responses arrive in any order. A live feed has a stream of its own: one
+//! `Follow` frame, then `FeedFrame`s back.
+//!
+//! There are two protocols. The messages of version 1 are positional and frozen. Those of version 2, at the end of each
+//! enum, carry model types with tagged fields, and are used if both sides know wire version 4. A request gets its
+//! response in the same protocol.
+
+use std::borrow::Cow;
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::accepted::Accepted;
+pub use crate::model::act::{ActTerms, Attempt};
+use crate::model::command::Action;
+pub use crate::model::command::{Command, Outcome};
+use crate::model::operation::Operation;
+use crate::model::query::{Query, Scope, StreamKind};
+use crate::model::response::{QueryResponse, StreamEvent};
+use crate::model::tagged;
+use crate::wire::frame::{self, FrameError};
+use crate::wire::health::ClusterHealth;
+use crate::wire::heartbeat::{Duty, Life};
+use crate::wire::report::{HostHealth, HostReport};
+use crate::wire::v1::read::{Answer, FeedItem, LiveList, Question};
+use crate::wire::v1::write::WriteOp;
+use crate::wire::{TAGGED_SINCE, Versions};
+use gaggle_base::error::Refusal;
+use gaggle_base::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::topology::{AckLevel, Role};
+
+/// A version 1 subscription.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Followed {
+    /// The key to act with, if not the connection's own (see [`Request::key`]).
+    pub key: Option<PublicKey>,
+    /// What the feed delivers.
+    pub list: LiveList,
+}
+
+impl From<LiveList> for Followed {
+    fn from(list: LiveList) -> Self {
+        Self { key: None, list }
+    }
+}
+
+/// A subscription in either protocol.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct StreamRequest {
+    /// The key to act with, if not the connection's own (see [`Request::key`]).
+    pub key: Option<PublicKey>,
+    pub kind: StreamKind,
+    /// [`Scope::Unrestricted`] stands for version 1.
+    pub scope: Scope,
+}
+
+impl From<Followed> for StreamRequest {
+    fn from(Followed { key, list }: Followed) -> Self {
+        Self { key, kind: list.into(), scope: Scope::Unrestricted }
+    }
+}
+
+impl From<LiveList> for StreamRequest {
+    fn from(list: LiveList) -> Self {
+        Followed::from(list).into()
+    }
+}
+
+/// Client to process.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ClientFrame {
+    /// The first frame of the request stream.
+    Hello {
+        /// What the client understands.
+        versions: Versions,
+    },
+    /// A request.
+    Request(Request),
+    /// The first and only frame of a feed's stream.
+    Follow {
+        /// What the feed delivers.
+        list: Followed,
+        /// What the client has seen; the feed waits until the host holds it.
+        token: SessionToken,
+        /// The feed begins after this cursor.
+        since: VersionVector,
+    },
+    /// The first and only frame of a version 2 stream.
+    Subscribe {
+        /// The key to act with, if not the connection's own (see [`Request::key`]).
+        key: Option<PublicKey>,
+        /// What the stream delivers.
+        #[serde(with = "tagged::exact")]
+        kind: StreamKind,
+        /// What the client has seen; the stream waits until the host holds it.
+        token: SessionToken,
+        /// The stream begins after this cursor.
+        since: VersionVector,
+    },
+    /// The first and only frame of a stream that then carries the events of the connection's later version 2 streams, each
+    /// event once. Only for processes of the cluster. Since version 10.
+    Multiplex,
+    /// A write that a gateway sends for an app. Since version 13.
+    Act(Request, #[serde(with = "tagged::lenient")] ActTerms),
+}
+
+impl ClientFrame {
+    /// Decodes a frame. If it is a request whose body is unknown or invalid, the body becomes [`RequestBody::Unsupported`].
+    /// That request then gets an error and the connection lives, which all users of a gateway share.
+    #[doc(hidden)]
+    pub fn decode(bytes: &[u8]) -> Result<Self, FrameError> {
+        const REQUEST: u32 = 1;
+        const ACT: u32 = 5;
+        frame::decode_body(bytes).or_else(|error| match postcard::take_from_bytes(bytes) {
+            Ok(((REQUEST | ACT, number, token, key), [_, ..])) => {
+                Ok(Self::Request(Request { number, token, key, body: RequestBody::Unsupported }))
+            }
+            Ok(_) | Err(_) => Err(error),
+        })
+    }
+}
+
+/// A request. Its `Response` has the same number.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Request {
+    /// Chosen by the client, unique on its connection.
+    pub number: u64,
+    /// What the client has seen.
+    pub token: SessionToken,
+    /// The key to act with, if not the connection's own. Only a process of the cluster may set it, as a gateway that
+    /// has authenticated the key.
+    pub key: Option<PublicKey>,
+    /// The request itself.
+    pub body: RequestBody,
+}
+
+/// What a client asks for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RequestBody {
+    /// Requests a host assignment. Every process responds, and sends later changes as `ServerFrame::Assigned`.
+    Assign,
+    /// Requests the cluster's status.
+    Status,
+    /// Move a process's duties and clients away.
+    Drain {
+        /// The process, which must be on the same host as the one that receives the request.
+        process: ProcessId,
+    },
+    /// A version 1 write.
+    Write {
+        /// The idempotency key.
+        id: RequestId,
+        /// The write.
+        op: WriteOp,
+        /// How many replicas to wait for; the cluster's level if none.
+        ack: Option<AckLevel>,
+    },
+    /// A version 1 read.
+    Ask(Question),
+    /// A write that another cluster exported. For operators.
+    Import {
+        /// The idempotency key that it had there.
+        id: RequestId,
+        /// The write.
+        op: WriteOp,
+    },
+    /// A version 2 write.
+    Execute {
+        /// The idempotency key.
+        id: RequestId,
+        /// The write.
+        #[serde(with = "tagged::exact")]
+        op: Operation,
+        /// How many replicas to wait for; the cluster's level if none.
+        ack: Option<AckLevel>,
+    },
+    /// A version 2 read.
+    Query(#[serde(with = "tagged::exact")] Query),
+    /// A version 2 write that another cluster exported. For operators.
+    Replay {
+        /// The idempotency key that it had there.
+        id: RequestId,
+        /// The write.
+        #[serde(with = "tagged::exact")]
+        op: Operation,
+    },
+    /// [`Self::Status`] with what the processes report. Since version 5.
+    Health,
+    /// Stands for a request that the process cannot read, or that is newer than the connection's version. It is never sent.
+    #[serde(skip_serializing)]
+    Unsupported,
+    /// A compound write. Since version 9.
+    Perform {
+        /// The idempotency key.
+        id: RequestId,
+        /// The write.
+        #[serde(with = "tagged::exact")]
+        command: Command,
+        /// How many replicas to wait for; the cluster's level if none.
+        ack: Option<AckLevel>,
+    },
+}
+
+impl RequestBody {
+    /// The shortest query, which clients send to check that a server responds.
+    pub const PROBE: Self = Self::Ask(Question::WhoAmI);
+
+    /// The wire version that a connection needs for it.
+    #[doc(hidden)]
+    pub fn since(&self) -> u16 {
+        match self {
+            Self::Perform { .. } => limits::VERSION_9,
+            Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
+            Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,
+            Self::Write { .. } | Self::Ask(_) | Self::Import { .. } => 0,
+        }
+    }
+
+    /// What it requests, if it is a command.
+    #[doc(hidden)]
+    pub fn action(&self) -> Option<&Action> {
+        if let Self::Perform { command, .. } = self { Some(&command.0) } else { None }
+    }
+
+    /// Whether it is an imported write.
+    #[doc(hidden)]
+    pub fn is_import(&self) -> bool {
+        matches!(self, Self::Import { .. } | Self::Replay { .. })
+    }
+
+    /// The idempotency key, if it is a write.
+    #[doc(hidden)]
+    pub fn write_id(&self) -> Option<&RequestId> {
+        match self {
+            Self::Write { id, .. }
+            | Self::Import { id, .. }
+            | Self::Execute { id, .. }
+            | Self::Replay { id, .. }
+            | Self::Perform { id, .. } => Some(id),
+            Self::Assign
+            | Self::Status
+            | Self::Health
+            | Self::Drain { .. }
+            | Self::Ask(_)
+            | Self::Query(_)
+            | Self::Unsupported => None,
+        }
+    }
+
+    /// The write, in either protocol.
+    #[doc(hidden)]
+    pub fn operation(&self) -> Option<Cow<'_, Operation>> {
+        match self {
+            Self::Write { op, .. } | Self::Import { op, .. } => Some(Cow::Owned(op.clone().into())),
+            Self::Execute { op, .. } | Self::Replay { op, .. } => Some(Cow::Borrowed(op)),
+            Self::Assign
+            | Self::Perform { .. }
+            | Self::Status
+            | Self::Health
+            | Self::Drain { .. }
+            | Self::Ask(_)
+            | Self::Query(_)
+            | Self::Unsupported => None,
+        }
+    }
+
+    /// The read, in either protocol.
+    #[doc(hidden)]
+    pub fn query(&self) -> Option<Cow<'_, Query>> {
+        if let Self::Ask(question) = self {
+            return Some(Cow::Owned(question.clone().into()));
+        }
+        if let Self::Query(query) = self { Some(Cow::Borrowed(query)) } else { None }
+    }
+
+    /// The same request in the version 1 protocol; `None` if that cannot express it.
+    #[doc(hidden)]
+    pub fn into_v1(self) -> Option<Self> {
+        Some(match self {
+            Self::Execute { op, .. } | Self::Replay { op, .. } if op.exceeds_v1() => return None,
+            Self::Execute { id, op, ack } => Self::Write { id, op: op.into_v1()?, ack },
+            Self::Query(query) => Self::Ask(query.into_v1()?),
+            Self::Replay { id, op } => Self::Import { id, op: op.into_v1()? },
+            Self::Health | Self::Unsupported | Self::Perform { .. } => return None,
+            Self::Assign
+            | Self::Status
+            | Self::Drain { .. }
+            | Self::Write { .. }
+            | Self::Ask(_)
+            | Self::Import { .. } => self,
+        })
+    }
+}
+
+/// Process to client, on the request stream.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ServerFrame {
+    /// The first frame of the request stream.
+    Hello {
+        /// What the process understands.
+        versions: Versions,
+        /// The responding process.
+        process: ProcessId,
+        /// Its host.
+        host: HostId,
+    },
+    /// The response to the request with this number.
+    Response {
+        /// As in the request.
+        number: u64,
+        /// The entries that this response reflects; merge them into the client's token.
+        token: SessionToken,
+        /// The response, or the error.
+        result: Result<Response, Refusal>,
+    },
+    /// A new assignment, for a connection that has sent `Assign`.
+    Assigned(Assignment),
+    /// Sent to every connection when this process starts or stops being the primary.
+    Serving {
+        /// Whether this process is its host's primary.
+        serving: bool,
+        /// The newest epoch that it knows.
+        epoch: Epoch,
+    },
+}
+
+/// The response to a request that was not rejected.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Response {
+    /// To `Assign`.
+    Assigned(Assignment),
+    /// To `Status`.
+    Status(Box<ClusterStatus>),
+    /// To `Drain`: the drain has started.
+    Draining,
+    /// To `Write`.
+    Written(Written),
+    /// To `Ask`.
+    Answer(Answer),
+    /// The token names entries that no reachable host holds. The client removes them from its token, repeats the
+    /// request, and resends its own lost writes.
+    Missing {
+        /// What is missing: origin, and the first and last seq.
+        gaps: Vec<(EntryId, EntryId)>,
+    },
+    /// To `Query`.
+    Queried(#[serde(with = "tagged::lenient")] QueryResponse),
+    /// To `Health`.
+    Health(Box<ClusterStatus>, #[serde(with = "tagged::lenient")] ClusterHealth),
+    /// To `Perform`. It has no acknowledgement if the command changed nothing.
+    Performed(Option<Written>, #[serde(with = "tagged::lenient")] Box<Outcome>),
+}
+
+impl Response {
+    /// The acknowledgement, if it has one.
+    #[doc(hidden)]
+    pub fn written(&self) -> Option<&Written> {
+        if let Self::Written(written) | Self::Performed(Some(written), _) = self { Some(written) } else { None }
+    }
+}
+
+/// The acknowledgement of a write.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Written {
+    /// The stored entry: its id, its timestamp and its account.
+    pub accepted: Accepted,
+    /// The number of hosts that are known to hold it durably.
+    pub copies: u32,
+    /// The requested acknowledgement level.
+    pub ack: AckLevel,
+    /// The host that responded.
+    pub host: HostId,
+}
+
+impl Written {
+    /// Whether fewer hosts hold the write than were requested, in a cluster of `hosts` hosts.
+    pub fn lacks_copies(&self, hosts: u32) -> bool {
+        self.copies < self.ack.copies(hosts)
+    }
+}
+
+/// The hosts that a client should connect to.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Assignment {
+    /// The director, which the client should contact first next time.
+    pub director: Option<ProcessId>,
+    /// The hosts in the order in which to try them, starting with the least loaded one that has a primary.
+    pub hosts: Vec<AssignedHost>,
+}
+
+/// One host of an assignment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AssignedHost {
+    /// The host.
+    pub host: HostId,
+    /// Its primary, if one is known.
+    pub serving: Option<ProcessId>,
+    /// The primary's epoch. Information with a newer epoch takes precedence.
+    pub epoch: Epoch,
+    /// Whether it is up and ready for clients.
+    pub ready: bool,
+    /// Its processes in the order in which they would take over.
+    pub processes: Vec<AssignedProcess>,
+}
+
+/// One process of an assignment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AssignedProcess {
+    /// The process's id.
+    pub id: ProcessId,
+    /// Its address.
+    pub addr: SocketAddr,
+}
+
+/// On a feed's stream, process to client.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FeedFrame {
+    /// What is new, in the order of arrival.
+    Items {
+        /// May be empty, when only the cursor moves.
+        items: Vec<FeedItem>,
+        /// Resume from here.
+        cursor: VersionVector,
+        /// The entries that this frame reflects.
+        token: SessionToken,
+    },
+    /// The feed ends; resume elsewhere.
+    Ended(Refusal),
+    /// What is new in a version 2 stream, in the order of arrival.
+    Events {
+        /// May be empty, when only the cursor moves.
+        #[serde(with = "tagged::lenient")]
+        events: Vec<StreamEvent>,
+        /// Resume from here.
+        cursor: VersionVector,
+        /// The entries that this frame reflects.
+        token: SessionToken,
+    },
+}
+
+impl FeedFrame {
+    /// The frame with these events, in the protocol of a stream with this scope.
+    #[doc(hidden)]
+    pub fn in_scope(scope: Scope, events: Vec<StreamEvent>, cursor: VersionVector, token: SessionToken) -> Self {
+        match scope {
+            Scope::All => Self::Events { events, cursor, token },
+            Scope::Unrestricted => {
+                Self::Items { items: events.into_iter().filter_map(StreamEvent::into_v1).collect(), cursor, token }
+            }
+        }
+    }
+}
+
+/// The status of the whole cluster, as one process knows it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterStatus {
+    /// The cluster's name.
+    pub cluster: String,
+    /// A one-line description of each current problem; empty if there is none.
+    pub alarms: Vec<String>,
+    /// Every host of the topology.
+    pub hosts: Vec<HostStatus>,
+}
+
+/// One host's status.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostStatus {
+    /// The host's name.
+    pub name: HostId,
+    /// Whether heartbeats arrive from it.
+    pub up: bool,
+    /// Its primary.
+    pub serving: Option<ProcessId>,
+    /// Its relay.
+    pub relaying: Option<ProcessId>,
+    /// The director, if it runs on this host.
+    pub directing: Option<ProcessId>,
+    /// The primary's epoch.
+    pub epoch: Epoch,
+    /// The number of logged-in clients.
+    pub sessions: u32,
+    /// The entries that it holds.
+    pub vector: VersionVector,
+    /// The digest of its data at `vector`. Hosts with the same entries have the same digest.
+    pub digest: Digest,
+    /// The number of entries that it has ever applied.
+    pub entries: u64,
+    /// The number of entries that other hosts hold and it does not.
+    pub lag: u64,
+    /// The size of its store, in bytes.
+    pub disk_bytes: u64,
+    /// Its latest report; `None` before the first one.
+    pub report: Option<HostReport>,
+    /// Its processes.
+    pub processes: Vec<ProcessStatus>,
+}
+
+impl HostStatus {
+    /// The host's health; `None` if it has not reported recently, because an old report's health is empty.
+    pub fn health(&self) -> Option<&HostHealth> {
+        self.report.as_ref().map(|report| &report.health).filter(|health| **health != HostHealth::default())
+    }
+
+    /// Whether it is missing more entries than it holds, as after the loss of its disk. A small lag never counts.
+    pub fn lacks_most(&self) -> bool {
+        self.lag > self.entries.max(limits::FEW_ENTRIES)
+    }
+}
+
+/// One process's status.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProcessStatus {
+    /// The process's id in the topology.
+    pub id: ProcessId,
+    /// Its role in the topology.
+    pub role: Role,
+    /// Its UDP address. Only operators receive it.
+    pub addr: Option<SocketAddr>,
+    /// Its state.
+    pub life: Life,
+    /// Its pid; 0 if unknown. Only operators receive it.
+    pub pid: u32,
+    /// The duties that it holds.
+    pub duties: Vec<Duty>,
+}

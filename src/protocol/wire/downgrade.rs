@@ -1,0 +1,82 @@
+//! Fits responses to clients of the wire versions 4 to 9. They skip unknown fields of a response, but cannot decode an unknown
+//! kind of notification, collection or field of an entry, and would reconnect without end.
+
+use super::client::{FeedFrame, Response, ServerFrame};
+use crate::model::export::ExportItem;
+use crate::model::payload::Payload;
+use crate::model::post::{Change, Post, Revision};
+use crate::model::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
+use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10};
+
+impl ServerFrame {
+    /// The frame without what a client of this wire version cannot decode.
+    #[doc(hidden)]
+    pub fn for_version(mut self, version: u16) -> Self {
+        if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
+            if let QueryResponse::Notifications { found, .. } = response
+                && version < VERSION_10
+            {
+                found.retain_mut(|notification| fit_notification(notification, version));
+            } else if let QueryResponse::Exported { items, .. } = response {
+                let fit = |item: ExportItem| Some(ExportItem { payload: fit_payload(item.payload, version)?, ..item });
+                *items = std::mem::take(items).into_iter().filter_map(fit).collect();
+            }
+        }
+        self
+    }
+}
+
+impl FeedFrame {
+    /// The frame without what a client of this wire version cannot decode.
+    #[doc(hidden)]
+    pub fn for_version(mut self, version: u16) -> Self {
+        if version < VERSION_10
+            && let Self::Events { events, .. } = &mut self
+        {
+            events.retain_mut(|event| {
+                if let StreamEvent::Notification { notification, .. } = event {
+                    fit_notification(notification, version)
+                } else {
+                    true
+                }
+            });
+        }
+        self
+    }
+}
+
+/// Turns a quote into a mention before version 7, as version 1 does. Returns whether this version has the kind.
+fn fit_notification(notification: &mut Notification, version: u16) -> bool {
+    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Poll, Quote, Reply, Status, Warning};
+    if notification.kind == Quote && version < VERSION_7 {
+        notification.kind = Mention;
+    }
+    match notification.kind {
+        Mention | Reply | Follow | Like | Boost | FollowRequest => true,
+        Quote | Poll | Status => version >= VERSION_7,
+        Warning => version >= VERSION_10,
+    }
+}
+
+/// The payload without the fields that came after this version, or `None` if all of it did.
+fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
+    let has_media = version >= VERSION_6;
+    match &mut payload {
+        Payload::Post(_) | Payload::Revision(_) if version >= VERSION_7 => {}
+        Payload::Post(Post { extension: fields, .. }) => {
+            (fields.created, fields.poll, fields.quote, fields.quote_policy) = (None, None, None, None);
+            if !has_media {
+                (fields.attachments, fields.replaced, fields.syntax) = (None, None, None);
+            }
+        }
+        Payload::Revision(Revision { change, .. }) => {
+            change.poll = None;
+            if !has_media {
+                *change = Change { attachments: None, ..change.requested() };
+            }
+        }
+        Payload::Record(record) if record.since() > version => return None,
+        Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {}
+    }
+    if has_media { Some(payload) } else { payload.within_v1_limits() }
+}

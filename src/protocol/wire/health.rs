@@ -1,0 +1,179 @@
+//! What each process reports about the work that it does outside the core, such as its gateway. Since version 5.
+//!
+//! The fields are tagged, and alarms and gauges are data, so a new one needs no new message.
+
+use std::fmt;
+use std::net::SocketAddr;
+
+use minicbor::{Decode, Encode};
+
+use crate::model::alert::ActiveAlarm;
+use gaggle_base::id::{HostId, ProcessId};
+
+/// The characters of each text of an alarm, which may quote a CA's whole error. The rest is cut off.
+const ALARM_CHARS_MAX: usize = 4_000;
+/// The gauge that is one while a process claims the cluster's turn to restart. A change of it spreads at once.
+#[doc(hidden)]
+pub const RESTART_GAUGE: &str = "restarting";
+
+/// A problem that needs an operator.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Alarm {
+    /// A stable name for programs, in snake case.
+    #[n(0)]
+    pub code: String,
+    /// What is wrong.
+    #[n(1)]
+    pub problem: String,
+    /// What to do about it.
+    #[n(2)]
+    pub next_step: String,
+}
+
+impl Alarm {
+    #[doc(hidden)]
+    pub fn new(code: &str, problem: impl fmt::Display, next_step: impl fmt::Display) -> Self {
+        let cut = |text: String| text.chars().take(ALARM_CHARS_MAX).collect();
+        Self { code: code.to_owned(), problem: cut(problem.to_string()), next_step: cut(next_step.to_string()) }
+    }
+}
+
+impl fmt::Display for Alarm {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}: {}", self.problem, self.next_step)
+    }
+}
+
+/// A measurement by one process.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct Gauge {
+    /// A stable name in snake case, which ends with the unit.
+    #[n(0)]
+    pub name: String,
+    /// The current value.
+    #[n(1)]
+    pub value: u64,
+}
+
+/// A gateway's own account of whether it serves.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct GatewayReport {
+    /// Why it does not serve; `None` if it does.
+    #[n(0)]
+    pub problem: Option<Alarm>,
+    /// Whether it accepts connections. One without a certificate still answers ACME challenges.
+    #[n(1)]
+    pub is_listening: bool,
+    /// Its load: the open connections, including streams.
+    #[n(2)]
+    pub connections: u32,
+    /// When its certificate expires, in seconds since 1970.
+    #[n(3)]
+    pub certificate_expires: Option<u64>,
+}
+
+impl GatewayReport {
+    /// A gateway that accepts no connections.
+    #[doc(hidden)]
+    pub fn closed(problem: Alarm) -> Self {
+        Self { problem: Some(problem), ..Self::default() }
+    }
+}
+
+/// What one process reports.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct ProcessReport {
+    /// The process.
+    #[n(0)]
+    pub process: ProcessId,
+    /// The state of its gateway, if it runs one.
+    #[n(1)]
+    pub gateway: Option<GatewayReport>,
+    /// Its other problems.
+    #[n(2)]
+    pub alarms: Vec<Alarm>,
+    /// Its measurements.
+    #[n(3)]
+    pub gauges: Vec<Gauge>,
+    /// The peers of its gateway's connections to the floating address. Only other processes learn them.
+    #[n(4)]
+    #[doc(hidden)]
+    pub floating_clients: Vec<SocketAddr>,
+}
+
+/// The state of one gateway, as any process knows it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct GatewayStatus {
+    /// The process that runs it.
+    #[n(0)]
+    pub process: ProcessId,
+    /// That process's host.
+    #[n(1)]
+    pub host: HostId,
+    /// Why it does not serve, which includes that its process or host is down; `None` if it serves.
+    #[n(2)]
+    pub problem: Option<Alarm>,
+    /// Whether it accepts connections.
+    #[n(3)]
+    pub is_listening: bool,
+    /// Its open connections.
+    #[n(4)]
+    pub connections: u32,
+    /// When its certificate expires, in seconds since 1970.
+    #[n(5)]
+    pub certificate_expires: Option<u64>,
+}
+
+impl GatewayStatus {
+    /// Whether apps can be sent there.
+    pub fn is_ready(&self) -> bool {
+        self.problem.is_none()
+    }
+}
+
+/// The reports of all processes, as one process knows them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct ClusterHealth {
+    /// Every gateway of the topology, except those whose state cannot be known during an upgrade.
+    #[n(0)]
+    pub gateways: Vec<GatewayStatus>,
+    /// The current reports of running processes.
+    #[n(1)]
+    pub processes: Vec<ProcessReport>,
+    /// The hosts that are reachable, including the responding one.
+    #[n(2)]
+    pub hosts_up: Vec<HostId>,
+    /// See [`Self::is_starting`]. Since version 9.
+    #[n(3)]
+    #[doc(hidden)]
+    pub starting: Option<bool>,
+    /// All alarms of the status, for the gateway in the same process. They are not sent.
+    #[cbor(skip)]
+    #[doc(hidden)]
+    pub alarms: Vec<ActiveAlarm>,
+}
+
+impl ClusterHealth {
+    /// Whether the cluster has just started, and is about to enable the features of the current version.
+    #[doc(hidden)]
+    pub fn is_starting(&self) -> bool {
+        self.starting == Some(true)
+    }
+
+    /// The gateways of these hosts that do not serve.
+    pub fn unready<'a>(&'a self, hosts: &'a [HostId]) -> impl Iterator<Item = &'a GatewayStatus> {
+        self.gateways.iter().filter(|gateway| hosts.contains(&gateway.host) && !gateway.is_ready())
+    }
+}
