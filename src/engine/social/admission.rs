@@ -27,7 +27,7 @@ use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
-use crate::social::{dated, graph, imported_ids, records, scheduled, withdrawal};
+use crate::social::{dated, graph, imported_ids, record_admission, scheduled, withdrawal};
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -195,7 +195,7 @@ fn follower(cx: Context<'_>, name: &str) -> Result<UserId, Refusal> {
 fn needs_account(op: &Operation, source: Source) -> bool {
     match op {
         Operation::Register(_) => false,
-        Operation::Record(record) => records::needs_account(record, source),
+        Operation::Record(record) => record_admission::needs_account(record, source),
         Operation::Post(_) | Operation::Revision(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => true,
         _ => unknown_variant(),
     }
@@ -220,7 +220,7 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
         Operation::Record(record) if enrolment::is_enrolment(cx, record) => {
             enrolment::admit(cx, record).map(Payload::Record)
         }
-        Operation::Record(record) => records::admit(cx, record).map(Payload::Record),
+        Operation::Record(record) => record_admission::admit(cx, record).map(Payload::Record),
         Operation::Revision(revision) => revise::admit(cx, revision).map(Payload::Revision),
         Operation::RemoveFollower(name) => graph::admit_removal(cx, name).map(Payload::Record),
         Operation::Dated(_) => Err(Refusal::new(ErrorCode::NotOperator, "only an import can set the time of a write")),
@@ -260,7 +260,7 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
             posts.flat_map(|post| backdate::as_stored(post, &row.entries)).map(Payload::Post).collect()
         }
         Operation::Record(record) => {
-            records::earlier(cx, record, &row.subject).into_iter().map(Payload::Record).collect()
+            record_admission::earlier(cx, record, &row.subject).into_iter().map(Payload::Record).collect()
         }
         Operation::Revision(revision) => vec![Payload::Revision(revision.clone())],
         Operation::RemoveFollower(_) => vec![Payload::Record(graph::removal(cx.user))],
@@ -298,7 +298,7 @@ fn keyed_retry(
     record: &Record<String>,
     row: &RequestRow<Payload>,
 ) -> Result<Admitted, Refusal> {
-    let subject = records::resolve(cx, record)?.key.subject(record.collection);
+    let subject = record_admission::resolve(cx, record)?.key.subject(record.collection);
     match row.entries.iter().find(|entry| cx.held.holds(entry.id())).filter(|_| row.subject == subject) {
         Some(first) => {
             Ok(Admitted::Known(Accepted { entry: first.id(), hlc: first.hlc, user: cx.user, name: cx.id.to_string() }))

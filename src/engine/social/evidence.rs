@@ -13,6 +13,7 @@ use crate::social::model::files::MediaId;
 use crate::social::model::post::PostId;
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::moderation;
+use crate::social::tables::policy;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records;
 use gaggle_base::id::UserId;
@@ -35,7 +36,7 @@ pub(crate) fn capture(cx: Context<'_>, report: &Record) -> Vec<Record> {
         Some(Record::from_parts(Collection::Evidence, key(report, post), value))
     };
     // The first release accepted edits that are too large to copy. Such a post must still be reportable.
-    posts.iter().filter_map(record).filter(|record| record.check(operator_id()).is_ok()).collect()
+    posts.iter().filter_map(record).filter(|record| policy::check(record, operator_id()).is_ok()).collect()
 }
 
 fn copy(cx: Context<'_>, report: UserId, post: &PostId) -> Option<Evidence> {

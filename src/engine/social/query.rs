@@ -17,6 +17,7 @@ use crate::social::model::response::QueryResponse;
 use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
 use crate::social::tables::calendar;
+use crate::social::tables::policy::Declared;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::trends;
@@ -120,6 +121,21 @@ impl QueryRequest {
             _ => unknown_variant(),
         })
     }
+}
+
+/// Whether only a process of the cluster or an operator may send a query.
+pub(crate) fn is_for_operators(query: &Query) -> bool {
+    matches!(query, Query::Export(..) | Query::MediaFiles(..) | Query::RelatedByTime(..) | Query::SitePictures)
+        || matches!(query, Query::Admin(_))
+        || matches!(query, Query::Personal(query) if query.is_for_apps())
+        || reads_secrets(query)
+}
+
+/// Whether a query reads credentials or the cluster's own records, which a lagging host must not return.
+pub(crate) fn reads_secrets(query: &Query) -> bool {
+    matches!(query, Query::ClusterRecords(..) | Query::AppToken(_) | Query::Jobs(..) | Query::AccountRecord(..))
+        || matches!(query, Query::Invites(_) | Query::Mailboxes(_) | Query::Security | Query::Federation(_))
+        || matches!(query, Query::Record(collection, _) | Query::Records(collection, _) if collection.is_secret())
 }
 
 /// The value of one of an account's records.

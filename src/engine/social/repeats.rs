@@ -1,17 +1,15 @@
 //! Which writes are stored although they change nothing on this host.
 
 use crate::social::context::{Context, Intent};
-use crate::social::model::collection::Collection;
 use crate::social::model::record::Record;
+use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 
 /// Whether an [act](crate::social::model::act) is stored although the owner's record has that value already.
 pub(crate) fn is_stored(cx: Context<'_>, owner: UserId, record: &Record) -> bool {
-    // These only accompany an act.
-    let is_incidental =
-        matches!(record.collection, Collection::Upload | Collection::BoostVisibility | Collection::MuteOptions);
+    let is_incidental = record.collection.has(Flag::Incidental);
     let is_at_limit = || {
         let subject = record.key.subject(record.collection);
         let writes = records::newest_writes(cx.rows, owner, &subject, limits::ACT_REPEATS_MAX);

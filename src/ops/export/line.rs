@@ -306,8 +306,7 @@ impl Line {
             | Payload::Trim(_)
             | _ => item.restricted,
         };
-        let is_new_collection =
-            matches!(&event, Event::Set { setting, .. } if setting.schema().since > VERSION_1_CLUSTER);
+        let is_new_collection = matches!(&event, Event::Set { setting, .. } if setting.since() > VERSION_1_CLUSTER);
         let v = if is_version_4 {
             VERSION_4
         } else if is_version_3 {
@@ -436,7 +435,7 @@ fn is_version_4(payload: &Payload) -> bool {
     let since = match payload {
         Payload::Post(post) => build!(PostExtension { created: None, ..post.extension.clone() }).since(),
         Payload::Revision(revision) => revision.change.since(),
-        Payload::Record(record) => record.collection.schema().since,
+        Payload::Record(record) => record.collection.since(),
         Payload::Register(_) | Payload::Trim(_) | _ => 0,
     };
     since >= limits::VERSION_7
@@ -451,7 +450,7 @@ impl Event {
             RecordKey::Account(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),
             RecordKey::Post(id) => post = Some(post_text(id)),
             RecordKey::Tag(name) => tag = Some(name.clone()),
-            RecordKey::Id(id) if collection.schema().since >= limits::VERSION_7 => item = Some(id.to_string()),
+            RecordKey::Id(id) if collection.since() >= limits::VERSION_7 => item = Some(id.to_string()),
             RecordKey::Own | RecordKey::Id(_) | _ => {}
         }
         Self::Set { setting: *collection, person, person_name, post, tag, item, value: value.into() }

@@ -8,6 +8,7 @@ use tokio_postgres::Transaction;
 use crate::clock::unix_time;
 use crate::export::line::{Event, Line, RecordValue};
 use gaggle_base::limits;
+use gaggle_engine::social::tables::policy::Declared;
 
 /// The rows of one transaction. A statement may not change a row twice, so only the latest change to each row is kept.
 #[derive(Debug, Default)]

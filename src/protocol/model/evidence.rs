@@ -36,7 +36,7 @@ pub struct Evidence {
 
 impl Evidence {
     /// Whether a record may have these bytes as its value.
-    pub(super) fn is_valid(bytes: &[u8]) -> bool {
+    pub fn is_valid(bytes: &[u8]) -> bool {
         bytes.len() <= limits::POST_BYTES_MAX + limits::EVIDENCE_EXTRA_BYTES
             && tagged::decode_exact::<Self>(bytes).is_ok()
     }

@@ -33,6 +33,7 @@ mod key;
 pub mod layout;
 pub mod numbered;
 pub mod operation;
+mod operator_record;
 pub mod payload;
 pub mod personal;
 pub mod poll;

@@ -3,9 +3,10 @@
 use minicbor::{Decode, Encode};
 
 use super::account::Login;
-use super::collection::{Collection, Marker, PostingDefaults};
+use super::collection::Collection;
 use super::dated::{Dated, DatedWrite};
 use super::files::MediaId;
+use super::personal::{Marker, PostingDefaults};
 use super::poll::{Poll, Vote};
 use super::post::{Change, ConversationId, NewPost, PostId, Revision, Visibility};
 use super::record::{Record, RecordKey, Value};

@@ -5,6 +5,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::post::PostId;
+use super::post::Visibility;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 
@@ -288,4 +289,22 @@ impl PersonalQuery {
         use PersonalQuery::{DeletedBy, HasRequest, Inbox, InboxPage, IsRevoked};
         matches!(self, Inbox(_) | HasRequest(_) | DeletedBy(_) | IsRevoked(_) | InboxPage(..))
     }
+}
+
+/// The value of a record in `PostingDefaults`.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct PostingDefaults {
+    /// The visibility of posts that name none.
+    #[n(0)]
+    pub visibility: Option<Visibility>,
+}
+
+/// A position in a list, as the value of a record.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct Marker {
+    /// The timestamp of the last item that the marker covers.
+    #[n(0)]
+    pub upto: Hlc,
 }

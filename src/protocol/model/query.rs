@@ -536,21 +536,4 @@ impl Query {
             Self::App(_) | Self::Hashtags(_) | Self::FollowedTags | Self::Totals | Self::Conversation(_) => false,
         }
     }
-
-    /// Whether only a process of the cluster or an operator may send it.
-    #[doc(hidden)]
-    pub fn is_for_operators(&self) -> bool {
-        matches!(self, Self::Export(..) | Self::MediaFiles(..) | Self::RelatedByTime(..) | Self::SitePictures)
-            || matches!(self, Self::Admin(_))
-            || matches!(self, Self::Personal(query) if query.is_for_apps())
-            || self.reads_secrets()
-    }
-
-    /// Whether it reads credentials or the cluster's own records, which a lagging host must not return.
-    #[doc(hidden)]
-    pub fn reads_secrets(&self) -> bool {
-        matches!(self, Self::ClusterRecords(..) | Self::AppToken(_) | Self::Jobs(..) | Self::AccountRecord(..))
-            || matches!(self, Self::Invites(_) | Self::Mailboxes(_) | Self::Security | Self::Federation(_))
-            || matches!(self, Self::Record(collection, _) | Self::Records(collection, _) if collection.is_secret())
-    }
 }

@@ -8,11 +8,11 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::attachment::Attachment;
-pub use super::collection::OperatorRecord;
-use super::collection::{Collection, KeyType, ValueType};
+use super::collection::Collection;
 use super::files::MediaId;
 use super::job::ScheduledPost;
 pub use super::key::key_of;
+pub use super::operator_record::OperatorRecord;
 use super::post::PostId;
 use super::preview::LinkPreview;
 use super::tagged::{self, positional};
@@ -23,9 +23,6 @@ use gaggle_base::time::Hlc;
 
 /// The cluster version since which an invite record can revoke credentials. An older process would store it and ignore it.
 const LOCKOUT_SINCE: u16 = 3;
-/// How many code points a profile's text may have for each character of its limit, because admission counts graphemes.
-const CODE_POINTS_PER_CHAR: usize = 5;
-
 /// The key under which all operators act. Nobody can prove it: a process substitutes it for the proven key of a process.
 pub fn operator_key() -> PublicKey {
     // `derive_key("gaggle operators", &[])`. This and the id are literals, because every authentication needs them.
@@ -207,58 +204,17 @@ impl Record {
         if self.exceeds_version_4() {
             return limits::VERSION_6;
         }
-        if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.schema().since }
+        if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.since() }
     }
 
     /// Whether a process before version 6 would reject its hashtag, or the number of code points in its text.
     #[doc(hidden)]
     pub fn exceeds_version_4(&self) -> bool {
-        match (&self.key, &self.value, self.collection.schema().value) {
+        let limit = Collection::PROFILE_TEXTS.into_iter().find(|(text, _)| *text == self.collection);
+        match (&self.key, &self.value, limit) {
             (RecordKey::Tag(tag), _, _) => tag.has_joiner(),
-            (_, Value::Text(text), ValueType::Text(max)) => text.as_str().chars().count() > max,
+            (_, Value::Text(text), Some((_, max))) => text.as_str().chars().count() > max,
             (_, _, _) => false,
-        }
-    }
-
-    /// Whether only operators may write it, and `owner` is none.
-    #[doc(hidden)]
-    pub fn is_forbidden_to(&self, owner: UserId) -> bool {
-        self.collection.is_for_operators() && owner != operator_id() && !self.deletes_account_of(owner)
-    }
-
-    /// Rejects a record that does not match the declaration of its collection.
-    #[doc(hidden)]
-    pub fn check(&self, owner: UserId) -> Result<(), &'static str> {
-        let schema = self.collection.schema();
-        if self.is_forbidden_to(owner) {
-            return Err("only operators may set this");
-        }
-        let key_fits = match &self.key {
-            RecordKey::Own => schema.key == KeyType::Own,
-            RecordKey::Account(_) => schema.key == KeyType::Account,
-            RecordKey::Post(post) => {
-                schema.key == KeyType::Post || (schema.key == KeyType::OwnPost && post.author == owner)
-            }
-            RecordKey::Id(_) => schema.key == KeyType::Id,
-            RecordKey::Tag(_) => schema.key == KeyType::Tag,
-        };
-        let value_fits = match (&self.value, schema.value) {
-            (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
-            (Value::Text(text), ValueType::Text(max)) => {
-                let is_profile =
-                    matches!(self.collection, Collection::DisplayName | Collection::About | Collection::Preferences);
-                text.as_str().chars().count() <= if is_profile { CODE_POINTS_PER_CHAR * max } else { max }
-            }
-            (Value::Typed(bytes), ValueType::Typed(is_valid)) => is_valid(bytes),
-            (Value::Typed(bytes), ValueType::Media) => tagged::decode_exact(bytes).is_ok_and(|found: Attachment| {
-                found.check().is_ok() && (self.collection != Collection::Upload || self.key == found.files.id.key())
-            }),
-            (Value::On | Value::Text(_) | Value::Typed(_), _) => false,
-        };
-        match (key_fits, value_fits) {
-            (true, true) => Ok(()),
-            (false, _) => Err("this kind of record cannot have that key"),
-            (true, false) => Err("this kind of record cannot have that value"),
         }
     }
 }

@@ -8,7 +8,7 @@ use gaggle_base::error::Refusal;
 use gaggle_base::limits;
 
 pub(super) fn next_batch(facts: &mut dyn Facts, plan: &mut Plan) -> Result<(), Refusal> {
-    for collection in Collection::personal().chain([Collection::ProfileExtras]) {
+    for collection in Collection::PROFILE_TEXTS.map(|(text, _)| text).into_iter().chain([Collection::ProfileExtras]) {
         plan.push_derived(Operation::set_own(collection, Value::Off), Condition::UnlessDone);
     }
     for key in facts.scheduled()? {

@@ -1,9 +1,10 @@
 //! The commands that change an account's own settings, and the defaults that those give its posts.
 
 use super::plan::{Condition, Facts, Plan};
-use crate::model::collection::{Collection, PostingDefaults};
+use crate::model::collection::Collection;
 use crate::model::command::ProfileUpdate;
 use crate::model::operation::Operation;
+use crate::model::personal::PostingDefaults;
 use crate::model::post::Visibility;
 use crate::model::preferences::Preferences;
 use crate::model::query::Query;

@@ -10,6 +10,7 @@ use crate::social::model::operation::Operation;
 use crate::social::model::query::{PostsQuery, Query};
 use crate::social::model::record::{operator_id, operator_key};
 use crate::social::model::response::QueryResponse;
+use crate::social::query::{is_for_operators, reads_secrets};
 use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
@@ -90,7 +91,7 @@ impl Node {
         if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
             self.check_length(since)?;
         }
-        if (is_import || query.is_some_and(Query::is_for_operators)) && !self.sessions.is_operator(client) {
+        if (is_import || query.is_some_and(is_for_operators)) && !self.sessions.is_operator(client) {
             let message =
                 "only operators may import, export, and read secret records: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
@@ -108,7 +109,7 @@ impl Node {
         // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.
         let needs_all = op.is_some_and(|op| !op.tolerates_lag())
             || request.body.action().is_some_and(|action| !action.tolerates_lag())
-            || query.is_some_and(Query::reads_secrets);
+            || query.is_some_and(reads_secrets);
         if needs_all && let Some(behind) = self.behind(now.mono) {
             return Err(behind);
         }

@@ -1,5 +1,7 @@
 //! Authentication: which account a key acts for, and how keys are added and revoked.
 
+pub(crate) mod collections;
+
 pub(crate) use gaggle_protocol::model::credentials;
 pub(crate) mod devices;
 pub(crate) mod invites;

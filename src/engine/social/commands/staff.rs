@@ -5,6 +5,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::names;
+use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::view::View;
 use crate::social::{moderation, roles};
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -20,7 +21,7 @@ pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Resu
         let Operation::Record(Record { collection, key, value, .. }) = op.clone() else {
             return Err(forbidden("Staff can change only the site's records"));
         };
-        if collection.configures_hosts() {
+        if collection.has(Flag::ConfiguresHosts) {
             return Err(forbidden("Only operators can change hosts and their settings"));
         }
         let key = key.try_map(|name| names::resolve(view.rows, &name))?;
@@ -38,16 +39,14 @@ pub(super) fn authorize_delegated(view: View<'_>, user: UserId, ops: &[Operation
 }
 
 fn check(view: View<'_>, user: UserId, role: Role, record: &Record) -> Result<(), Refusal> {
-    use Collection::{DeletionOrder, Invite, InviteTerms, Remove, ReportTriage, Silence, Suspend, Warning};
-    let is_for_moderators =
-        matches!(record.collection, Suspend | Silence | Warning | Remove | ReportTriage | Invite | InviteTerms);
+    let is_for_moderators = record.collection.has(Flag::ForModerators);
     let restores_own =
         record.value == Value::Off && matches!(&record.key, RecordKey::Post(post) if post.author == user);
     if role < Role::Admin && (!is_for_moderators || record.is_lockout() || restores_own) {
         return Err(needs(Role::Admin));
     }
     let (RecordKey::Account(other) | RecordKey::Id(other)) = record.key else { return Ok(()) };
-    let is_sanction = matches!(record.collection, Suspend | Silence | DeletionOrder) || record.is_lockout();
+    let is_sanction = record.collection.has(Flag::Sanction) || record.is_lockout();
     if is_sanction && roles::of(view, other) >= Some(role) {
         return Err(forbidden("This action is not allowed against an equal or higher role"));
     }

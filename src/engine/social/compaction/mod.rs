@@ -3,6 +3,7 @@
 //! A pass scans the table of records in bounded steps. It then scans this host's log, and truncates it after each secret
 //! that was removed. Last, it scans the posts for [lost nodes](lost_nodes) of exclusions. `core::compaction` decides when.
 
+pub(crate) mod collections;
 mod lost_nodes;
 mod plan;
 pub(crate) mod removed;
@@ -15,6 +16,7 @@ use crate::replica::{entry, keys};
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Payload;
 use crate::social::model::record::Value;
+use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records;
 use crate::social::tables::records::RecordRow;
 use gaggle_base::id::{UserId, VersionVector};
@@ -121,16 +123,16 @@ fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>)
     rows.ascend(Table::Settings, from, &[], &mut |key, row| {
         let prefix = &key[..key.len().saturating_sub(keys::TIMESTAMP)];
         let Some((owner, subject)) = prefix.split_first_chunk() else { return Walk::On };
-        let Some(collection) = rows::decode_first(subject) else { return Walk::On };
+        let Some(collection) = Collection::of_key(subject) else { return Walk::On };
         scanned += 1;
         next = (scanned == limits::COMPACTION_SCAN_ROWS).then(|| keys::end(prefix));
         let is_tombstone = || rows::decode::<RecordRow>(row).is_some_and(|row| row.record.value == Value::Off);
         // The next step skips the other writes of the last record.
         let may_shrink = previous == prefix
             || next.is_some()
-            || plan::is_revocable(collection)
+            || collection.has(Flag::Revocable)
             || (plan::drops_tombstones(collection) && is_tombstone());
-        if may_shrink && !plan::keeps_history(collection) && found.last().is_none_or(|last| last.0 != prefix) {
+        if may_shrink && !collection.has(Flag::KeepsHistory) && found.last().is_none_or(|last| last.0 != prefix) {
             found.push((prefix.to_vec(), UserId(*owner), collection));
         }
         prefix.clone_into(&mut previous);

@@ -6,37 +6,24 @@ use super::streamed;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::replica::{keys, request_age};
 use crate::social::auth::invites;
-use crate::social::model::collection::{Access, Collection, Writers};
+use crate::social::model::collection::Collection;
 use crate::social::model::record::Value;
 use crate::social::moderation;
+use crate::social::tables::policy::{Access, Declared, Flag, Writers};
 use crate::social::tables::records::RecordRow;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::unknown_variant;
 
-/// Whether a collection's overwritten values still decide something, such as which follows needed approval. Cutoffs
-/// replace each other, and the parts and poll results of remote posts expire.
-pub(super) fn keeps_history(collection: Collection) -> bool {
-    use Collection::{AuditLog, Device, Evidence, Locked, NotificationPolicy, Report, ReportTriage, Upload};
-    matches!(collection, AuditLog | Device | Evidence | Locked | NotificationPolicy | Report | ReportTriage | Upload)
-        || matches!(collection, Collection::Cutoff | Collection::RemotePart | Collection::RemoteTally)
-        || collection == Collection::PostAttempt
-}
-
 /// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.
 pub(super) fn drops_tombstones(collection: Collection) -> bool {
-    collection.is_outbox() || matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX)
-}
-
-/// Whether a lockout or the deletion of the account ends a collection's values without overwriting them.
-pub(super) fn is_revocable(collection: Collection) -> bool {
-    matches!(collection, Collection::Totp | Collection::EmailAddress)
+    collection.is_outbox() || matches!(collection.policy().writers, Writers::Owner(max) if max < usize::MAX)
 }
 
 /// Whether a collection's old values must leave the store, even if that saves no space.
 pub(super) fn is_erased(collection: Collection) -> bool {
-    collection.schema().access == Access::Secret || collection == Collection::SignUp
+    collection.policy().access == Access::Secret || collection.has(Flag::Erased)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -101,7 +88,7 @@ impl History {
         let unread = self.writes.partition_point(|write| read.is_none_or(|read| write.at <= read));
         let current = self.settled.min(unread.max(self.len().saturating_sub(streamed::WRITES_MAX))).checked_sub(1)?;
         let Write { at, state, .. } = self.writes[current];
-        let is_revoked = is_revocable(collection)
+        let is_revoked = collection.has(Flag::Revocable)
             && (at <= invites::last_lockout(rows, owner) || moderation::check_not_deleted(rows, owner).is_err());
         let plan = match state {
             _ if is_revoked => self.before(self.settled),

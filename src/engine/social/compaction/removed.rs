@@ -5,14 +5,15 @@ use uuid::Uuid;
 use super::plan;
 use crate::replica::cutoff::Scope;
 use crate::replica::payload::Payload as _;
-use crate::replica::rows::{self, Rows};
+use crate::replica::rows::Rows;
 use crate::replica::{keys, request_age};
 use crate::social::context::Context;
-use crate::social::model::collection::{Collection, KeyType};
+use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
 use crate::social::model::record::{Record, RecordKey, Value, key_of};
-use crate::social::records::resolve;
+use crate::social::record_admission::resolve;
+use crate::social::tables::policy::{Declared, KeyType};
 use crate::social::tables::records;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
@@ -55,9 +56,9 @@ pub(crate) fn erasable_id(cx: Context<'_>, op: &Operation) -> Option<RequestId> 
 /// request id. A reader of an earlier export would otherwise keep the record.
 pub(crate) fn tombstone(rows: &dyn Rows, id: &RequestId, payload: &Payload) -> Option<(Hlc, UserId, Payload)> {
     let Scope::Writes(owner, subject) = payload.cutoff_scope()? else { return None };
-    let collection = rows::decode_first::<Collection>(&subject).filter(|found| plan::drops_tombstones(*found))?;
+    let collection = Collection::of_key(&subject).filter(|found| plan::drops_tombstones(*found))?;
     let key = subject.get(1..)?;
-    let key = match collection.schema().key {
+    let key = match collection.policy().key {
         KeyType::Account => RecordKey::Account(keys::parse_user(key)?),
         KeyType::Id => RecordKey::Id(keys::parse_user(key)?),
         KeyType::Tag => RecordKey::Tag(std::str::from_utf8(key.strip_suffix(&[0])?).ok()?.parse().ok()?),

@@ -7,8 +7,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::replica::keys::{self, Timestamp};
-use crate::social::model::collection::{Collection, Marker};
+use crate::social::declaration::prelude::*;
+use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
+use crate::social::model::personal::Marker;
 use crate::social::model::post::{Audience, ConversationId, Post};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::{Conversation, QueryResponse};
@@ -18,8 +20,13 @@ use crate::social::tables::topic::Topic;
 use crate::social::viewer::{Filter, Reader, Viewer};
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::ConversationRead, Id, typed::<Marker>(), Owner(ANY), Local).verb("read", "read"),
+    declare(Collection::ConversationRemoved, Id, typed::<Marker>(), Owner(ANY), Local).verb("remove", "removed"),
+    declare(Collection::LateConversation, Id, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
+];
 
 /// About how many rows it takes to load a conversation.
 const ROWS_PER_CONVERSATION: usize = 16;
@@ -95,4 +102,8 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
         moved,
         ..Conversation::from_parts(id, last)
     }))
+}
+
+fn move_to_top(owner: UserId, record: &Record) -> Vec<Topic> {
+    Vec::from_iter((record.value == Value::On).then_some(Topic::Direct(owner)))
 }

@@ -4,6 +4,7 @@
 //! primary asks for one only while most hosts agree on the time (see `core::clock_correction`).
 
 mod annotate;
+pub(crate) mod collections;
 pub(crate) mod retention;
 
 pub(crate) use annotate::{Annotate, annotate};

@@ -22,6 +22,7 @@ use crate::social::model::query::Scope;
 use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
+use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
@@ -198,7 +199,7 @@ impl Page<'_> {
         }
         if self.viewer.scope == Scope::Unrestricted
             && let Payload::Record(Record { collection, .. }) = &payload
-            && (collection.is_scheduled() || collection.is_confidential())
+            && (collection.is_scheduled() || collection.has(Flag::Confidential))
         {
             return;
         }

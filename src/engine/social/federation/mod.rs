@@ -15,6 +15,7 @@
 
 pub(crate) mod accounts;
 pub(crate) mod arrivals;
+pub(crate) mod collections;
 pub(crate) mod expiry;
 mod history;
 pub(crate) mod outbox;

@@ -21,8 +21,9 @@ use crate::social::model::federation::{Activity, Outgoing};
 use crate::social::model::payload::Payload;
 use crate::social::model::poll::Vote;
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
-use crate::social::posts::polls;
+use crate::social::polls;
 use crate::social::tables::names;
+use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId};
@@ -111,7 +112,7 @@ fn reject(
 
 /// The last write of a record, and what must follow it.
 fn correction(rows: &dyn Rows, user: UserId, subject: &[u8]) -> Option<((Timestamp, RecordRow), Correction)> {
-    let collection = rows::decode_first::<Collection>(subject).filter(|one| one.is_set_by_activities())?;
+    let collection = Collection::of_key(subject).filter(|one| one.has(Flag::SetByActivities))?;
     let writes = records::newest_writes(rows, user, subject, limits::REMOTE_WRITES_SETTLED);
     let last = writes.first()?.clone();
     let value = if collection == Collection::Vote {

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::social::accounts::{self, profile};
 use crate::social::model::account::{FollowState, Profile, Relationship};
-use crate::social::model::collection::{Collection, KeyType};
+use crate::social::model::collection::Collection;
 use crate::social::model::query::{Related, TimeRange};
 use crate::social::model::record::RecordKey;
 use crate::social::model::response::QueryResponse;
 use crate::social::moderation;
 use crate::social::tables::derived::{Count, Derived, Index};
 use crate::social::tables::names;
+use crate::social::tables::policy::{Declared, KeyType};
 use crate::social::tables::scan::Ids;
 use crate::social::viewer::{Follows, Interests, Viewer, mutes};
 use gaggle_base::build;
@@ -63,7 +64,7 @@ impl<'a> List<'a> {
     fn is_readable(&self) -> bool {
         match &self.relation {
             Relation::Of(owner, collection) => {
-                collection.schema().key == KeyType::Account && (*owner == self.viewer.user || collection.is_public())
+                collection.policy().key == KeyType::Account && (*owner == self.viewer.user || collection.is_public())
             }
             Relation::To(_, collection) => collection.is_public() && *collection != Collection::Pin,
             Relation::Familiar(_) | Relation::Requests => true,

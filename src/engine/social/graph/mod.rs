@@ -2,9 +2,11 @@
 //!
 //! Which follows are in effect is defined in `tables::follows`.
 
+pub(crate) mod collections;
 pub(crate) mod lists;
 
 use crate::social::auth::credentials::derived_id;
+use crate::social::blocks;
 use crate::social::context::{Context, Intent, bad_request};
 use crate::social::model::account::FollowState;
 use crate::social::model::collection::Collection;
@@ -18,7 +20,7 @@ use gaggle_protocol::unknown_variant;
 
 /// Rejects a follow that would deliver no posts: one account blocks the other, or the followee is suspended.
 pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refusal> {
-    let blocks = |one, other| cx.view().is_on(one, Collection::Block, &RecordKey::Account(other));
+    let blocks = |one, other| blocks::is_blocking(cx.view(), one, other);
     let name = || names::shown_or_id(cx.rows, followee);
     let (code, message) = if cx.is_import() {
         return Ok(());

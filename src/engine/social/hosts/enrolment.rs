@@ -8,6 +8,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::host::{Grant, Member, Relocation, Removal};
 use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::records::cluster::list;
+use crate::social::tables::policy;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -27,7 +28,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     let invalid = || bad_request("this is not the enrolment that the token allows");
     let (grant, member) = grant(cx).zip(request.value.get::<Member>()).ok_or_else(invalid)?;
     let record = Record::from_parts(request.collection, RecordKey::Id(member.id()), request.value.clone());
-    record.check(operator_id()).map_err(bad_request)?;
+    policy::check(&record, operator_id()).map_err(bad_request)?;
     if request.key != RecordKey::Id(member.id()) {
         return Err(invalid());
     }

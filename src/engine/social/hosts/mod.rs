@@ -4,6 +4,7 @@
 //! trusted keys from them with the same pure function ([`render`]), so machines with the same records agree. A new machine
 //! writes its own record, with a token ([`enrolment`]). `ops::hosts` does the I/O.
 
+pub(crate) mod collections;
 pub(super) mod enrolment;
 mod rewrite;
 mod roster;

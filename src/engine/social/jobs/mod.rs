@@ -4,6 +4,7 @@
 //! decides which gateway runs what is found here.
 
 mod causes;
+pub(crate) mod collections;
 mod embeds;
 mod push;
 mod staff;

@@ -1,5 +1,6 @@
 //! Notifications: what other accounts did that concerns the viewer. The read marker is shared by all devices.
 
+pub(crate) mod collections;
 pub(crate) mod late;
 mod policy;
 mod sources;

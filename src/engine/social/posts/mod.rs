@@ -1,13 +1,12 @@
 //! Posts: publishing, editing and deleting them, and reading their threads and versions.
 
 pub(crate) mod backdate;
+pub(crate) mod collections;
 pub(crate) mod deleted;
 pub(crate) mod exclusion_tree;
 pub(crate) mod federated;
 pub(crate) mod history;
 pub(crate) mod links;
-pub(crate) mod polls;
 pub(crate) mod publish;
-pub(crate) mod quotes;
 pub(crate) mod revise;
 pub(crate) mod thread;

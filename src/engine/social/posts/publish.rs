@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{federated, polls, quotes};
+use super::federated;
 use crate::replica::rows::Rows;
 use crate::social::accounts::{namesakes, profile};
 use crate::social::context::{Context, bad_request};
@@ -12,6 +12,8 @@ use crate::social::model::post::{Audience, NewPost, Post, PostExtension, PostId,
 use crate::social::model::query::Scope;
 use crate::social::model::record::RecordKey;
 use crate::social::model::text::{self, Syntax};
+use crate::social::polls;
+use crate::social::quotes;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};

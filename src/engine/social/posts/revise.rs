@@ -5,12 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{federated, polls, publish};
+use super::{federated, publish};
 use crate::replica::payload::{Carrier, KnownRevision};
 use crate::replica::requests::RequestRow;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Change, Post, PostId, Revision};
+use crate::social::polls;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, posts, remote};
 use crate::social::uploads;

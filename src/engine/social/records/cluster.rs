@@ -6,6 +6,7 @@ use crate::social::context::bad_request;
 use crate::social::model::collection::Collection;
 use crate::social::model::record::{OperatorRecord, RecordKey, Stored, Value, operator_id};
 use crate::social::model::response::QueryResponse;
+use crate::social::tables::policy::Declared;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;

@@ -1,5 +1,6 @@
 //! Search for posts by their words and by operators, and for hashtags by a prefix.
 
+pub(crate) mod collections;
 mod criteria;
 pub(crate) mod dictionary;
 pub(crate) mod hashtags;

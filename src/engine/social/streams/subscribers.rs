@@ -7,6 +7,7 @@ use std::rc::Rc;
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::{Rows, Walk};
 use crate::social::auth::devices;
+use crate::social::blocks;
 use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
 use crate::social::model::post::{Audience, Visibility};
@@ -234,8 +235,8 @@ impl Subscribers {
 
     /// The accounts with a stream that have muted or blocked an account.
     pub(super) fn hiding(&self, view: View<'_>, account: UserId) -> BTreeSet<UserId> {
-        let owners = |collection| owners_among(view.rows, collection, &RecordKey::Account(account), &self.accounts);
-        let all = Collection::HIDING.into_iter().flat_map(owners);
+        let records = blocks::covering(view.rows, account).chain([(Collection::Mute, RecordKey::Account(account))]);
+        let all = records.flat_map(|(collection, key)| owners_among(view.rows, collection, &key, &self.accounts));
         all.filter(|owner| mutes::hides_posts(view.unbounded(), *owner, account)).collect()
     }
 

@@ -2,7 +2,7 @@
 
 use crate::replica::digest::Digested;
 use crate::replica::keys;
-use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::replica::rows::{Rows, RowsMut, Table, Walk};
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, ScheduledPost};
 use crate::social::model::record::{Record, Value};
@@ -60,7 +60,7 @@ pub(crate) fn each_pending(rows: &dyn Rows, visit: &mut dyn FnMut(Wall, Collecti
     let parse = |row: &[u8]| {
         let (due, record) = row.get(1..)?.split_first_chunk::<8>()?;
         let (owner, key) = record.get(1..)?.split_at_checked(keys::USER)?;
-        let collection = rows::decode_first::<Collection>(record)?;
+        let collection = Collection::of_key(record)?;
         Some((Wall(u64::from_be_bytes(*due)), collection, keys::parse_user(owner)?, keys::parse_user(key)?))
     };
     let end = [&[BY_DUE][..], &NEVER.0.to_be_bytes()].concat();

@@ -16,6 +16,7 @@ pub(crate) mod journal;
 pub mod lists;
 pub mod names;
 pub(crate) mod newest;
+pub mod policy;
 pub mod posts;
 pub mod records;
 pub(crate) mod remote;

@@ -13,10 +13,9 @@ use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Cause;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::model::admin::Warning;
-use crate::social::model::collection::{Collection, KeyType};
-use crate::social::model::record::{Record, RecordKey, Value, operator_id};
-use crate::social::tables::topic::Topic;
+use crate::social::model::collection::Collection;
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::tables::policy::{Declared, Flag, KeyType};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::unknown_variant;
@@ -54,47 +53,19 @@ pub(crate) fn scope(record: &Record, owner: UserId) -> Scope {
 /// Whether retention removes a record with this subject: one whose key is a post, which is older than it; an upload,
 /// which has expired long before; the copy of a post in a report; or the cutoff of such a record.
 pub(super) fn is_dependent(subject: &[u8]) -> bool {
-    rows::decode_first::<Collection>(subject).is_some_and(|collection| {
-        matches!(
-            collection,
-            Collection::Upload | Collection::Redraft | Collection::Evidence | Collection::DependentCutoff
-        ) || matches!(collection.schema().key, KeyType::Post | KeyType::OwnPost)
+    Collection::of_key(subject).is_some_and(|collection| {
+        collection.has(Flag::Expires) || matches!(collection.policy().key, KeyType::Post | KeyType::OwnPost)
     })
 }
 
-/// The lists in which a write of a record appears.
-pub(super) fn topics(owner: UserId, Record { collection, key, value, .. }: &Record) -> Vec<Topic> {
-    let notify = |user: UserId| (user != owner).then_some(Topic::Inbox(user));
-    let marked = Some(Topic::Marked(owner, *collection));
-    let topics = match (collection, key, *value == Value::On) {
-        (Collection::Follow, RecordKey::Account(user), true) => [notify(*user), None, None],
-        (Collection::Like, RecordKey::Post(post), true) => [marked, notify(post.author), None],
-        (Collection::Boost, RecordKey::Post(post), true) => {
-            [Some(Topic::By(owner)), Some(Topic::Boosts), notify(post.author)]
-        }
-        (Collection::PollEnd | Collection::LateNotification, _, true) => [Some(Topic::Inbox(owner)), None, None],
-        (Collection::LateConversation, _, true) => [Some(Topic::Direct(owner)), None, None],
-        (Collection::Warning, _, _) => [value.get().and_then(|warning: Warning| notify(warning.account)), None, None],
-        (Collection::Boost, _, false) => [Some(Topic::Revisions), None, None],
-        (Collection::Remove, _, true) => [marked, Some(Topic::Revisions), None],
-        (Collection::Locked, _, true) => [Some(Topic::Locks), None, None],
-        (Collection::Report | Collection::AuditLog, _, _) if *value != Value::Off => {
-            [Some(Topic::Marked(operator_id(), *collection)), None, None]
-        }
-        (_, RecordKey::Post(_), true) => [marked, None, None],
-        (_, _, _) => [None, None, None],
-    };
-    topics.into_iter().flatten().collect()
-}
-
-/// Updates the inverse index, which lists the owners whose toggle is on for a key. It also lists votes, each with its value, so
-/// that one scan counts a poll, and the activities that wait for delivery.
+/// Updates the inverse index, which lists the owners whose toggle is on for a key. It also has the collections that are
+/// [`Flag::Listed`].
 pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
     let last = last_with_prefix(rows, &keys::join([&owner.0, subject]));
     let listed = last.and_then(|(_, RecordRow { record, .. })| match record.value {
         Value::On => Some(Vec::new()),
-        Value::Typed(bytes) if record.collection == Collection::Vote => Some(bytes),
-        Value::Typed(_) if record.collection.is_outbox() => Some(Vec::new()),
+        Value::Typed(bytes) if record.collection.has(Flag::ListedWithValue) => Some(bytes),
+        Value::Typed(_) if record.collection.has(Flag::Listed) => Some(Vec::new()),
         Value::Off | Value::Text(_) | Value::Typed(_) => None,
         _ => unknown_variant(),
     });
@@ -108,7 +79,7 @@ pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
 }
 
 /// The prefix of all writes of one record.
-pub(super) fn prefix(owner: UserId, collection: Collection, key: &RecordKey) -> Vec<u8> {
+pub(crate) fn prefix(owner: UserId, collection: Collection, key: &RecordKey) -> Vec<u8> {
     keys::join([&owner.0, &key.subject(collection)])
 }
 

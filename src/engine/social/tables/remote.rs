@@ -4,7 +4,7 @@ use minicbor::Decode;
 use minicbor::bytes::ByteVec;
 
 use crate::replica::keys;
-use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{FederationSite, SITE_KEY, post_uri};
 use crate::social::model::post::PostId;
@@ -99,7 +99,7 @@ pub(crate) fn each_in_outbox(
     after: Option<UserId>,
     visit: &mut dyn FnMut(UserId) -> Walk,
 ) {
-    let prefix = rows::encode(&collection);
+    let prefix = vec![collection as u8];
     let from = after.map_or_else(|| prefix.clone(), |key| keys::end(&RecordKey::Id(key).subject(collection)));
     rows.ascend(Table::SettingsBySubject, &from, &keys::end(&prefix), &mut |key, _| {
         key.get(prefix.len()..prefix.len() + keys::USER).and_then(keys::parse_user).map_or(Walk::On, &mut *visit)

@@ -11,6 +11,7 @@ use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::remote::is_remote_key;
+use crate::social::tables::policy::{self, Declared, Flag};
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, remote, topic};
 use gaggle_base::id::{RequestId, UserId};
@@ -22,7 +23,7 @@ use gaggle_protocol::unknown_variant;
 pub(crate) fn topics(payload: &Payload, user: UserId) -> Vec<topic::Topic> {
     match payload {
         Payload::Post(post) => posts::topics(user, post),
-        Payload::Record(record) => records::topics(user, record),
+        Payload::Record(record) => (record.collection.policy().topics)(user, record),
         Payload::Register(_) | Payload::Trim(_) | Payload::Revision(_) => Vec::new(),
         _ => unknown_variant(),
     }
@@ -68,7 +69,7 @@ impl payload::Payload for Payload {
 
     fn cutoff_scope(&self) -> Option<Scope> {
         let Self::Record(Record { collection, value: Value::Typed(bytes), .. }) = self else { return None };
-        collection.is_cutoff().then(|| rows::decode(bytes))?
+        collection.has(Flag::Cutoffs).then(|| rows::decode(bytes))?
     }
 
     fn revision(author: UserId, request: RequestId, change: Change) -> Self {
@@ -89,7 +90,7 @@ impl payload::Payload for Payload {
 
     fn is_erasable(id: &RequestId, kind: Kind, subject: &[u8]) -> bool {
         let is_part = |collection| matches!(collection, Collection::RemotePart | Collection::RemoteTally);
-        activity_id::parse(id).is_some() || (kind == Kind::Record && rows::decode_first(subject).is_some_and(is_part))
+        activity_id::parse(id).is_some() || (kind == Kind::Record && Collection::of_key(subject).is_some_and(is_part))
     }
 
     fn may_have_erasable(rows: &dyn Rows) -> bool {
@@ -110,16 +111,11 @@ impl payload::Payload for Payload {
             Self::Post(post) => {
                 require(post.extension.replaced.is_none(), "a new post with replaced files").and(post.check(user))
             }
-            Self::Record(record) if record.collection.is_cutoff() => {
+            Self::Record(record) if record.collection.has(Flag::Cutoffs) => {
                 let fits = |scope: Scope| scope.owner() == user && Self::cutoff(&scope) == *self;
                 require(self.cutoff_scope().is_some_and(fits), "a cutoff that does not match its scope")
             }
-            Self::Record(Record { collection: Collection::RepairNotice, value: Value::Typed(bytes), .. })
-                if rows::decode::<crate::replica::fork::Missed>(bytes).is_none() =>
-            {
-                Err("a malformed repair notice")
-            }
-            Self::Record(record) => record.check(user),
+            Self::Record(record) => policy::check(record, user),
             Self::Trim(trim) => {
                 require(user == UserId::NOBODY && trim.before <= hlc, "a trim of the future, or in an account's name")
             }

@@ -54,6 +54,11 @@ pub enum Topic {
 }
 
 impl Topic {
+    /// The list that notifies a user of what `by` did. Users are not notified of their own writes.
+    pub(crate) fn notifying(user: UserId, by: UserId) -> Option<Self> {
+        (user != by).then_some(Self::Inbox(user))
+    }
+
     /// The prefix of its rows' keys. No topic's prefix starts with another's. Those from 0x80 on index files.
     pub fn key(&self) -> Vec<u8> {
         match self {

@@ -162,8 +162,8 @@ impl<'a> View<'a> {
     ) -> Option<(Timestamp, RecordRow)> {
         let (prefix, mut first, mut writes) = (records::prefix(owner, collection, key), None, 0);
         // Mutes and blocks can be repeated without limit, and their start only orders a list.
-        let max =
-            limits::HOSTS_MAX * if Collection::HIDING.contains(&collection) { 1 } else { limits::ACT_REPEATS_MAX };
+        let max = limits::HOSTS_MAX
+            * if matches!(collection, Collection::Mute | Collection::Block) { 1 } else { limits::ACT_REPEATS_MAX };
         self.rows.descend(Table::Settings, &prefix, &end_of_writes(&prefix, before), &mut |key, value| {
             match self.visible(key, value) {
                 Some((_, row)) if !row.is_on() => return Walk::Stop,

@@ -13,7 +13,7 @@ use crate::replica::log;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Walk;
 use crate::social::accounts;
-use crate::social::model::collection::Collection;
+use crate::social::declaration::prelude::*;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::{PostsQuery, Timeline};
 use crate::social::model::record::{RecordKey, operator_id};
@@ -24,10 +24,12 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{posts, spellings};
 use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
-use gaggle_base::error::Refusal;
 use gaggle_base::time::Hlc;
 pub(crate) use gaggle_protocol::rejection::no_such_post;
 use gaggle_protocol::unknown_variant;
+
+pub(crate) const COLLECTIONS: &[Declaration] =
+    &[declare(Collection::HomeRead, Own, Text(20), Owner(ANY), Local).verb("read", "read")];
 
 /// One page of a timeline that merges lists.
 pub(crate) fn read(

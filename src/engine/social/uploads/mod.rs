@@ -14,19 +14,28 @@ use crate::replica::keys;
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::dates;
+use crate::social::declaration::prelude::*;
 use crate::social::evidence;
-use crate::social::model::collection::Collection;
 use crate::social::model::files::{FileHash, MediaFiles, MediaId};
 use crate::social::model::post::PostId;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::calendar;
 use crate::social::tables::files::{self, Reference, Referrer};
+use crate::social::tables::policy::Declared;
 use crate::social::tables::{posts, records};
-use gaggle_base::error::Refusal;
-use gaggle_base::id::UserId;
-use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Upload, Id, Media, Owner(ANY), Local).verb("upload", "uploaded").flags(&[
+        KeepsHistory,
+        Expires,
+        Incidental,
+    ]),
+    declare(Collection::Redraft, Id, typed::<MediaId>(), Owner(ANY), Local)
+        .verb("redraft", "redrafted")
+        .flags(&[Expires])
+        .admission(only_primary),
+];
 
 impl Reference {
     fn is_upload(&self) -> bool {

@@ -7,6 +7,7 @@ use super::mutes;
 use super::preferences::Preferences;
 use super::render::Rendered;
 use crate::replica::keys::Timestamp;
+use crate::social::blocks;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::Visibility;
 use crate::social::model::record::RecordKey;
@@ -41,7 +42,7 @@ pub(crate) struct Interests<'a> {
 
 impl<'a> Interests<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId) -> Self {
-        let hidden = view.has_written_between(user, Collection::Mute, Collection::Block).then(RefCell::default);
+        let hidden = blocks::has_any(view, user).then(RefCell::default);
         let (follows, has_silenced, followees) = Default::default();
         Self { view, user, hidden, follows, has_silenced, followees, has_history: false }
     }

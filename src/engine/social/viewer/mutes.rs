@@ -3,6 +3,7 @@
 //! Reads have no clock, so a mute expires when the host has an entry from after its end. Every new post is such an entry.
 
 use crate::replica::log;
+use crate::social::blocks;
 use crate::social::dates;
 use crate::social::model::collection::Collection;
 use crate::social::model::personal::MuteOptions;
@@ -37,12 +38,11 @@ pub(crate) fn has_expired(view: View<'_>, owner: UserId, account: UserId) -> boo
 
 /// Whether an owner hides an account's posts, by a block or a mute.
 pub(crate) fn hides_posts(view: View<'_>, owner: UserId, account: UserId) -> bool {
-    let is_on = |collection| view.is_on(owner, collection, &RecordKey::Account(account));
-    is_on(Collection::Block) || (is_on(Collection::Mute) && !has_expired(view, owner, account))
+    blocks::is_blocking(view, owner, account)
+        || (view.is_on(owner, Collection::Mute, &RecordKey::Account(account)) && !has_expired(view, owner, account))
 }
 
 /// Whether an owner who hides an account's posts still gets its notifications.
 pub(crate) fn keeps_notifications(view: View<'_>, owner: UserId, account: UserId) -> bool {
-    options(view, owner, account).keeps_notifications
-        && !view.is_on(owner, Collection::Block, &RecordKey::Account(account))
+    options(view, owner, account).keeps_notifications && !blocks::is_blocking(view, owner, account)
 }

@@ -3,10 +3,11 @@
 use super::{Sample, check, origin, sample, token, user, vector};
 use crate::replica::keys::Timestamp;
 use crate::social::model::account::{FollowState, Profile, Relationship};
-use crate::social::model::collection::{Collection, Marker};
+use crate::social::model::collection::Collection;
 use crate::social::model::export::{ExportCursor, ExportItem};
 use crate::social::model::operation::Operation;
 use crate::social::model::payload::Payload;
+use crate::social::model::personal::Marker;
 use crate::social::model::post::{
     Audience, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Visibility,
 };

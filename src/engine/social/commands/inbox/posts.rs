@@ -14,7 +14,7 @@ use crate::social::model::poll::{Poll, Vote};
 use crate::social::model::post::{Change, NewPost, PostId, Revision};
 use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::model::remote::Federated;
-use crate::social::posts::polls;
+use crate::social::polls;
 use crate::social::tables::{names, posts, remote};
 use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};

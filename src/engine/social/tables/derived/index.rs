@@ -109,7 +109,7 @@ pub(crate) enum Index<'a> {
 
 impl Index<'_> {
     /// The prefix, followed by `rest`.
-    pub(super) fn key(self, rest: &[u8]) -> Vec<u8> {
+    pub(crate) fn key(self, rest: &[u8]) -> Vec<u8> {
         let site = |tag: u8, part: &[u8]| keys::join([PREFIX, &[tag], part, rest]);
         let account =
             |user: UserId, tag: u8, part: &[u8]| keys::join([PREFIX, &[ACCOUNT], &user.0, &[tag], part, rest]);
@@ -152,7 +152,7 @@ impl Index<'_> {
     }
 
     /// The key of a count.
-    pub(super) fn count(self, count: Count) -> Vec<u8> {
+    pub(crate) fn count(self, count: Count) -> Vec<u8> {
         self.key(&[count as u8])
     }
 
@@ -162,7 +162,7 @@ impl Index<'_> {
     }
 
     /// The key of an item in a dated index.
-    pub(super) fn dated(self, at: Hlc, id: UserId) -> Vec<u8> {
+    pub(crate) fn dated(self, at: Hlc, id: UserId) -> Vec<u8> {
         self.key(&keys::join([&at.0.to_be_bytes(), &id.0]))
     }
 }

@@ -22,6 +22,7 @@ mod update;
 pub(crate) use build::{is_due, of_newest_posts, rebuilt, step};
 pub(crate) use index::{Count, Index, PREFIX, day_of, week_of};
 pub(crate) use read::Derived;
+pub(crate) use rules::{CountRule, Counted, Keys, LastWrite};
 #[cfg(test)]
 pub(crate) use state::STATE_KEY;
 pub(crate) use trending::trend_names;

@@ -7,36 +7,59 @@ use super::source::{Source, Span};
 use super::trending::{RankedPost, trend_names};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Effect;
-use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::social::model::access::EmailAddress;
-use crate::social::model::collection::{Collection, Writers};
+use crate::replica::rows::{Rows, Table, Walk};
+use crate::social::model::collection::Collection;
 use crate::social::model::payload::Kind;
-use crate::social::model::poll::Vote;
 use crate::social::model::post::{Post, PostId, Visibility};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::model::tagged;
 use crate::social::model::text::{fold, terms};
 use crate::social::tables::exclusions;
-use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
+use crate::social::tables::policy::{Declared, Flag, Writers};
 use crate::social::tables::posts::{self, PostRow};
-use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::records::{self};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 
-/// The collections whose records do not count while their owner is suspended.
-const COUNTED: [Collection; 5] =
-    [Collection::Follow, Collection::Like, Collection::Boost, Collection::Vote, Collection::AnnouncementReaction];
+/// Adds the keys that a record contributes.
+pub(crate) type CountRule = fn(&mut Keys, LastWrite<'_>);
+
+/// Gives the tables the rule that a collection's feature has declared.
+pub(crate) trait Counted {
+    fn count_rule(self) -> CountRule;
+}
+
+/// The last write of a record.
+#[derive(Clone, Copy)]
+pub(crate) struct LastWrite<'a> {
+    pub(crate) rows: &'a dyn Rows,
+    pub(crate) owner: UserId,
+    pub(crate) at: Timestamp,
+    pub(crate) record: &'a Record,
+}
+
+impl LastWrite<'_> {
+    /// Since when the toggle is on.
+    pub(crate) fn since(self) -> Timestamp {
+        View::of_all(self.rows).on_since(self.owner, self.record.collection, &self.record.key).unwrap_or(self.at)
+    }
+
+    /// Whether its owner is suspended. A rule that uses this needs [`Flag::CountedWhileActive`].
+    pub(crate) fn is_hidden(self) -> bool {
+        is_suspended(self.rows, self.owner)
+    }
+}
 
 /// The keys of a source.
 #[derive(Debug, Default)]
-pub(super) struct Keys {
+pub(crate) struct Keys {
     /// What it contributes unless other rows interfere. This depends only on the source's own rows.
-    pub(super) usual: Vec<Vec<u8>>,
+    pub(crate) usual: Vec<Vec<u8>>,
     /// What it contributes, given suspensions, removals, blocks, locks and its author's previous post.
-    pub(super) actual: Vec<Vec<u8>>,
+    pub(crate) actual: Vec<Vec<u8>>,
     /// The source, if it is a post that may trend.
     pub(super) ranked: Option<RankedPost>,
 }
@@ -62,11 +85,11 @@ impl Keys {
         found
     }
 
-    fn push(&mut self, key: Vec<u8>) {
+    pub(crate) fn push(&mut self, key: Vec<u8>) {
         self.push_unless([key], || false);
     }
 
-    fn push_unless(&mut self, keys: impl IntoIterator<Item = Vec<u8>>, is_excluded: impl FnOnce() -> bool) {
+    pub(crate) fn push_unless(&mut self, keys: impl IntoIterator<Item = Vec<u8>>, is_excluded: impl FnOnce() -> bool) {
         let start = self.usual.len();
         self.usual.extend(keys);
         if !is_excluded() {
@@ -74,7 +97,7 @@ impl Keys {
         }
     }
 
-    fn add_terms(&mut self, user: UserId, text: &str) {
+    pub(crate) fn add_terms(&mut self, user: UserId, text: &str) {
         let end = [&[0][..], &user.0].concat();
         terms(&fold(text)).for_each(|term| self.push(Index::Term(term).key(&end)));
     }
@@ -141,75 +164,12 @@ impl Keys {
     }
 
     fn add_record(&mut self, rows: &dyn Rows, owner: UserId, at: Timestamp, record: &Record) {
-        let (collection, key, value) = (record.collection, &record.key, &record.value);
-        if matches!(collection.schema().writers, Writers::Owner(max) if max < usize::MAX) {
+        let (collection, value) = (record.collection, &record.value);
+        if matches!(collection.policy().writers, Writers::Owner(max) if max < usize::MAX) {
             let count = if *value == Value::Off { Count::Tombstones } else { Count::Live };
             self.push(Index::Records(owner, collection).count(count));
         }
-        let since = || View::of_all(rows).on_since(owner, collection, key).unwrap_or(at);
-        let is_hidden = || is_suspended(rows, owner);
-        match (collection, key, value) {
-            (Collection::Follow, RecordKey::Account(followee), Value::On) => {
-                self.add_follow(rows, owner, *followee, since());
-            }
-            (Collection::Like | Collection::Boost, RecordKey::Post(post), Value::On) => {
-                let count = if collection == Collection::Like { Count::Likes } else { Count::Boosts };
-                let listed = Index::Owners(collection, key).dated(since().hlc, owner);
-                self.push_unless([Index::Post(post).count(count), listed], is_hidden);
-            }
-            (Collection::Vote, RecordKey::Post(post), _) => {
-                let Some(Vote { poll, choices }) = value.get() else { return };
-                let votes = Index::Votes(post, poll);
-                let chosen = choices.iter().map(|choice| votes.key(&choice.to_be_bytes()));
-                self.push_unless(chosen.chain([votes.key(&[])]), is_hidden);
-            }
-            (Collection::AnnouncementReaction, RecordKey::Id(id), Value::On) => {
-                self.push_unless([Index::Reactions.key(&id.0)], is_hidden);
-            }
-            (Collection::Mute | Collection::Block, RecordKey::Account(account), Value::On) => {
-                self.push(Index::Keys(owner, collection).dated(since().hlc, *account));
-            }
-            (Collection::Device, RecordKey::Id(device), _) => {
-                if *value == Value::On {
-                    self.push(Index::Keys(owner, collection).dated(at.hlc, *device));
-                } else {
-                    self.push(Index::Revoked.key(&device.0));
-                }
-                if let Some(revoked) = last_revocation(rows, owner, key) {
-                    self.push(Index::Revocations(owner).dated(revoked.hlc, *device));
-                }
-            }
-            (Collection::DisplayName, _, Value::Text(name)) => self.add_terms(owner, name.as_str()),
-            (Collection::EmailAddress, _, _) => {
-                let Some(EmailAddress { address, .. }) = value.get() else { return };
-                self.push(Index::Mailbox(&address).key(&owner.0));
-            }
-            (_, _, _) => {}
-        }
-    }
-
-    fn add_follow(&mut self, rows: &dyn Rows, follower: UserId, followee: UserId, requested: Timestamp) {
-        let outgoing = |since: Timestamp| {
-            let listed = Index::Keys(follower, Collection::Follow).dated(since.hlc, followee);
-            [Index::Account(follower).count(Count::Following), listed]
-        };
-        let incoming = |since: Timestamp| {
-            let listed = Index::Owners(Collection::Follow, &RecordKey::Account(followee)).dated(since.hlc, follower);
-            [Index::Account(followee).count(Count::Followers), listed]
-        };
-        let request = || {
-            let listed = Index::FollowRequests(followee).dated(requested.hlc, follower);
-            [Index::Account(followee).count(Count::FollowRequests), listed]
-        };
-        self.usual.extend(outgoing(requested).into_iter().chain(incoming(requested)));
-        if records::is_on(rows, followee, Collection::Block, &RecordKey::Account(follower)) {
-            return;
-        }
-        let approved = Follows::new(View::of_all(rows)).approved_at(follower, followee, requested);
-        self.actual.extend(approved.filter(|_| !is_suspended(rows, followee)).into_iter().flat_map(outgoing));
-        if !is_suspended(rows, follower) {
-            self.actual.extend(approved.map_or_else(request, incoming));
-        }
+        collection.count_rule()(self, LastWrite { rows, owner, at, record });
     }
 }
 
@@ -236,7 +196,7 @@ pub(super) fn key_of_count(key: &[u8], number: u32) -> Option<Vec<u8>> {
 pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span> {
     let one = |source: Option<Source>| Vec::from_iter(source.map(|source| Span::new(source.table, source.key)));
     let followers = |user| Span::new(Table::SettingsBySubject, RecordKey::Account(user).subject(Collection::Follow));
-    let collection = rows::decode_first::<Collection>(effect.subject);
+    let collection = Collection::of_key(effect.subject);
     let key = effect.subject.get(1..).unwrap_or_default();
     match (effect.kind, collection, keys::parse_user(key)) {
         (Kind::Post, _, _) | (Kind::Record, Some(Collection::Boost), _) if posts::restricted_count(rows) > 0 => {
@@ -245,9 +205,10 @@ pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span
             one(Span { table: Table::Topics, prefix: list, from }.take(rows))
         }
         (Kind::Record, Some(Collection::Suspend), Some(user)) => {
+            let counted = Collection::ALL.iter().filter(|collection| collection.has(Flag::CountedWhileActive));
             let own =
-                COUNTED.map(|collection| Span::new(Table::Settings, records::collection_prefix(user, collection)));
-            own.into_iter().chain([followers(user), Span::new(Table::Topics, Topic::By(user).key())]).collect()
+                counted.map(|&collection| Span::new(Table::Settings, records::collection_prefix(user, collection)));
+            own.chain([followers(user), Span::new(Table::Topics, Topic::By(user).key())]).collect()
         }
         (Kind::Record, Some(Collection::Locked), _) => vec![followers(effect.user)],
         (Kind::Record, Some(Collection::Block | Collection::FollowApproval), Some(follower)) => {
@@ -284,13 +245,4 @@ fn previous_restriction(rows: &dyn Rows, author: UserId, at: Timestamp) -> Optio
         Walk::Stop
     });
     Post::audience_in(&previous?.subject).map(|audience| audience.visibility)
-}
-
-fn last_revocation(rows: &dyn Rows, owner: UserId, device: &RecordKey) -> Option<Timestamp> {
-    let (prefix, mut found) = (records::prefix(owner, Collection::Device, device), None);
-    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
-        found = RecordRow::parse(key, value).filter(|(_, row)| !row.is_on()).map(|(at, _)| at);
-        if found.is_some() { Walk::Stop } else { Walk::On }
-    });
-    found
 }

@@ -3,18 +3,21 @@
 
 use std::time::Duration;
 
-use crate::social::context::{Context, bad_request};
-use crate::social::model::collection::Collection;
+use crate::social::declaration::prelude::*;
 use crate::social::model::job::{ScheduledPost, scheduled_key};
 use crate::social::model::post::Visibility;
-use crate::social::model::record::{RecordKey, Value};
 use crate::social::posts::publish;
 use crate::social::tables::jobs;
 use crate::social::withdrawal::Generations;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::UserId;
-use gaggle_base::limits;
 use gaggle_base::time::micros;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::ScheduledPost, Id, large::<ScheduledPost>(), Owner(ANY), Private)
+        .verb("schedule", "scheduled")
+        .admission(check_record),
+    declare(Collection::ScheduledMedia, Id, Media, Owner(ANY), Private).verb("schedule", "scheduled"),
+];
 
 /// How far a gateway's clock may be ahead of the primary's.
 const CLOCK_SKEW_MAX: Duration = Duration::from_secs(5);
@@ -34,7 +37,8 @@ fn check_due(cx: Context<'_>, key: UserId) -> Result<(), Refusal> {
 }
 
 /// The admission of a write to `ScheduledPost`.
-pub(crate) fn check_record(cx: Context<'_>, key: UserId, value: &Value) -> Result<(), Refusal> {
+fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (&RecordKey::Id(key), value) = (&record.key, &record.value) else { return Ok(()) };
     if cx.is_import() {
         return Ok(());
     }

@@ -1,14 +1,23 @@
 //! The admission of quotes and their revocation. A policy applies when a quote is written; changing it leaves earlier quotes.
 
-use crate::social::context::{Context, bad_request};
+use crate::social::declaration::prelude::*;
 use crate::social::model::post::{PostId, Visibility};
+use crate::social::model::quote::QuotePolicy;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::viewer::{Viewer, embeds, unknown_post};
-use gaggle_base::error::Refusal;
 use gaggle_protocol::unknown_variant;
 
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::QuotePolicy, OwnPost, typed::<QuotePolicy>(), Owner(ANY), Private)
+        .verb("set a policy for", "set a policy for")
+        .admission(check_policy),
+    declare(Collection::QuoteRevocation, Post, Toggle, Owner(ANY), Private)
+        .verb("revoke", "revoked")
+        .admission(check_revocation),
+];
+
 /// Rejects a quote, in a post with this visibility, that the quoted post does not allow.
-pub(super) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) -> Result<(), Refusal> {
+pub(crate) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) -> Result<(), Refusal> {
     let viewer = Viewer::new(cx.view(), cx.user, cx.scope);
     viewer.check_readable(quoted)?;
     let (_, row) = posts::find(cx.rows, quoted).ok_or_else(|| unknown_post(quoted))?;
@@ -30,7 +39,13 @@ pub(super) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) ->
 }
 
 /// Rejects the revocation of a post that quotes none of the caller's. The caller need not be able to read it.
-pub(crate) fn check_revocation(cx: Context<'_>, quote: &PostId) -> Result<(), Refusal> {
+fn check_revocation(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let RecordKey::Post(quote) = &record.key else { return Ok(()) };
     let quoted = posts::find(cx.rows, quote).and_then(|(_, row)| PostRow::decode(&row)?.extension.quote);
     quoted.filter(|quoted| quoted.author == cx.user).map(drop).ok_or_else(|| unknown_post(quote))
+}
+
+fn check_policy(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (RecordKey::Post(post), Value::Typed(_)) = (&record.key, &record.value) else { return Ok(()) };
+    posts::find(cx.rows, post).map(drop).ok_or_else(|| unknown_post(post))
 }

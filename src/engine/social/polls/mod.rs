@@ -4,18 +4,27 @@
 //! earlier one, so the result does not depend on the order in which entries arrive.
 
 use crate::replica::rows::Rows;
-use crate::social::context::{Context, bad_request};
 use crate::social::dates;
-use crate::social::model::collection::Collection;
+use crate::social::declaration::prelude::*;
 use crate::social::model::poll::{Poll, Vote};
 use crate::social::model::post::PostId;
-use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::viewer::{Viewer, embeds, unknown_post};
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Vote, Post, typed::<Vote>(), Owner(ANY), Private)
+        .verb("vote in", "voted in")
+        .flags(&[ListedWithValue, SetByActivities, CountedWhileActive])
+        .admission(check_vote)
+        .counts(count_vote),
+    declare(Collection::PollEnd, Post, Toggle, Owner(ANY), Private)
+        .verb("end", "ended")
+        .admission(check_end)
+        .topics(notify_owner),
+];
 
 /// The poll of a stored post, and when it ends.
 pub(crate) fn find(rows: &dyn Rows, post: &PostId) -> Option<(Box<Poll>, Wall)> {
@@ -30,7 +39,7 @@ fn has_ended(cx: Context<'_>, post: &PostId, end: Wall) -> bool {
 }
 
 /// Rejects a poll, in a post with this timestamp, that has long options or would stay open for too long.
-pub(super) fn check_new(cx: Context<'_>, poll: &Poll, created: Hlc) -> Result<(), Refusal> {
+pub(crate) fn check_new(cx: Context<'_>, poll: &Poll, created: Hlc) -> Result<(), Refusal> {
     if cx.is_import() {
         return Ok(());
     }
@@ -45,7 +54,7 @@ pub(super) fn check_new(cx: Context<'_>, poll: &Poll, created: Hlc) -> Result<()
 }
 
 /// Rejects an edit that would change a poll that has ended. It may still be removed.
-pub(super) fn check_edit(cx: Context<'_>, post: &PostId, poll: &Poll) -> Result<(), Refusal> {
+pub(crate) fn check_edit(cx: Context<'_>, post: &PostId, poll: &Poll) -> Result<(), Refusal> {
     let before = find(cx.rows, post);
     if cx.is_import() || cx.is_remote() || before.as_ref().is_some_and(|(before, _)| **before == *poll) {
         return Ok(());
@@ -58,7 +67,8 @@ pub(super) fn check_edit(cx: Context<'_>, post: &PostId, poll: &Poll) -> Result<
 }
 
 /// Rejects a vote that the poll does not allow.
-pub(crate) fn check_vote(cx: Context<'_>, post: &PostId, value: &Value) -> Result<(), Refusal> {
+fn check_vote(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (RecordKey::Post(post), value) = (&record.key, &record.value) else { return Ok(()) };
     // An imported vote was accepted once, and may be older than a block or an edit.
     if cx.is_import() {
         return posts::find(cx.rows, post).map(drop).ok_or_else(|| unknown_post(post));
@@ -91,7 +101,8 @@ pub(crate) fn check_vote(cx: Context<'_>, post: &PostId, value: &Value) -> Resul
 }
 
 /// Rejects the end of a poll that is still open, or that the caller has neither written nor voted in.
-pub(crate) fn check_end(cx: Context<'_>, post: &PostId, value: &Value) -> Result<(), Refusal> {
+fn check_end(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (RecordKey::Post(post), value) = (&record.key, &record.value) else { return Ok(()) };
     let has_voted = || cx.view().value(cx.user, Collection::Vote, &RecordKey::Post(post.clone())) != Value::Off;
     let takes_part = cx.is_import() || post.author == cx.user || has_voted();
     let found = posts::find(cx.rows, post).filter(|_| takes_part);
@@ -101,4 +112,17 @@ pub(crate) fn check_end(cx: Context<'_>, post: &PostId, value: &Value) -> Result
         true => Ok(()),
         false => Err(bad_request("a poll ends at its time, and stays ended")),
     }
+}
+
+fn count_vote(keys: &mut Keys, write: LastWrite<'_>) {
+    let (RecordKey::Post(post), Some(Vote { poll, choices })) = (&write.record.key, write.record.value.get()) else {
+        return;
+    };
+    let votes = Index::Votes(post, poll);
+    let chosen = choices.iter().map(|choice| votes.key(&choice.to_be_bytes()));
+    keys.push_unless(chosen.chain([votes.key(&[])]), || write.is_hidden());
+}
+
+fn notify_owner(owner: UserId, record: &Record) -> Vec<Topic> {
+    Vec::from_iter((record.value == Value::On).then_some(Topic::Inbox(owner)))
 }

@@ -2,16 +2,19 @@
 
 use std::iter::successors;
 
-use crate::social::context::{Context, bad_request};
+use crate::social::declaration::prelude::*;
+use crate::social::model::admin;
 use crate::social::model::attachment::Attachment;
-use crate::social::model::collection::Collection;
 use crate::social::model::files::MediaFiles;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::site::{SitePictures, shortcode};
 use crate::social::tables::view::View;
-use gaggle_base::error::Refusal;
-use gaggle_base::id::Hashtag;
-use gaggle_base::limits;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::SiteIcon, Own, Media, Operators, Public).verb("set an icon for", "set an icon for"),
+    declare(Collection::Emoji, Tag, Media, Operators, Public).verb("add", "added").admission(check_emoji),
+    declare(Collection::SiteSetting, Tag, typed::<admin::Text>(), Operators, Private).verb("set", "set"),
+];
 
 /// The icon and the emoji. Both sides of a partition may add emoji, so there may be more than are returned.
 pub(crate) fn read(view: View<'_>) -> SitePictures {
@@ -20,7 +23,8 @@ pub(crate) fn read(view: View<'_>) -> SitePictures {
 }
 
 /// The admission of a new or changed emoji.
-pub(crate) fn check_emoji(cx: Context<'_>, name: &Hashtag) -> Result<(), Refusal> {
+fn check_emoji(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (RecordKey::Tag(name), Value::Typed(_)) = (&record.key, &record.value) else { return Ok(()) };
     shortcode(name.as_str()).map_err(bad_request)?;
     if emoji(cx.view()).filter(|(other, _)| other != name.as_str()).count() >= limits::EMOJI_MAX {
         return Err(bad_request(format!("a site can have at most {} emoji: remove one first", limits::EMOJI_MAX)));

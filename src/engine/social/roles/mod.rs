@@ -4,15 +4,22 @@
 //! A gateway writes the offer when it has registered an account at a site that had none.
 
 use crate::replica::rows::Table;
-use crate::social::context::{Context, bad_request};
+use crate::social::declaration::prelude::*;
 use crate::social::model::admin::Role;
-use crate::social::model::collection::Collection;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::moderation;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
-use gaggle_base::error::Refusal;
-use gaggle_base::id::UserId;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Role, Account, typed::<Role>(), Operators, Private)
+        .verb("appoint", "appointed")
+        .admission(check_grant)
+        .repeats(revocation_repeats),
+    declare(Collection::AdminOffer, Account, Toggle, Operators, Local)
+        .verb("make an offer to", "made an offer to")
+        .admission(check_offer),
+];
 
 /// The role of an account. A change counts as soon as the host stores it, as a suspension does.
 pub(crate) fn of(view: View<'_>, user: UserId) -> Option<Role> {
@@ -26,15 +33,25 @@ pub(crate) fn is_offered(view: View<'_>, user: UserId) -> bool {
 }
 
 /// Rejects an offer unless the site certainly has only one account. An unreachable host may know others.
-pub(crate) fn check_offer(cx: Context<'_>) -> Result<(), Refusal> {
+fn check_offer(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let is_new = cx.rows.count(Table::Names) == 1 && !cx.rules.is_cut_off;
-    if is_new { Ok(()) } else { Err(bad_request("only the first account of a new site is offered the admin role")) }
+    if is_new || record.value != Value::On {
+        Ok(())
+    } else {
+        Err(bad_request("only the first account of a new site is offered the admin role"))
+    }
 }
 
 /// Rejects a role for a deleted or remote account.
-pub(crate) fn check_grant(cx: Context<'_>, user: UserId) -> Result<(), Refusal> {
+fn check_grant(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (&RecordKey::Account(user), Value::Typed(_)) = (&record.key, &record.value) else { return Ok(()) };
     if names::is_remote(cx.rows, user) {
         return Err(bad_request("an account of another server cannot have a role"));
     }
     if cx.is_import() { Ok(()) } else { moderation::check_not_deleted(cx.rows, user) }
+}
+
+/// The other side of a partition may hold the grant.
+fn revocation_repeats(cx: Context<'_>, record: &Record) -> Option<bool> {
+    (record.value == Value::Off).then(|| cx.is_import() || cx.rules.is_cut_off)
 }

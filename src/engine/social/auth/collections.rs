@@ -1,0 +1,77 @@
+//! Credentials, invites, sign-ups and OAuth apps.
+
+use super::{invites, recovery};
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::rows::{Rows, Table, Walk};
+use crate::social::declaration::prelude::*;
+use crate::social::model::access::{AppSlot, EmailAddress, InviteTerms, SignUp, Totp};
+use crate::social::tables::records::{self, RecordRow};
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Device, Id, Toggle, Owner(ANY), Local)
+        .verb("add", "added")
+        .flags(&[KeepsHistory])
+        .counts(index_device),
+    declare(Collection::DeviceCode, Id, Text(20), Owner(ANY), Local).verb("offer", "offered"),
+    declare(Collection::DeviceName, Id, Text(100), Owner(ANY), Local).verb("name", "named"),
+    declare(Collection::Password, Own, Text(32), Owner(ANY), Secret).verb("set", "set").flags(&[PrecedesAccount]),
+    declare(Collection::Totp, Own, typed::<Totp>(), Owner(ANY), Secret).verb("set", "set").flags(&[Revocable]),
+    declare(Collection::EmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret)
+        .verb("set", "set")
+        .flags(&[Revocable])
+        .admission(admit_address)
+        .counts(index_address),
+    declare(Collection::Invite, Id, Text(20), Operators, Local)
+        .verb("invite", "invited")
+        .flags(&[ForModerators])
+        .admission(admit_invite),
+    declare(Collection::InviteTerms, Id, typed::<InviteTerms>(), Operators, Cluster)
+        .verb("invite", "invited")
+        .flags(&[ForModerators]),
+    declare(Collection::SignUpApproval, Own, Toggle, Operators, Local)
+        .verb("require approval by", "required approval by"),
+    declare(Collection::SignUp, Id, typed::<SignUp>(), Operators, Cluster).flags(&[Erased]),
+    declare(Collection::App, Own, Text(1_000), Owner(ANY), Local)
+        .verb("register", "registered")
+        .flags(&[PrecedesAccount]),
+    declare(Collection::AppToken, Own, Text(10), Owner(ANY), Local).verb("issue", "issued").flags(&[PrecedesAccount]),
+    declare(Collection::AppSlot, Own, large::<AppSlot>(), Owner(ANY), Local)
+        .verb("register", "registered")
+        .flags(&[PrecedesAccount]),
+];
+
+fn admit_invite(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let RecordKey::Id(hash) = &record.key else { return Ok(()) };
+    invites::check_write(cx, *hash, &record.value)
+}
+
+fn admit_address(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let Value::Typed(_) = &record.value else { return Ok(()) };
+    recovery::check_address(cx)
+}
+
+fn index_address(keys: &mut Keys, write: LastWrite<'_>) {
+    let Some(EmailAddress { address, .. }) = write.record.value.get() else { return };
+    keys.push(Index::Mailbox(&address).key(&write.owner.0));
+}
+
+fn index_device(keys: &mut Keys, write: LastWrite<'_>) {
+    let key @ RecordKey::Id(device) = &write.record.key else { return };
+    if write.record.value == Value::On {
+        keys.push(Index::Keys(write.owner, Collection::Device).dated(write.at.hlc, *device));
+    } else {
+        keys.push(Index::Revoked.key(&device.0));
+    }
+    if let Some(revoked) = last_revocation(write.rows, write.owner, key) {
+        keys.push(Index::Revocations(write.owner).dated(revoked.hlc, *device));
+    }
+}
+
+fn last_revocation(rows: &dyn Rows, owner: UserId, device: &RecordKey) -> Option<Timestamp> {
+    let (prefix, mut found) = (records::prefix(owner, Collection::Device, device), None);
+    rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
+        found = RecordRow::parse(key, value).filter(|(_, row)| !row.is_on()).map(|(at, _)| at);
+        if found.is_some() { Walk::Stop } else { Walk::On }
+    });
+    found
+}

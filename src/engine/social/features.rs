@@ -1,0 +1,73 @@
+//! The list of features. A collection that is declared twice, or not at all, does not compile.
+
+use crate::social::declaration::{Declaration, Registered};
+use crate::social::model::collection::Collection;
+
+const FEATURES: &[&[Declaration]] = &[
+    crate::social::accounts::collections::COLLECTIONS,
+    crate::social::announcements::COLLECTIONS,
+    crate::social::auth::collections::COLLECTIONS,
+    crate::social::blocks::COLLECTIONS,
+    crate::social::compaction::collections::COLLECTIONS,
+    crate::social::conversations::COLLECTIONS,
+    crate::social::dates::collections::COLLECTIONS,
+    crate::social::federation::collections::COLLECTIONS,
+    crate::social::filters::COLLECTIONS,
+    crate::social::graph::collections::COLLECTIONS,
+    crate::social::hosts::collections::COLLECTIONS,
+    crate::social::jobs::collections::COLLECTIONS,
+    crate::social::lists::COLLECTIONS,
+    crate::social::marks::COLLECTIONS,
+    crate::social::notifications::collections::COLLECTIONS,
+    crate::social::polls::COLLECTIONS,
+    crate::social::posts::collections::COLLECTIONS,
+    crate::social::quotes::COLLECTIONS,
+    crate::social::reports::COLLECTIONS,
+    crate::social::roles::COLLECTIONS,
+    crate::social::sanctions::COLLECTIONS,
+    crate::social::scheduled::COLLECTIONS,
+    crate::social::search::collections::COLLECTIONS,
+    crate::social::site::COLLECTIONS,
+    crate::social::timelines::COLLECTIONS,
+    crate::social::uploads::COLLECTIONS,
+];
+
+/// The declarations, arranged for lookups.
+struct Registry {
+    /// An unused number has any declaration.
+    by_number: [&'static Declaration; 256],
+    /// Those that block accounts. Each costs every read of a timeline a lookup, so there are few.
+    blocking: [Option<&'static Declaration>; 4],
+}
+
+static REGISTRY: Registry = {
+    let mut registry = Registry { by_number: [&FEATURES[0][0]; 256], blocking: [None; 4] };
+    let (mut is_declared, mut declared, mut blocking) = ([false; 256], 0, 0);
+    let mut features = FEATURES;
+    while let [feature, others @ ..] = features {
+        let mut remaining = *feature;
+        while let [declaration, rest @ ..] = remaining {
+            let number = declaration.collection as usize;
+            assert!(!is_declared[number], "a collection is declared twice");
+            (registry.by_number[number], is_declared[number]) = (declaration, true);
+            if declaration.blocks.is_some() {
+                registry.blocking[blocking] = Some(declaration);
+                blocking += 1;
+            }
+            (remaining, declared) = (rest, declared + 1);
+        }
+        features = others;
+    }
+    assert!(declared == Collection::ALL.len(), "a collection is not declared");
+    registry
+};
+
+impl Registered for Collection {
+    fn declaration(self) -> &'static Declaration {
+        REGISTRY.by_number[self as usize]
+    }
+
+    fn blocking() -> impl Iterator<Item = &'static Declaration> {
+        REGISTRY.blocking.iter().flatten().copied()
+    }
+}

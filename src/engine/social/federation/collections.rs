@@ -1,0 +1,53 @@
+//! The site's identity, its outbox, and what it stores of other servers.
+
+use crate::social::declaration::prelude::*;
+use crate::social::model::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
+use crate::social::model::remote::{Migration, RemoteActor, RemoteTally};
+use crate::social::tables::records;
+use gaggle_base::error::ErrorCode;
+use minicbor::bytes::ByteVec;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::FederationSite, Id, typed::<FederationSite>(), Operators, Cluster)
+        .flags(&[ConfiguresHosts])
+        .admission(only_once),
+    declare(Collection::Federating, Own, Toggle, Operators, Local)
+        .verb("federate", "federated")
+        .flags(&[ConfiguresHosts]),
+    declare(Collection::DomainRule, Id, typed::<DomainRule>(), Operators, Cluster),
+    declare(Collection::Outbox, Id, large::<Outgoing>(), Operators, Cluster).flags(&[Listed, ConfiguresHosts]),
+    declare(Collection::Delayed, Id, large::<Outgoing>(), Operators, Cluster).flags(&[Listed, ConfiguresHosts]),
+    declare(Collection::ServerStatus, Id, typed::<ServerStatus>(), Operators, Cluster),
+    declare(Collection::Migration, Own, typed::<Migration>(), Owner(ANY), Local).verb("move", "moved"),
+    declare(Collection::RemoteActor, Own, large::<RemoteActor>(), Owner(ANY), Local)
+        .verb("describe", "described")
+        .admission(only_remote),
+    declare(Collection::RemoteHandle, Id, Toggle, Owner(ANY), Local).verb("claim", "claimed").admission(only_remote),
+    declare(Collection::RemotePart, Id, large::<ByteVec>(), Owner(FEW), Local)
+        .flags(&[KeepsHistory, PrecedesAccount])
+        .admission(only_remote),
+    declare(Collection::RemoteTally, OwnPost, typed::<RemoteTally>(), Owner(ANY), Local)
+        .verb("count", "counted")
+        .flags(&[KeepsHistory])
+        .admission(only_remote),
+    declare(Collection::FollowActivity, Account, typed::<String>(), Owner(ANY), Local)
+        .verb("follow", "followed")
+        .admission(only_remote)
+        .repeats(marker_repeats),
+];
+
+fn only_once(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if records::last(cx.rows, cx.user, record.collection, &record.key).is_some() {
+        return Err(Refusal::new(ErrorCode::AlreadyJoined, "the site's URL and key for federation cannot change"));
+    }
+    Ok(())
+}
+
+fn only_remote(cx: Context<'_>, _: &Record) -> Result<(), Refusal> {
+    if cx.is_remote() { Ok(()) } else { Err(bad_request("only other servers write these records")) }
+}
+
+/// The marker of an activity is a tombstone, and each one is stored.
+fn marker_repeats(_: Context<'_>, record: &Record) -> Option<bool> {
+    (record.value == Value::Off).then_some(true)
+}

@@ -1,0 +1,32 @@
+//! The cluster's members, settings, certificates and incidents.
+
+use crate::social::declaration::prelude::*;
+use crate::social::model::acme::{self, Attempt, Certificate, Issuer};
+use crate::social::model::alert::Incident;
+use crate::social::model::host::{ConfigurationPart, Grant, Member, Relocation, Removal};
+use gaggle_base::topology::shared::Setting;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::HostMember, Id, typed::<Member>(), Operators, Cluster)
+        .verb("enrol", "enrolled")
+        .flags(&[ConfiguresHosts]),
+    declare(Collection::HostGrant, Id, typed::<Grant>(), Operators, Cluster)
+        .verb("issue", "issued")
+        .flags(&[ConfiguresHosts]),
+    declare(Collection::HostRemoval, Id, typed::<Removal>(), Operators, Cluster)
+        .verb("remove", "removed")
+        .flags(&[ConfiguresHosts]),
+    declare(Collection::HostConfiguration, Id, typed::<ConfigurationPart>(), Operators, Cluster)
+        .flags(&[ConfiguresHosts]),
+    declare(Collection::HostRelocation, Id, typed::<Relocation>(), Operators, Cluster)
+        .verb("move", "moved")
+        .flags(&[ConfiguresHosts]),
+    declare(Collection::ClusterSetting, Id, typed::<Setting>(), Operators, Cluster)
+        .verb("set", "set")
+        .flags(&[ConfiguresHosts]),
+    declare(Collection::Incident, Id, large::<Incident>(), Operators, Cluster),
+    declare(Collection::AcmeAccount, Id, typed::<acme::Account>(), Operators, Cluster),
+    declare(Collection::AcmeCertificate, Id, typed::<Certificate>(), Operators, Cluster),
+    declare(Collection::AcmeIssuer, Id, typed::<Issuer>(), Operators, Cluster),
+    declare(Collection::AcmeAttempt, Id, typed::<Attempt>(), Operators, Cluster),
+];

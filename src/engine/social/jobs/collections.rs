@@ -1,0 +1,9 @@
+//! Background jobs that wait, and how far the log is handled.
+
+use crate::social::declaration::prelude::*;
+use crate::social::model::job::{Checkpoint, Job};
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Job, Id, typed::<Job>(), Operators, Cluster),
+    declare(Collection::JobCheckpoint, Id, large::<Checkpoint>(), Operators, Cluster),
+];

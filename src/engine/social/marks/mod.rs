@@ -1,0 +1,37 @@
+//! Likes, boosts, bookmarks and pins. `posts::publish::check_toggle` says which posts allow them.
+
+use crate::social::declaration::prelude::*;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Like, Post, Toggle, Owner(ANY), Public)
+        .verb("like", "liked")
+        .flags(&[SetByActivities, CountedWhileActive])
+        .topics(like_topics)
+        .counts(|keys, write| count(keys, write, Count::Likes)),
+    declare(Collection::Boost, Post, Toggle, Owner(ANY), Public)
+        .verb("boost", "boosted")
+        .flags(&[SetByActivities, CountedWhileActive])
+        .topics(boost_topics)
+        .counts(|keys, write| count(keys, write, Count::Boosts)),
+    declare(Collection::BoostVisibility, Post, Text(10), Owner(ANY), Local)
+        .verb("boost", "boosted")
+        .flags(&[Incidental]),
+    declare(Collection::Bookmark, Post, Toggle, Owner(ANY), Private).verb("bookmark", "bookmarked"),
+    declare(Collection::Pin, OwnPost, Toggle, Owner(ANY), Public).verb("pin", "pinned"),
+];
+
+fn like_topics(owner: UserId, record: &Record) -> Vec<Topic> {
+    let (RecordKey::Post(post), Value::On) = (&record.key, &record.value) else { return Vec::new() };
+    [Topic::Marked(owner, Collection::Like)].into_iter().chain(Topic::notifying(post.author, owner)).collect()
+}
+
+fn boost_topics(owner: UserId, record: &Record) -> Vec<Topic> {
+    let (RecordKey::Post(post), Value::On) = (&record.key, &record.value) else { return vec![Topic::Revisions] };
+    [Topic::By(owner), Topic::Boosts].into_iter().chain(Topic::notifying(post.author, owner)).collect()
+}
+
+fn count(keys: &mut Keys, write: LastWrite<'_>, count: Count) {
+    let (key @ RecordKey::Post(post), Value::On) = (&write.record.key, &write.record.value) else { return };
+    let listed = Index::Owners(write.record.collection, key).dated(write.since().hlc, write.owner);
+    keys.push_unless([Index::Post(post).count(count), listed], || write.is_hidden());
+}

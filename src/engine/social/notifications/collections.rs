@@ -1,0 +1,27 @@
+//! What users have read, dismissed and filtered, and their push subscriptions.
+
+use crate::social::declaration::prelude::*;
+use crate::social::model::inbox::InboxCheckpoint;
+use crate::social::model::job::{PushKey, PushSubscription};
+use crate::social::model::personal::{NotificationPolicy, RequestDecision};
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::NotificationsRead, Own, Text(20), Owner(ANY), Local).verb("read", "read"),
+    declare(Collection::NotificationsCleared, Own, Text(20), Owner(ANY), Local).verb("clear", "cleared"),
+    declare(Collection::MutedThread, Post, Toggle, Owner(ANY), Private).verb("mute", "muted"),
+    declare(Collection::DismissedNotification, Id, Toggle, Owner(ANY), Local).verb("dismiss", "dismissed"),
+    declare(Collection::NotificationPolicy, Own, typed::<NotificationPolicy>(), Owner(ANY), Private)
+        .verb("set a policy for", "set a policy for")
+        .flags(&[KeepsHistory]),
+    declare(Collection::NotificationRequest, Account, typed::<RequestDecision>(), Owner(ANY), Private)
+        .verb("decide on", "decided on"),
+    declare(Collection::InboxCheckpoint, Id, large::<InboxCheckpoint>(), Owner(ANY), Local).admission(only_primary),
+    declare(Collection::LateNotification, Id, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
+    declare(Collection::PushKey, Id, typed::<PushKey>(), Operators, Cluster),
+    declare(Collection::PushSubscription, Id, typed::<PushSubscription>(), Owner(FEW), Secret)
+        .verb("subscribe", "subscribed"),
+];
+
+fn move_to_top(owner: UserId, record: &Record) -> Vec<Topic> {
+    Vec::from_iter((record.value == Value::On).then_some(Topic::Inbox(owner)))
+}

@@ -1,0 +1,59 @@
+//! Reports and the audit log. A report opens its posts to moderators, so the reporter must be able to read them.
+
+use crate::social::declaration::prelude::*;
+use crate::social::model::admin::Report;
+use crate::social::model::admin::{Event, Triage};
+use crate::social::model::evidence::Evidence;
+use crate::social::model::record::operator_id;
+use crate::social::tables::{names, records};
+use crate::social::viewer::Viewer;
+use gaggle_base::error::{ErrorCode, Refusal};
+
+pub(crate) const COLLECTIONS: &[Declaration] =
+    &[
+        declare(Collection::Report, Id, typed::<Report>(), Owner(limits::REPORTS_MAX), Private)
+            .verb("report", "reported")
+            .flags(&[KeepsHistory, Confidential])
+            .admission(check)
+            .topics(list_for_staff),
+        declare(Collection::ReportTriage, Id, typed::<Triage>(), Operators, Private)
+            .verb("decide", "decided")
+            .flags(&[KeepsHistory, Confidential, ForModerators]),
+        declare(Collection::Evidence, Id, Typed(Evidence::is_valid), Operators, Local)
+            .flags(&[KeepsHistory, Expires])
+            .admission(only_primary),
+        declare(Collection::ForwardedReport, Id, Toggle, Owner(ANY), Local).verb("forward", "forwarded"),
+        declare(Collection::AuditLog, Id, typed::<Event>(), Operators, Private)
+            .verb("log", "logged")
+            .flags(&[KeepsHistory, Confidential])
+            .topics(list_for_staff),
+    ];
+
+/// Admits a write to the collection of reports.
+fn check(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if cx.is_import() {
+        return Ok(());
+    }
+    let is_new = records::last(cx.rows, cx.user, record.collection, &record.key).is_none();
+    let Some(report) = record.value.get::<Report>().filter(|_| is_new) else {
+        return Err(bad_request("a report cannot be changed or withdrawn"));
+    };
+    if report.account == cx.user {
+        return Err(Refusal::new(ErrorCode::Oneself, "you cannot report yourself"));
+    }
+    if names::registration(cx.rows, report.account).is_none() {
+        return Err(names::unknown(&format!("~{}", report.account)));
+    }
+    if report.posts.len() > limits::REPORT_POSTS_MAX {
+        return Err(bad_request(format!("a report can have at most {} posts", limits::REPORT_POSTS_MAX)));
+    }
+    if report.posts.iter().any(|post| post.author != report.account) {
+        return Err(bad_request("a report can only have posts of the reported account"));
+    }
+    let viewer = Viewer::new(cx.view(), cx.user, cx.scope);
+    report.posts.iter().try_for_each(|post| viewer.check_readable(post))
+}
+
+fn list_for_staff(_: UserId, record: &Record) -> Vec<Topic> {
+    Vec::from_iter((record.value != Value::Off).then_some(Topic::Marked(operator_id(), record.collection)))
+}

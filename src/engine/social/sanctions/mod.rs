@@ -1,0 +1,48 @@
+//! What moderators do to accounts and posts. [`super::moderation`] applies it to reads.
+
+use crate::social::declaration::prelude::*;
+use crate::social::model::admin::Warning;
+use crate::social::moderation;
+use crate::social::posts::publish;
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Suspend, Account, Toggle, Operators, Public)
+        .verb("suspend", "suspended")
+        .flags(&[ForModerators, Sanction])
+        .admission(admit_suspension)
+        .repeats(keeps_out),
+    declare(Collection::Silence, Account, Toggle, Operators, Public)
+        .verb("silence", "silenced")
+        .flags(&[ForModerators, Sanction])
+        .repeats(keeps_out),
+    declare(Collection::Remove, Post, Toggle, Operators, Public)
+        .verb("remove", "removed")
+        .flags(&[ForModerators])
+        .repeats(keeps_out)
+        .topics(removal_topics),
+    declare(Collection::Warning, Id, typed::<Warning>(), Operators, Private)
+        .verb("warn", "warned")
+        .flags(&[Confidential, ForModerators])
+        .topics(notify_warned),
+    declare(Collection::DeletionOrder, Account, Toggle, Operators, Local)
+        .verb("delete", "deleted")
+        .flags(&[Sanction])
+        .admission(admit_deletion_order),
+];
+
+fn admit_suspension(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if record.deletes_account_of(cx.user) { publish::check_nothing_left(cx) } else { Ok(()) }
+}
+
+fn admit_deletion_order(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (RecordKey::Account(user), Value::On) = (&record.key, &record.value) else { return Ok(()) };
+    moderation::check_deletion_order(cx.rows, *user)
+}
+
+fn removal_topics(owner: UserId, record: &Record) -> Vec<Topic> {
+    marked(owner, record).into_iter().chain((record.value == Value::On).then_some(Topic::Revisions)).collect()
+}
+
+fn notify_warned(owner: UserId, record: &Record) -> Vec<Topic> {
+    Vec::from_iter(record.value.get().and_then(|warning: Warning| Topic::notifying(warning.account, owner)))
+}

@@ -1,0 +1,200 @@
+//! What the tables know about a collection. Its feature [declares](crate::social::declaration) that.
+
+use minicbor::{Decode, Encode};
+
+use super::topic::Topic;
+use crate::social::model::attachment::Attachment;
+use crate::social::model::collection::Collection;
+use crate::social::model::record::{Record, RecordKey, Value, operator_id};
+use crate::social::model::tagged;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// How many code points a profile's text may have for each character of its limit, because admission counts graphemes.
+const CODE_POINTS_PER_CHAR: usize = 5;
+
+/// The types, permissions and storage rules of a collection.
+#[derive(Debug, Clone, Copy)]
+pub struct Policy {
+    pub(crate) key: KeyType,
+    pub(crate) value: ValueType,
+    pub(crate) writers: Writers,
+    pub(crate) access: Access,
+    pub(crate) flags: &'static [Flag],
+    /// The lists in which an owner's write appears.
+    pub(crate) topics: fn(UserId, &Record) -> Vec<Topic>,
+}
+
+/// What the keys of a collection are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyType {
+    /// There is one record per owner.
+    Own,
+    /// Other accounts.
+    Account,
+    /// Posts that the owner may read.
+    Post,
+    /// The owner's posts.
+    OwnPost,
+    /// Opaque 16-byte ids.
+    Id,
+    /// Hashtags.
+    Tag,
+}
+
+/// What the values of a collection are, besides the tombstone.
+#[derive(Debug, Clone, Copy)]
+pub enum ValueType {
+    /// The record is on or off.
+    Toggle,
+    /// A text of at most so many characters.
+    Text(usize),
+    /// A struct with tagged fields, of at most `RECORD_BYTES_MAX`. The function checks its bytes.
+    Typed(fn(&[u8]) -> bool),
+    /// An attachment. The record keeps its files until it is overwritten.
+    Media,
+}
+
+/// The value type `T`.
+pub(crate) const fn typed<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType {
+    ValueType::Typed(|bytes| bytes.len() <= limits::RECORD_BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
+}
+
+/// The value type `T`, with a higher limit.
+pub(crate) const fn large<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType {
+    ValueType::Typed(|bytes| bytes.len() <= limits::LARGE_RECORD_BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
+}
+
+/// Who may write the records of a collection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Writers {
+    /// Each account writes its own, and has at most so many at a time.
+    Owner(usize),
+    /// Operators, who all own the same records.
+    Operators,
+}
+
+/// Who may read the records of a collection, and whether they leave the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Access {
+    /// Everybody may read them. They are in exports and mirrors.
+    Public,
+    /// Only the owner may read them. They are in exports.
+    Private,
+    /// Only the owner may read them, and they are not exported: they mean nothing in another cluster, or let somebody in.
+    Local,
+    /// Only a gateway may read them, on behalf of the owner. They are not exported.
+    Secret,
+    /// Only the cluster's processes and operators may read them, and never on behalf of a user. They are not exported.
+    Cluster,
+}
+
+/// A way in which a collection differs from most.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Flag {
+    /// Compaction keeps its overwritten values, because they still decide something or expire in another way.
+    KeepsHistory,
+    /// A lockout or the deletion of the account ends its values without overwriting them.
+    Revocable,
+    /// Its old values must leave the store even if that saves no space, as those of every [`Access::Secret`] do.
+    Erased,
+    /// Retention removes its records, as it does all whose key is a post.
+    Expires,
+    /// It holds the cutoffs of compaction.
+    Cutoffs,
+    /// The inverse index lists its records that have a value, as it does toggles that are on.
+    Listed,
+    /// The same together with the value, so that one scan can count them.
+    ListedWithValue,
+    /// A gateway may write it for a key without an account. It limits those writes per address, whereas another client
+    /// could generate keys without end.
+    PrecedesAccount,
+    /// It only accompanies an act, so a write that changes nothing is not stored.
+    Incidental,
+    /// A remote account's activities, and their undos, decide its values.
+    SetByActivities,
+    /// Its records do not count while their owner is suspended.
+    CountedWhileActive,
+    /// Only moderators may read it. It may refer to restricted posts.
+    Confidential,
+    /// Moderators may write it. The operators' other collections need an admin.
+    ForModerators,
+    /// It may be written only against an account with a lower role.
+    Sanction,
+    /// It configures the machines, which no role of an account allows.
+    ConfiguresHosts,
+}
+
+/// Gives the tables a collection's policy, so that they import no feature.
+pub trait Declared: Copy {
+    fn policy(self) -> &'static Policy;
+
+    fn has(self, flag: Flag) -> bool {
+        self.policy().flags.contains(&flag)
+    }
+
+    /// Whether only operators write it.
+    fn is_for_operators(self) -> bool {
+        self.policy().writers == Writers::Operators
+    }
+
+    /// Whether everybody may read it.
+    fn is_public(self) -> bool {
+        self.policy().access == Access::Public
+    }
+
+    /// Whether only processes of the cluster may read it.
+    fn is_secret(self) -> bool {
+        matches!(self.policy().access, Access::Secret | Access::Cluster)
+    }
+
+    /// Whether it holds the cluster's own state, such as its members and certificates.
+    fn is_of_cluster(self) -> bool {
+        self.policy().access == Access::Cluster
+    }
+
+    /// Whether exports include it.
+    fn is_exported(self) -> bool {
+        matches!(self.policy().access, Access::Public | Access::Private)
+    }
+}
+
+/// Whether only operators may write a record, and `owner` is none.
+pub(crate) fn is_forbidden_to(record: &Record, owner: UserId) -> bool {
+    record.collection.is_for_operators() && owner != operator_id() && !record.deletes_account_of(owner)
+}
+
+/// Rejects a record that does not match the declaration of its collection.
+pub(crate) fn check(record: &Record, owner: UserId) -> Result<(), &'static str> {
+    let policy = record.collection.policy();
+    if is_forbidden_to(record, owner) {
+        return Err("only operators may set this");
+    }
+    let key_fits = match &record.key {
+        RecordKey::Own => policy.key == KeyType::Own,
+        RecordKey::Account(_) => policy.key == KeyType::Account,
+        RecordKey::Post(post) => {
+            policy.key == KeyType::Post || (policy.key == KeyType::OwnPost && post.author == owner)
+        }
+        RecordKey::Id(_) => policy.key == KeyType::Id,
+        RecordKey::Tag(_) => policy.key == KeyType::Tag,
+        _ => false,
+    };
+    let value_fits = match (&record.value, policy.value) {
+        (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
+        (Value::Text(text), ValueType::Text(max)) => {
+            let is_profile = Collection::PROFILE_TEXTS.iter().any(|(text, _)| *text == record.collection);
+            text.as_str().chars().count() <= if is_profile { CODE_POINTS_PER_CHAR * max } else { max }
+        }
+        (Value::Typed(bytes), ValueType::Typed(is_valid)) => is_valid(bytes),
+        (Value::Typed(bytes), ValueType::Media) => tagged::decode_exact(bytes).is_ok_and(|found: Attachment| {
+            found.check().is_ok() && (record.collection != Collection::Upload || record.key == found.files.id.key())
+        }),
+        (_, _) => false,
+    };
+    match (key_fits, value_fits) {
+        (true, true) => Ok(()),
+        (false, _) => Err("this kind of record cannot have that key"),
+        (true, false) => Err("this kind of record cannot have that value"),
+    }
+}

@@ -1,0 +1,79 @@
+//! Which collection holds each type of the cluster's own records.
+
+use minicbor::{Decode, Encode};
+
+use super::alert::Incident;
+use super::collection::Collection;
+use super::federation::{DomainRule, FederationSite, ServerStatus};
+use super::{access, acme, host, job};
+use gaggle_base::topology::shared::Setting;
+
+/// The value type of a collection of the cluster's own records.
+pub trait OperatorRecord: Encode<()> + for<'a> Decode<'a, ()> {
+    /// The collection that holds values of this type.
+    const COLLECTION: Collection;
+}
+
+impl OperatorRecord for access::SignUp {
+    const COLLECTION: Collection = Collection::SignUp;
+}
+
+impl OperatorRecord for acme::Account {
+    const COLLECTION: Collection = Collection::AcmeAccount;
+}
+
+impl OperatorRecord for acme::Certificate {
+    const COLLECTION: Collection = Collection::AcmeCertificate;
+}
+
+impl OperatorRecord for acme::Issuer {
+    const COLLECTION: Collection = Collection::AcmeIssuer;
+}
+
+impl OperatorRecord for acme::Attempt {
+    const COLLECTION: Collection = Collection::AcmeAttempt;
+}
+
+impl OperatorRecord for Incident {
+    const COLLECTION: Collection = Collection::Incident;
+}
+
+impl OperatorRecord for job::PushKey {
+    const COLLECTION: Collection = Collection::PushKey;
+}
+
+impl OperatorRecord for host::Member {
+    const COLLECTION: Collection = Collection::HostMember;
+}
+
+impl OperatorRecord for host::Grant {
+    const COLLECTION: Collection = Collection::HostGrant;
+}
+
+impl OperatorRecord for host::Relocation {
+    const COLLECTION: Collection = Collection::HostRelocation;
+}
+
+impl OperatorRecord for Setting {
+    const COLLECTION: Collection = Collection::ClusterSetting;
+}
+
+impl OperatorRecord for host::Removal {
+    const COLLECTION: Collection = Collection::HostRemoval;
+}
+
+impl OperatorRecord for host::ConfigurationPart {
+    const COLLECTION: Collection = Collection::HostConfiguration;
+}
+
+impl OperatorRecord for FederationSite {
+    const COLLECTION: Collection = Collection::FederationSite;
+}
+
+impl OperatorRecord for DomainRule {
+    const COLLECTION: Collection = Collection::DomainRule;
+}
+
+impl OperatorRecord for ServerStatus {
+    const COLLECTION: Collection = Collection::ServerStatus;
+}
