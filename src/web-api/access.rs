@@ -15,18 +15,17 @@ use gaggle_web::entities::dates::time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, required};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
 use gaggle_web::server::passwords::check_length;
-use gaggle_web::server::routing::{delete, get, post};
-use gaggle_web::server::state::Routes;
 use gaggle_web::token::Token;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/access", get(read))
-        .route("/api/gaggle/access/{id}", delete(revoke))
-        .route("/api/gaggle/account", delete(delete_account))
-        .route("/api/gaggle/password", post(set_password))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/access", Scope("read"), read)
+        .delete("/api/gaggle/access/{id}", Scope("write"), revoke)
+        .delete("/api/gaggle/account", Scope("write"), delete_account)
+        .post("/api/gaggle/password", Scope("write"), set_password)
 }
 
 #[derive(Deserialize)]

@@ -19,19 +19,18 @@ use gaggle_web::federation::site::Site;
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/accounts", get(read_several))
-        .route("/api/v1/accounts/familiar_followers", get(familiar_followers))
-        .route("/api/v1/accounts/lookup", get(lookup))
-        .route("/api/v1/accounts/{id}", get(read))
-        .route("/api/v1/accounts/{id}/statuses", get(statuses))
-        .route("/api/v1/accounts/{id}/followers", get(followers))
-        .route("/api/v1/accounts/{id}/following", get(following))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/accounts", Public("read:accounts"), read_several)
+        .get("/api/v1/accounts/familiar_followers", Scope("read:follows"), familiar_followers)
+        .get("/api/v1/accounts/lookup", Scope("read:accounts"), lookup)
+        .get("/api/v1/accounts/{id}", Public("read:accounts"), read)
+        .get("/api/v1/accounts/{id}/statuses", Scope("read:statuses"), statuses)
+        .get("/api/v1/accounts/{id}/followers", Public("read:accounts"), followers)
+        .get("/api/v1/accounts/{id}/following", Public("read:accounts"), following)
 }
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
-use axum::middleware::map_response;
 
 use crate::common::writes::toggle;
 use gaggle_base::limits;
@@ -15,19 +14,19 @@ use gaggle_web::entities::site;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::response::{empty_if_denied, empty_list, empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, post, put};
-use gaggle_web::server::state::Routes;
 
 /// The most bytes of a Unicode emoji. The longest sequences have 35.
 const EMOJI_BYTES_MAX: usize = 40;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/announcements", get(list))
-        .route_layer(map_response(empty_if_denied))
-        .route("/api/v1/announcements/{id}/dismiss", post(dismiss))
-        .route("/api/v1/announcements/{id}/reactions/{name}", put(react).merge(delete(unreact)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/announcements", Scope("read profile read:accounts read:statuses"), list)
+        .map_responses(empty_if_denied)
+        .post("/api/v1/announcements/{id}/dismiss", Scope("write:accounts"), dismiss)
+        .put("/api/v1/announcements/{id}/reactions/{name}", Scope("write:favourites"), react)
+        .delete("/api/v1/announcements/{id}/reactions/{name}", Scope("write:favourites"), unreact)
 }
 
 /// The announcements, bypassing the cache: the user may have reacted through another gateway just now.

@@ -11,14 +11,13 @@ use gaggle_web::oauth::redirects;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::scopes::Scopes;
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER};
 use gaggle_web::server::app_tokens::AppToken;
 use gaggle_web::server::caller::{Caller, Visitor};
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 use gaggle_web::token::{Token, app_of_secret};
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/apps", post(register)).route("/api/v1/apps/verify_credentials", get(verify))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().post("/api/v1/apps", NO_USER, register).get("/api/v1/apps/verify_credentials", NO_USER, verify)
 }
 
 #[derive(Deserialize)]

@@ -12,23 +12,22 @@ use gaggle_net::tasks::spawn_blocking;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
 use gaggle_web::server::caller::{User, Visitor};
-use gaggle_web::server::routing::get;
 use gaggle_web::server::samples::disk_free;
 use gaggle_web::server::staff::Admin;
-use gaggle_web::server::state::Routes;
 
 /// The events in a status.
 const EVENTS_MAX: usize = 60;
 /// The events that are not only for admins. The others may name files and settings.
 const FOR_ALL_USERS: [EventKind; 2] = [EventKind::Election, EventKind::Outage];
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/status", get(status))
-        .route("/api/gaggle/admin/alerts", get(alerts))
-        .route("/api/gaggle/admin/cluster", get(figures))
-        .route("/api/gaggle/gateways", get(gateways))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/status", Scope("read"), status)
+        .get("/api/gaggle/admin/alerts", Scope("admin:read"), alerts)
+        .get("/api/gaggle/admin/cluster", Scope("admin:read"), figures)
+        .get("/api/gaggle/gateways", NO_USER, gateways)
 }
 
 /// The alarms, the newest events, and each host's duties and replication lag.

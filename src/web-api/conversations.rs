@@ -16,22 +16,21 @@ use gaggle_web::entities::status::names;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, post};
-use gaggle_web::server::state::Routes;
 
 /// An unread count covers so many pages of the most recent conversations.
 const COUNTED_PAGES_MAX: usize = 25;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/conversations/unread_count", get(unread_count))
-        .route("/api/gaggle/conversations/{id}", get(read))
-        .route("/api/gaggle/conversations/{id}/statuses", get(messages))
-        .route("/api/v1/conversations", get(list))
-        .route("/api/v1/conversations/{id}", delete(remove))
-        .route("/api/v1/conversations/{id}/read", post(mark_read))
-        .route("/api/v1/conversations/{id}/unread", post(mark_unread))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/conversations/unread_count", Scope("read:statuses"), unread_count)
+        .get("/api/gaggle/conversations/{id}", Scope("read:statuses"), read)
+        .get("/api/gaggle/conversations/{id}/statuses", Scope("read:statuses"), messages)
+        .get("/api/v1/conversations", Scope("read:statuses"), list)
+        .delete("/api/v1/conversations/{id}", Scope("write:conversations"), remove)
+        .post("/api/v1/conversations/{id}/read", Scope("write:conversations"), mark_read)
+        .post("/api/v1/conversations/{id}/unread", Scope("write:conversations"), mark_unread)
 }
 
 /// Lists conversations, the most recently active first. Pages are bounded by the ids of the last messages, or by

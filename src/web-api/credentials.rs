@@ -1,6 +1,6 @@
 //! The user's own account: creating, reading and updating it.
 
-use axum::extract::{DefaultBodyLimit, Request};
+use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode};
 use serde::Deserialize;
 
@@ -17,23 +17,37 @@ use gaggle_web::media::{form, uploads};
 use gaggle_web::oauth::apps::{App, find_app};
 use gaggle_web::oauth::login::{Credentials, SignedUp, name_device, sign_up};
 use gaggle_web::oauth::tokens::token_response;
+use gaggle_web::params::rules::{Only, Rule};
 use gaggle_web::params::{Params, Records, Verbatim, required};
 use gaggle_web::response::json;
 use gaggle_web::scopes::Scopes;
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
 use gaggle_web::server::app_tokens::AppToken;
 use gaggle_web::server::browser::{cookie, is_cross_origin, is_loopback, set_cookie};
 use gaggle_web::server::caller::{Caller, User, Visitor};
-use gaggle_web::server::routing::{delete, get, patch, post};
-use gaggle_web::server::state::Routes;
 use gaggle_web::token::Token;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/accounts", post(register))
-        .route("/api/v1/accounts/verify_credentials", get(verify))
-        .route("/api/v1/accounts/update_credentials", patch(update).layer(DefaultBodyLimit::disable()))
-        .route("/api/v1/profile/avatar", delete(|user: User| remove_picture(user, Collection::Avatar)))
-        .route("/api/v1/profile/header", delete(|user: User| remove_picture(user, Collection::Header)))
+const PROFILE: &[Rule] = &[
+    Rule("avatar", Only::Empty, "pictures as text. Send the file as multipart/form-data"),
+    Rule("header", Only::Empty, "pictures as text. Send the file as multipart/form-data"),
+];
+
+const SIGN_UP: &[Rule] = &[Rule("agreement", Only::True, "signing up without agreeing to its rules")];
+
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .post("/api/v1/accounts", NO_USER, register)
+        .with_rules(SIGN_UP)
+        .get("/api/v1/accounts/verify_credentials", Scope("read:accounts profile write:*"), verify)
+        .patch("/api/v1/accounts/update_credentials", Scope("write:accounts"), update)
+        .with_rules(PROFILE)
+        .without_body_limit()
+        .delete("/api/v1/profile/avatar", Scope("write:accounts"), |user: User| {
+            remove_picture(user, Collection::Avatar)
+        })
+        .delete("/api/v1/profile/header", Scope("write:accounts"), |user: User| {
+            remove_picture(user, Collection::Header)
+        })
 }
 
 /// Signs a user up from an app, and responds with the app's token for the new account.

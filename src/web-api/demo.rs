@@ -12,17 +12,17 @@ use tokio::net::UnixStream;
 use gaggle_node::runtime::demo::DemoFolder;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::browser::is_cross_origin;
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::post;
-use gaggle_web::server::state::{Gateway, Routes};
+use gaggle_web::server::state::Gateway;
 
 /// The limits of the command's response.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_BYTES_MAX: u64 = 64 << 10;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/gaggle/demo", post(act))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().post("/api/gaggle/demo", Scope("write"), act)
 }
 
 /// The demo's faults and measurements; `None` in any other cluster.

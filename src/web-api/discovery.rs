@@ -13,16 +13,15 @@ use gaggle_web::federation::{self, site::Site};
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::scopes;
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Public};
 use gaggle_web::server::caller::{Caller, Visitor};
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/.well-known/host-meta", get(host_meta))
-        .route("/.well-known/nodeinfo", get(node_info_links))
-        .route("/.well-known/oauth-authorization-server", get(authorization_server))
-        .route("/.well-known/webfinger", get(webfinger))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/.well-known/host-meta", NO_USER, host_meta)
+        .get("/.well-known/nodeinfo", NO_USER, node_info_links)
+        .get("/.well-known/oauth-authorization-server", NO_USER, authorization_server)
+        .get("/.well-known/webfinger", Public("read:accounts"), webfinger)
 }
 
 /// The OAuth server metadata. The standard requires HTTPS, and some apps fail on any other URL in it, so plain HTTP gets a

@@ -10,14 +10,14 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::mail;
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::{delete, post, put};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/email", put(set).merge(delete(remove)))
-        .route("/api/gaggle/email/confirm", post(confirm))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .put("/api/gaggle/email", Scope("write"), set)
+        .delete("/api/gaggle/email", Scope("write"), remove)
+        .post("/api/gaggle/email/confirm", Scope("write"), confirm)
 }
 
 #[derive(Deserialize)]

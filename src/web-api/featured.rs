@@ -21,18 +21,18 @@ use gaggle_web::entities::tag;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_list, empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, post};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/featured_tags", get(own_tags).merge(post(add_tag)))
-        .route("/api/v1/featured_tags/suggestions", get(suggestions))
-        .route("/api/v1/featured_tags/{id}", delete(remove_tag))
-        .route("/api/v1/accounts/{id}/featured_tags", get(tags_of))
-        .route("/api/v1/accounts/{id}/endorsements", get(accounts_of))
-        .route("/api/v1/endorsements", get(own_accounts))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/featured_tags", Scope("read:accounts"), own_tags)
+        .post("/api/v1/featured_tags", Scope("write:accounts"), add_tag)
+        .get("/api/v1/featured_tags/suggestions", Scope("read:accounts"), suggestions)
+        .delete("/api/v1/featured_tags/{id}", Scope("write:accounts"), remove_tag)
+        .get("/api/v1/accounts/{id}/featured_tags", Public("read:accounts"), tags_of)
+        .get("/api/v1/accounts/{id}/endorsements", Public("read:accounts"), accounts_of)
+        .get("/api/v1/endorsements", Scope("read:accounts"), own_accounts)
 }
 
 /// The hashtags that an account features.

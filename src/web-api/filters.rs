@@ -15,24 +15,34 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Params, Records, Verbatim, is_true};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, patch, post, put};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    let rule = |kind: Kind| {
-        get(move |user, id| read_rule(user, id, kind)).merge(delete(move |user, id| delete_rule(user, id, kind)))
-    };
-    let rules = |kind: Kind| get(move |user, id| list_rules(user, id, kind));
-    Routes::new()
-        .route("/api/v2/filters", get(list).merge(post(create)))
-        .route("/api/v2/filters/{id}", get(read).merge(put(update)).merge(patch(update)).merge(delete(destroy)))
-        .route("/api/v2/filters/{id}/keywords", rules(Kind::Keyword).merge(post(add_keyword)))
-        .route("/api/v2/filters/{id}/statuses", rules(Kind::Status).merge(post(add_status)))
-        .route("/api/v2/filters/keywords/{id}", rule(Kind::Keyword).merge(put(update_keyword)))
-        .route("/api/v2/filters/statuses/{id}", rule(Kind::Status))
-        .route("/api/v1/filters", get(list_v1).merge(post(create_v1)))
-        .route("/api/v1/filters/{id}", get(read_v1).merge(put(update_v1)).merge(delete(delete_v1)))
+pub(super) fn routes() -> ApiRoutes {
+    let list_rules = |kind: Kind| move |user, id| list_rules(user, id, kind);
+    let read_rule = |kind: Kind| move |user, id| read_rule(user, id, kind);
+    let delete_rule = |kind: Kind| move |user, id| delete_rule(user, id, kind);
+    ApiRoutes::new()
+        .get("/api/v2/filters", Scope("read:filters"), list)
+        .post("/api/v2/filters", Scope("write:filters"), create)
+        .get("/api/v2/filters/{id}", Scope("read:filters"), read)
+        .put("/api/v2/filters/{id}", Scope("write:filters"), update)
+        .patch("/api/v2/filters/{id}", Scope("write:filters"), update)
+        .delete("/api/v2/filters/{id}", Scope("write:filters"), destroy)
+        .get("/api/v2/filters/{id}/keywords", Scope("read:filters"), list_rules(Kind::Keyword))
+        .post("/api/v2/filters/{id}/keywords", Scope("write:filters"), add_keyword)
+        .get("/api/v2/filters/{id}/statuses", Scope("read:filters"), list_rules(Kind::Status))
+        .post("/api/v2/filters/{id}/statuses", Scope("write:filters"), add_status)
+        .get("/api/v2/filters/keywords/{id}", Scope("read:filters"), read_rule(Kind::Keyword))
+        .delete("/api/v2/filters/keywords/{id}", Scope("write:filters"), delete_rule(Kind::Keyword))
+        .put("/api/v2/filters/keywords/{id}", Scope("write:filters"), update_keyword)
+        .get("/api/v2/filters/statuses/{id}", Scope("read:filters"), read_rule(Kind::Status))
+        .delete("/api/v2/filters/statuses/{id}", Scope("write:filters"), delete_rule(Kind::Status))
+        .get("/api/v1/filters", Scope("read:filters"), list_v1)
+        .post("/api/v1/filters", Scope("write:filters"), create_v1)
+        .get("/api/v1/filters/{id}", Scope("read:filters"), read_v1)
+        .put("/api/v1/filters/{id}", Scope("write:filters"), update_v1)
+        .delete("/api/v1/filters/{id}", Scope("write:filters"), delete_v1)
 }
 
 /// The two kinds of rule.

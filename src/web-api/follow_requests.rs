@@ -9,15 +9,18 @@ use crate::common::writes::toggle;
 use gaggle_client::v2::{FollowState, Operation, Related};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/follow_requests", get(list))
-        .route("/api/v1/follow_requests/{id}/authorize", post(|user, id| decide(user, id, Operation::approve_follower)))
-        .route("/api/v1/follow_requests/{id}/reject", post(|user, id| decide(user, id, Operation::RemoveFollower)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/follow_requests", Scope("read:follows"), list)
+        .post("/api/v1/follow_requests/{id}/authorize", Scope("write:follows"), |user, id| {
+            decide(user, id, Operation::approve_follower)
+        })
+        .post("/api/v1/follow_requests/{id}/reject", Scope("write:follows"), |user, id| {
+            decide(user, id, Operation::RemoveFollower)
+        })
 }
 
 async fn list(User(caller): User, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {

@@ -18,12 +18,11 @@ use gaggle_client::v2::Timeline;
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
 use gaggle_web::params::Params;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/timelines/home", get(home))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/v1/timelines/home", Scope("read:statuses"), home)
 }
 
 #[derive(Deserialize)]

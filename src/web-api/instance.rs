@@ -16,9 +16,8 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::login::registration_notice;
 use gaggle_web::oauth::sign_ups::is_approval_required;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER};
 use gaggle_web::server::caller::Visitor;
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
 /// Apps detect features by the Mastodon version, so that comes first.
 const VERSION: &str = concat!("4.3.0 (compatible; Gaggle ", env!("CARGO_PKG_VERSION"), ")");
@@ -34,19 +33,19 @@ const PRIVACY: &str = "can see your public and unlisted posts, follows, likes an
 const PRIVACY_FEDERATED: &str = " Unless a post is local-only, it is also sent to the servers of its readers, whose \
      operators can read it and may keep it. Other servers can see your profile, and learn when you block one of their accounts.";
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/instance", get(version_1))
-        .route("/api/v2/instance", get(version_2))
-        .route("/api/v1/instance/extended_description", get(extended_description))
-        .route("/api/v1/instance/privacy_policy", get(privacy_policy))
-        .route("/api/v1/instance/rules", get(rules))
-        .route("/api/v1/instance/terms_of_service", get(terms))
-        .route("/api/v1/instance/terms_of_service/{date}", get(terms_of_date))
-        .route("/api/gaggle/site", get(summary))
-        .route("/api/v1/custom_emojis", get(custom_emojis))
-        .route("/nodeinfo/2.0", get(node_info))
-        .route("/health", get(async || "OK"))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/instance", NO_USER, version_1)
+        .get("/api/v2/instance", NO_USER, version_2)
+        .get("/api/v1/instance/extended_description", NO_USER, extended_description)
+        .get("/api/v1/instance/privacy_policy", NO_USER, privacy_policy)
+        .get("/api/v1/instance/rules", NO_USER, rules)
+        .get("/api/v1/instance/terms_of_service", NO_USER, terms)
+        .get("/api/v1/instance/terms_of_service/{date}", NO_USER, terms_of_date)
+        .get("/api/gaggle/site", NO_USER, summary)
+        .get("/api/v1/custom_emojis", NO_USER, custom_emojis)
+        .get("/nodeinfo/2.0", NO_USER, node_info)
+        .get("/health", NO_USER, async || "OK")
 }
 
 async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {

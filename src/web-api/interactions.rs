@@ -15,26 +15,25 @@ use gaggle_client::v2::{
 };
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    let set = |collection: Collection, value: Value| post(move |user, id| mark(user, id, collection, value));
-    let users = |collection: Collection| get(move |caller, id, uri, page| marked_by(caller, id, uri, page, collection));
-    Routes::new()
-        .route("/api/v1/statuses/{id}/favourite", set(Collection::Like, Value::On))
-        .route("/api/v1/statuses/{id}/unfavourite", set(Collection::Like, Value::Off))
-        .route("/api/v1/statuses/{id}/reblog", post(boost))
-        .route("/api/v1/statuses/{id}/unreblog", set(Collection::Boost, Value::Off))
-        .route("/api/v1/statuses/{id}/bookmark", set(Collection::Bookmark, Value::On))
-        .route("/api/v1/statuses/{id}/unbookmark", set(Collection::Bookmark, Value::Off))
-        .route("/api/v1/statuses/{id}/mute", post(|user, id| mute_thread(user, id, Value::On)))
-        .route("/api/v1/statuses/{id}/unmute", post(|user, id| mute_thread(user, id, Value::Off)))
-        .route("/api/v1/statuses/{id}/pin", set(Collection::Pin, Value::On))
-        .route("/api/v1/statuses/{id}/unpin", set(Collection::Pin, Value::Off))
-        .route("/api/v1/statuses/{id}/favourited_by", users(Collection::Like))
-        .route("/api/v1/statuses/{id}/reblogged_by", users(Collection::Boost))
+pub(super) fn routes() -> ApiRoutes {
+    let set = |collection: Collection, value: Value| move |user, id| mark(user, id, collection, value);
+    let users = |collection: Collection| move |caller, id, uri, page| marked_by(caller, id, uri, page, collection);
+    ApiRoutes::new()
+        .post("/api/v1/statuses/{id}/favourite", Scope("write:favourites"), set(Collection::Like, Value::On))
+        .post("/api/v1/statuses/{id}/unfavourite", Scope("write:favourites"), set(Collection::Like, Value::Off))
+        .post("/api/v1/statuses/{id}/reblog", Scope("write:statuses"), boost)
+        .post("/api/v1/statuses/{id}/unreblog", Scope("write:statuses"), set(Collection::Boost, Value::Off))
+        .post("/api/v1/statuses/{id}/bookmark", Scope("write:bookmarks"), set(Collection::Bookmark, Value::On))
+        .post("/api/v1/statuses/{id}/unbookmark", Scope("write:bookmarks"), set(Collection::Bookmark, Value::Off))
+        .post("/api/v1/statuses/{id}/mute", Scope("write:mutes"), |user, id| mute_thread(user, id, Value::On))
+        .post("/api/v1/statuses/{id}/unmute", Scope("write:mutes"), |user, id| mute_thread(user, id, Value::Off))
+        .post("/api/v1/statuses/{id}/pin", Scope("write:accounts"), set(Collection::Pin, Value::On))
+        .post("/api/v1/statuses/{id}/unpin", Scope("write:accounts"), set(Collection::Pin, Value::Off))
+        .get("/api/v1/statuses/{id}/favourited_by", Scope("read:statuses read:accounts"), users(Collection::Like))
+        .get("/api/v1/statuses/{id}/reblogged_by", Scope("read:statuses read:accounts"), users(Collection::Boost))
 }
 
 /// Sets or clears a mark on a post, and responds with the updated post.

@@ -23,23 +23,23 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::{mail, sign_ups};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::{delete, get, post, put};
 use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
-use gaggle_web::server::state::Routes;
 use gaggle_web::token::code_of;
 
 const NOTE_CHARS_MAX: usize = 100;
 const RESET_LINK_LIFETIME: Duration = Duration::from_hours(7 * 24);
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/admin/accounts/{id}/reset_link", post(reset_link))
-        .route("/api/gaggle/admin/approval", put(set_approval))
-        .route("/api/gaggle/admin/invites", get(list).merge(post(create)))
-        .route("/api/gaggle/admin/invites/{id}", delete(revoke))
-        .route("/api/v1/admin/accounts/{id}/approve", post(approve))
-        .route("/api/v1/admin/accounts/{id}/reject", post(reject))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .post("/api/gaggle/admin/accounts/{id}/reset_link", Scope("admin:write:accounts"), reset_link)
+        .put("/api/gaggle/admin/approval", Scope("admin:write:accounts"), set_approval)
+        .get("/api/gaggle/admin/invites", Scope("admin:read:accounts"), list)
+        .post("/api/gaggle/admin/invites", Scope("admin:write:accounts"), create)
+        .delete("/api/gaggle/admin/invites/{id}", Scope("admin:write:accounts"), revoke)
+        .post("/api/v1/admin/accounts/{id}/approve", Scope("admin:write:accounts"), approve)
+        .post("/api/v1/admin/accounts/{id}/reject", Scope("admin:write:accounts"), reject)
 }
 
 /// The URL that others reach the site at.

@@ -1,7 +1,7 @@
 //! The client API: Mastodon's, plus a few routes under `/api/gaggle` for the web UI.
 //!
-//! Each resource has one module with its routes, parameters and handlers. To add an endpoint, edit that module and add a row
-//! to [`table`]; a new resource also needs its lines in this file.
+//! Each resource has one module with its routes, parameters and handlers. To add an endpoint, edit that module.
+//! A new resource also needs its lines in this file.
 //! A handler takes a [`User`](gaggle_web::server::caller::User) or a
 //! [`Caller`](gaggle_web::server::caller::Caller) and queries the cluster through that caller's client.
 //!
@@ -48,7 +48,6 @@ mod search;
 mod statuses;
 mod streaming;
 mod suggestions;
-mod table;
 mod tags;
 mod threads;
 mod timelines;
@@ -56,16 +55,17 @@ mod totp;
 mod trends;
 mod unsupported;
 
+use gaggle_web::server::api_routes::ApiRoutes;
 use gaggle_web::server::state::Routes;
 
 /// The routes of the API, and those of uploaded files.
 pub fn routes() -> Routes {
-    resources().route_layer(axum::middleware::from_fn(table::apply)).merge(gaggle_web::media::routes())
+    resources().into_router().merge(gaggle_web::media::routes())
 }
 
-/// The handlers of all resources.
-fn resources() -> Routes {
-    Routes::new()
+/// The routes of all resources. `tests/api` checks them against Mastodon's documentation.
+pub fn resources() -> ApiRoutes {
+    ApiRoutes::new()
         .merge(access::routes())
         .merge(accounts::routes())
         .merge(admin::routes())

@@ -19,18 +19,22 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, post, put};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
+pub(super) fn routes() -> ApiRoutes {
     let set = |value: Value| move |user, id, params| set_members(user, id, params, value);
-    Routes::new()
-        .route("/api/v1/lists", get(all).merge(post(create)))
-        .route("/api/v1/lists/{id}", get(read).merge(put(update)).merge(delete(destroy)))
-        .route("/api/v1/lists/{id}/accounts", get(members).merge(post(set(Value::On))).merge(delete(set(Value::Off))))
-        .route("/api/v1/accounts/{id}/lists", get(with_account))
-        .route("/api/v1/timelines/list/{id}", get(timeline))
+    ApiRoutes::new()
+        .get("/api/v1/lists", Scope("read:lists"), all)
+        .post("/api/v1/lists", Scope("write:lists"), create)
+        .get("/api/v1/lists/{id}", Scope("read:lists"), read)
+        .put("/api/v1/lists/{id}", Scope("write:lists"), update)
+        .delete("/api/v1/lists/{id}", Scope("write:lists"), destroy)
+        .get("/api/v1/lists/{id}/accounts", Scope("read:lists"), members)
+        .post("/api/v1/lists/{id}/accounts", Scope("write:lists"), set(Value::On))
+        .delete("/api/v1/lists/{id}/accounts", Scope("write:lists"), set(Value::Off))
+        .get("/api/v1/accounts/{id}/lists", Scope("read:lists"), with_account)
+        .get("/api/v1/timelines/list/{id}", Scope("read:lists"), timeline)
 }
 
 fn entity((id, list): &(u64, ListSettings)) -> serde_json::Value {

@@ -12,16 +12,19 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
 /// Each marker's name, and the setting that stores it.
 const MARKERS: [(&str, Collection); 2] =
     [("home", Collection::HomeRead), ("notifications", Collection::NotificationsRead)];
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/markers", get(read).merge(post(save)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/v1/markers", Scope("read:statuses"), read).post(
+        "/api/v1/markers",
+        Scope("write:statuses"),
+        save,
+    )
 }
 
 #[derive(Deserialize)]

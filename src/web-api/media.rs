@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use axum::extract::{DefaultBodyLimit, Path, Request};
+use axum::extract::{Path, Request};
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use futures_util::future::OptionFuture;
@@ -16,9 +16,8 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::media::form::{self, Received};
 use gaggle_web::media::uploads::{self, Clean};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, patch, post, put};
-use gaggle_web::server::state::Routes;
 
 /// How long version 2 waits for a video before it responds, so that most bad files get their error at once.
 const QUICK: Duration = Duration::from_secs(5);
@@ -33,12 +32,18 @@ const TOO_SLOW: &str = "Converting the file took too long. Export it as H.264 wi
 /// The web UI recognises this message, and uploads the file again.
 const INTERRUPTED: &str = "Processing was interrupted. Upload the file again";
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/media", post(create))
-        .route("/api/v2/media", post(create_in_background))
-        .route("/api/v1/media/{id}", get(read).merge(put(update)).merge(patch(update)).merge(delete(destroy)))
-        .layer(DefaultBodyLimit::disable())
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .post("/api/v1/media", Scope("write:media"), create)
+        .without_body_limit()
+        .post("/api/v2/media", Scope("write:media"), create_in_background)
+        .without_body_limit()
+        .get("/api/v1/media/{id}", Scope("write:media read"), read)
+        .put("/api/v1/media/{id}", Scope("write:media"), update)
+        .without_body_limit()
+        .patch("/api/v1/media/{id}", Scope("write:media"), update)
+        .without_body_limit()
+        .delete("/api/v1/media/{id}", Scope("write:media"), destroy)
 }
 
 /// An upload that has arrived.

@@ -16,18 +16,18 @@ use gaggle_web::federation::site::Site;
 use gaggle_web::federation::{moves, resolve};
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, post};
-use gaggle_web::server::state::Routes;
 
 /// The most aliases of an account. Each may cost a fetch.
 const ALIASES_MAX: usize = 10;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/migration", get(show).merge(delete(cancel)))
-        .route("/api/v1/accounts/alias", post(set_aliases))
-        .route("/api/v1/accounts/move", post(move_account))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/migration", Scope("read:accounts"), show)
+        .delete("/api/gaggle/migration", Scope("write:accounts"), cancel)
+        .post("/api/v1/accounts/alias", Scope("write:accounts"), set_aliases)
+        .post("/api/v1/accounts/move", Scope("write:accounts"), move_account)
 }
 
 async fn of_account(site: &Site, user: UserId) -> ApiResult<Migration> {

@@ -22,20 +22,19 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
 /// The most accounts listed with a group.
 const SAMPLE: usize = 8;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v2/notifications", get(list))
-        .route("/api/v2/notifications/unread_count", get(unread_count))
-        .route("/api/v2/notifications/{group}", get(read))
-        .route("/api/v2/notifications/{group}/accounts", get(accounts))
-        .route("/api/v2/notifications/{group}/dismiss", post(dismiss))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v2/notifications", Scope("read:notifications"), list)
+        .get("/api/v2/notifications/unread_count", Scope("read:notifications"), unread_count)
+        .get("/api/v2/notifications/{group}", Scope("read:notifications"), read)
+        .get("/api/v2/notifications/{group}/accounts", Scope("read:notifications"), accounts)
+        .post("/api/v2/notifications/{group}/dismiss", Scope("write:notifications"), dismiss)
 }
 
 #[derive(Deserialize)]

@@ -20,28 +20,32 @@ use gaggle_web::entities::status::original;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim, is_true};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, patch, post, put};
-use gaggle_web::server::state::Routes;
 
 const ACCEPT: RequestDecision = RequestDecision { accepted: true };
 const DISMISS: RequestDecision = RequestDecision { accepted: false };
 
-pub(super) fn routes() -> Routes {
-    let one = |decision: RequestDecision| post(move |user, Path(id): Path<String>| decide(user, vec![id], decision));
-    let many = |decision: RequestDecision| post(move |user, Params(ids): Params<Ids>| decide(user, ids.id, decision));
-    let policy = || get(read_policy).merge(put(update_policy)).merge(patch(update_policy));
-    Routes::new()
-        .route("/api/v1/notifications/policy", policy())
-        .route("/api/v2/notifications/policy", policy())
-        .route("/api/v1/notifications/requests", get(list))
-        .route("/api/v1/notifications/requests/accept", many(ACCEPT))
-        .route("/api/v1/notifications/requests/dismiss", many(DISMISS))
+pub(super) fn routes() -> ApiRoutes {
+    let one = |decision: RequestDecision| move |user, Path(id): Path<String>| decide(user, vec![id], decision);
+    let many = |decision: RequestDecision| move |user, Params(ids): Params<Ids>| decide(user, ids.id, decision);
+    ApiRoutes::new()
+        .get("/api/v1/notifications/policy", Scope("read:notifications"), read_policy)
+        .put("/api/v1/notifications/policy", Scope("write:notifications"), update_policy)
+        .patch("/api/v1/notifications/policy", Scope("write:notifications"), update_policy)
+        .get("/api/v2/notifications/policy", Scope("read:notifications"), read_policy)
+        .put("/api/v2/notifications/policy", Scope("write:notifications"), update_policy)
+        .patch("/api/v2/notifications/policy", Scope("write:notifications"), update_policy)
+        .get("/api/v1/notifications/requests", Scope("read:notifications"), list)
+        .post("/api/v1/notifications/requests/accept", Scope("write:notifications"), many(ACCEPT))
+        .post("/api/v1/notifications/requests/dismiss", Scope("write:notifications"), many(DISMISS))
         // Accepted notifications appear at once.
-        .route("/api/v1/notifications/requests/merged", get(async |_: User| json(&json!({"merged": true}))))
-        .route("/api/v1/notifications/requests/{id}", get(read))
-        .route("/api/v1/notifications/requests/{id}/accept", one(ACCEPT))
-        .route("/api/v1/notifications/requests/{id}/dismiss", one(DISMISS))
+        .get("/api/v1/notifications/requests/merged", Scope("read:notifications"), async |_: User| {
+            json(&json!({"merged": true}))
+        })
+        .get("/api/v1/notifications/requests/{id}", Scope("read:notifications"), read)
+        .post("/api/v1/notifications/requests/{id}/accept", Scope("write:notifications"), one(ACCEPT))
+        .post("/api/v1/notifications/requests/{id}/dismiss", Scope("write:notifications"), one(DISMISS))
 }
 
 /// The verdicts of a policy by their names in the API.

@@ -15,17 +15,16 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/notifications", get(list))
-        .route("/api/v1/notifications/clear", post(clear))
-        .route("/api/v1/notifications/unread_count", get(unread_count))
-        .route("/api/v1/notifications/{id}", get(read))
-        .route("/api/v1/notifications/{id}/dismiss", post(dismiss))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/notifications", Scope("read:notifications"), list)
+        .post("/api/v1/notifications/clear", Scope("write:notifications"), clear)
+        .get("/api/v1/notifications/unread_count", Scope("read:notifications"), unread_count)
+        .get("/api/v1/notifications/{id}", Scope("read:notifications"), read)
+        .post("/api/v1/notifications/{id}/dismiss", Scope("write:notifications"), dismiss)
 }
 
 async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {

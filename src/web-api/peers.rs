@@ -11,13 +11,16 @@ use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::ApiResult;
 use gaggle_web::federation::site::Site;
 use gaggle_web::response::{empty_list, json};
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
 use gaggle_web::server::caller::Visitor;
-use gaggle_web::server::routing::get;
 use gaggle_web::server::staff::Admin;
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/instance/peers", get(peers)).route("/api/gaggle/admin/federation", get(status))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/v1/instance/peers", NO_USER, peers).get(
+        "/api/gaggle/admin/federation",
+        Scope("admin:read"),
+        status,
+    )
 }
 
 /// A site that anonymous clients may not read does not say whom its users talk to.

@@ -12,15 +12,18 @@ use gaggle_web::entities::{dates, poll};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
 /// Clients recognise this error by Mastodon's wording.
 const ALREADY_VOTED: &str = "You have already voted on this poll";
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/polls/{id}", get(read)).route("/api/v1/polls/{id}/votes", post(vote))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/v1/polls/{id}", Scope("read:statuses"), read).post(
+        "/api/v1/polls/{id}/votes",
+        Scope("write:statuses"),
+        vote,
+    )
 }
 
 /// The `poll` parameter of a new or edited status.

@@ -7,12 +7,11 @@ use gaggle_base::id::Language;
 use gaggle_web::entities::account::{Preferences, default_visibility};
 use gaggle_web::error::ApiResult;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/preferences", get(read))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/v1/preferences", Scope("read:accounts"), read)
 }
 
 async fn read(User(caller): User, headers: HeaderMap) -> ApiResult {

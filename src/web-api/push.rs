@@ -15,9 +15,8 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::push::{Keys, is_valid_subscriber};
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, post, put};
-use gaggle_web::server::state::Routes;
 use gaggle_web::token::Token;
 
 /// The types of notification that a subscription can ask for.
@@ -37,9 +36,12 @@ const ALERTS: [&str; 12] = [
 ];
 const ENDPOINT_BYTES_MAX: usize = 2_048;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/push/subscription", get(read).merge(post(create)).merge(put(update)).merge(delete(destroy)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/push/subscription", Scope("push"), read)
+        .post("/api/v1/push/subscription", Scope("push"), create)
+        .put("/api/v1/push/subscription", Scope("push"), update)
+        .delete("/api/v1/push/subscription", Scope("push"), destroy)
 }
 
 #[derive(Deserialize)]

@@ -13,15 +13,14 @@ use gaggle_web::entities::account::Preferences;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, variant};
 use gaggle_web::response::empty_list;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post, put};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/statuses/{id}/interaction_policy", put(change_policy))
-        .route("/api/v1/statuses/{id}/quotes", get(list))
-        .route("/api/v1/statuses/{id}/quotes/{quote}/revoke", post(revoke))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .put("/api/v1/statuses/{id}/interaction_policy", Scope("write:statuses"), change_policy)
+        .get("/api/v1/statuses/{id}/quotes", Scope("read:statuses"), list)
+        .post("/api/v1/statuses/{id}/quotes/{quote}/revoke", Scope("write:statuses"), revoke)
 }
 
 /// The parameters of a new or edited status that concern quotes.

@@ -17,35 +17,33 @@ use gaggle_web::entities::relationship::relationship;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
+pub(super) fn routes() -> ApiRoutes {
     let set = |collection: Collection, value: Value| {
-        post(move |user, id| {
+        move |user, id| {
             change(user, id, move |name| Action::Write(vec![Operation::set_account(collection, name, value)]))
-        })
+        }
     };
-    Routes::new()
-        .route("/api/v1/accounts/relationships", get(read))
-        .route("/api/v1/accounts/{id}/follow", post(follow))
-        .route("/api/v1/accounts/{id}/unfollow", set(Collection::Follow, Value::Off))
-        .route("/api/v1/accounts/{id}/mute", post(mute))
-        .route("/api/v1/accounts/{id}/endorse", set(Collection::FeaturedAccount, Value::On))
-        .route("/api/v1/accounts/{id}/pin", set(Collection::FeaturedAccount, Value::On))
-        .route("/api/v1/accounts/{id}/unendorse", set(Collection::FeaturedAccount, Value::Off))
-        .route("/api/v1/accounts/{id}/unpin", set(Collection::FeaturedAccount, Value::Off))
-        .route("/api/v1/accounts/{id}/note", post(note))
-        .route("/api/v1/accounts/{id}/unmute", set(Collection::Mute, Value::Off))
-        .route("/api/v1/accounts/{id}/block", post(|user, id| change(user, id, Action::Block)))
-        .route("/api/v1/accounts/{id}/unblock", set(Collection::Block, Value::Off))
-        .route(
-            "/api/v1/accounts/{id}/remove_from_followers",
-            post(|user, id| change(user, id, |name| Action::Write(vec![Operation::RemoveFollower(name)]))),
-        )
-        .route("/api/v1/mutes", get(|user, uri, page| list(user, uri, page, Collection::Mute)))
-        .route("/api/v1/blocks", get(|user, uri, page| list(user, uri, page, Collection::Block)))
+    ApiRoutes::new()
+        .get("/api/v1/accounts/relationships", Scope("read:follows"), read)
+        .post("/api/v1/accounts/{id}/follow", Scope("write:follows"), follow)
+        .post("/api/v1/accounts/{id}/unfollow", Scope("write:follows"), set(Collection::Follow, Value::Off))
+        .post("/api/v1/accounts/{id}/mute", Scope("write:mutes"), mute)
+        .post("/api/v1/accounts/{id}/endorse", Scope("write:accounts"), set(Collection::FeaturedAccount, Value::On))
+        .post("/api/v1/accounts/{id}/pin", Scope("write:accounts"), set(Collection::FeaturedAccount, Value::On))
+        .post("/api/v1/accounts/{id}/unendorse", Scope("write:accounts"), set(Collection::FeaturedAccount, Value::Off))
+        .post("/api/v1/accounts/{id}/unpin", Scope("write:accounts"), set(Collection::FeaturedAccount, Value::Off))
+        .post("/api/v1/accounts/{id}/note", Scope("write:accounts"), note)
+        .post("/api/v1/accounts/{id}/unmute", Scope("write:mutes"), set(Collection::Mute, Value::Off))
+        .post("/api/v1/accounts/{id}/block", Scope("write:blocks"), |user, id| change(user, id, Action::Block))
+        .post("/api/v1/accounts/{id}/unblock", Scope("write:blocks"), set(Collection::Block, Value::Off))
+        .post("/api/v1/accounts/{id}/remove_from_followers", Scope("write:follows"), |user, id| {
+            change(user, id, |name| Action::Write(vec![Operation::RemoveFollower(name)]))
+        })
+        .get("/api/v1/mutes", Scope("read:mutes"), |user, uri, page| list(user, uri, page, Collection::Mute))
+        .get("/api/v1/blocks", Scope("read:blocks"), |user, uri, page| list(user, uri, page, Collection::Block))
 }
 
 #[derive(Deserialize)]

@@ -12,14 +12,16 @@ use gaggle_web::entities::account::account;
 use gaggle_web::entities::admin::own_report;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
+use gaggle_web::params::rules::{Only, Rule};
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::post;
-use gaggle_web::server::state::Routes;
 use gaggle_web::token::secret;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/reports", post(create))
+const REPORT: &[Rule] = &[Rule("collection_ids", Only::Empty, "collections")];
+
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().post("/api/v1/reports", Scope("write:reports"), create).with_rules(REPORT)
 }
 
 /// The parameters that classify a report.

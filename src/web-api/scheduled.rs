@@ -20,14 +20,15 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, put};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/scheduled_statuses", get(list))
-        .route("/api/v1/scheduled_statuses/{id}", get(read).merge(put(update)).merge(delete(destroy)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/scheduled_statuses", Scope("read:statuses"), list)
+        .get("/api/v1/scheduled_statuses/{id}", Scope("read:statuses"), read)
+        .put("/api/v1/scheduled_statuses/{id}", Scope("write:statuses"), update)
+        .delete("/api/v1/scheduled_statuses/{id}", Scope("write:statuses"), destroy)
 }
 
 /// When to publish a post.

@@ -19,16 +19,15 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::site::{Site, unless_permanent};
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 use gaggle_web::{federation, ids};
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v2/search", get(search))
-        .route("/api/v1/accounts/search", get(search_accounts))
-        .route("/api/v1/directory", get(directory))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v2/search", Scope("read:search"), search)
+        .get("/api/v1/accounts/search", Scope("read:accounts"), search_accounts)
+        .get("/api/v1/directory", Public("read:accounts"), directory)
 }
 
 #[derive(Deserialize)]

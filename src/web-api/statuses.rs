@@ -26,20 +26,22 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::media::uploads;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get, post, put};
-use gaggle_web::server::state::Routes;
 use gaggle_web::{federation, ids};
 
 /// Reading so many statuses by id counts as one request for the rate limit.
 const IDS_PER_REQUEST: usize = 40;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/statuses", get(read_several).merge(post(create)))
-        .route("/api/v1/statuses/{id}", get(read).merge(put(edit)).merge(delete(destroy)))
-        .route("/api/v1/statuses/{id}/history", get(history))
-        .route("/api/v1/statuses/{id}/source", get(source))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/statuses", Scope("read:statuses"), read_several)
+        .post("/api/v1/statuses", Scope("write:statuses"), create)
+        .get("/api/v1/statuses/{id}", Scope("read:statuses"), read)
+        .put("/api/v1/statuses/{id}", Scope("write:statuses"), edit)
+        .delete("/api/v1/statuses/{id}", Scope("write:statuses"), destroy)
+        .get("/api/v1/statuses/{id}/history", Scope("read:statuses"), history)
+        .get("/api/v1/statuses/{id}/source", Scope("read:statuses"), source)
 }
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {

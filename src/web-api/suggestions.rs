@@ -11,16 +11,15 @@ use gaggle_web::entities::account::named;
 use gaggle_web::error::ApiResult;
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{delete, get};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/inviter", get(inviter))
-        .route("/api/v1/suggestions", get(version_1))
-        .route("/api/v1/suggestions/{id}", delete(dismiss))
-        .route("/api/v2/suggestions", get(version_2))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/inviter", Scope("read:accounts"), inviter)
+        .get("/api/v1/suggestions", Scope("read:accounts"), version_1)
+        .delete("/api/v1/suggestions/{id}", Scope("write:accounts"), dismiss)
+        .get("/api/v2/suggestions", Scope("read:accounts"), version_2)
 }
 
 /// The accounts, each with the number of the caller's followees who follow it.

@@ -11,18 +11,17 @@ use gaggle_web::entities::tag::{is_same, tag};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/followed_tags", get(followed))
-        .route("/api/v1/tags/{name}", get(read))
-        .route("/api/v1/tags/{name}/feature", post(|user, name| feature(user, name, Value::On)))
-        .route("/api/v1/tags/{name}/unfeature", post(|user, name| feature(user, name, Value::Off)))
-        .route("/api/v1/tags/{name}/follow", post(|user, name| follow(user, name, Value::On)))
-        .route("/api/v1/tags/{name}/unfollow", post(|user, name| follow(user, name, Value::Off)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/followed_tags", Scope("read:follows"), followed)
+        .get("/api/v1/tags/{name}", Public("read:follows"), read)
+        .post("/api/v1/tags/{name}/feature", Scope("write:accounts"), |user, name| feature(user, name, Value::On))
+        .post("/api/v1/tags/{name}/unfeature", Scope("write:accounts"), |user, name| feature(user, name, Value::Off))
+        .post("/api/v1/tags/{name}/follow", Scope("write:follows"), |user, name| follow(user, name, Value::On))
+        .post("/api/v1/tags/{name}/unfollow", Scope("write:follows"), |user, name| follow(user, name, Value::Off))
 }
 
 /// The followed hashtags, the newest follow first. Before cluster version 6, all are on one page, in order of their names.

@@ -16,12 +16,11 @@ use gaggle_web::error::ApiResult;
 use gaggle_web::federation::backfill;
 use gaggle_web::federation::site::Site;
 use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/v1/statuses/{id}/context", get(context))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/v1/statuses/{id}/context", Scope("read:statuses"), context)
 }
 
 async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {

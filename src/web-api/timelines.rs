@@ -15,20 +15,19 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::site::Site;
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_list;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
 /// The most hashtags in each of `any`, `all` and `none`. Each is compared with every hashtag of every post.
 const MORE_TAGS_MAX: usize = 4;
 
-pub(super) fn routes() -> Routes {
-    let of_user = |list: Timeline| get(move |user, uri, page| personal(user, uri, page, list));
-    Routes::new()
-        .route("/api/v1/timelines/public", get(public))
-        .route("/api/v1/timelines/tag/{tag}", get(hashtag))
-        .route("/api/v1/bookmarks", of_user(Timeline::Marked(Collection::Bookmark)))
-        .route("/api/v1/favourites", of_user(Timeline::Marked(Collection::Like)))
+pub(super) fn routes() -> ApiRoutes {
+    let of_user = |list: Timeline| move |user, uri, page| personal(user, uri, page, list);
+    ApiRoutes::new()
+        .get("/api/v1/timelines/public", Scope("read:statuses"), public)
+        .get("/api/v1/timelines/tag/{tag}", Scope("read:statuses"), hashtag)
+        .get("/api/v1/bookmarks", Scope("read:bookmarks"), of_user(Timeline::Marked(Collection::Bookmark)))
+        .get("/api/v1/favourites", Scope("read:favourites"), of_user(Timeline::Marked(Collection::Like)))
 }
 
 /// One of the user's own lists.

@@ -16,17 +16,17 @@ use gaggle_web::entities::account::handle;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::{delete, post};
-use gaggle_web::server::state::Routes;
 
 /// The length of a secret that RFC 4226 recommends.
 const SECRET_BYTES: usize = 20;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/totp", post(turn_on).merge(delete(turn_off)))
-        .route("/api/gaggle/totp/secret", post(propose))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .post("/api/gaggle/totp", Scope("write"), turn_on)
+        .delete("/api/gaggle/totp", Scope("write"), turn_off)
+        .post("/api/gaggle/totp/secret", Scope("write"), propose)
 }
 
 /// Proposes a secret. Nothing is stored until the user has shown that an app has it.

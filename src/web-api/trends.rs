@@ -1,7 +1,6 @@
 //! Trends, the timeline of a trending link, and the site's activity. They are empty while older processes remain.
 
 use axum::http::Uri;
-use axum::middleware::map_response;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -17,24 +16,23 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::{empty_if_denied, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Public};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
 
 /// For hashtags and links.
 const NAMES: PageSize = PageSize { default: 10, max: 20 };
 /// So many of the most popular links have a timeline.
 const LINKS_MAX: u32 = 100;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/instance/activity", get(activity))
-        .route("/api/v1/trends", get(tags))
-        .route("/api/v1/trends/links", get(links))
-        .route("/api/v1/trends/statuses", get(statuses))
-        .route("/api/v1/trends/tags", get(tags))
-        .route_layer(map_response(empty_if_denied))
-        .route("/api/v1/timelines/link", get(link_timeline))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/instance/activity", Public("read:statuses"), activity)
+        .get("/api/v1/trends", Public("read:statuses"), tags)
+        .get("/api/v1/trends/links", Public("read:statuses"), links)
+        .get("/api/v1/trends/statuses", Public("read:statuses"), statuses)
+        .get("/api/v1/trends/tags", Public("read:statuses"), tags)
+        .map_responses(empty_if_denied)
+        .get("/api/v1/timelines/link", Public("read:statuses"), link_timeline)
 }
 
 #[derive(Deserialize)]

@@ -32,8 +32,8 @@ pub fn empty_object() -> Response {
     (JSON, "{}").into_response()
 }
 
-/// A layer for lists that earlier releases served to every client as `[]`: one that may not read them still gets that.
-pub async fn empty_if_denied(response: Response) -> Response {
+/// For lists that earlier releases served to every client as `[]`: one that may not read them still gets that.
+pub fn empty_if_denied(response: Response) -> Response {
     if matches!(response.status(), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) { empty_list() } else { response }
 }
 

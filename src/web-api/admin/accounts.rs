@@ -14,19 +14,27 @@ use gaggle_web::entities::{admin, role};
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
 use gaggle_web::params::Params;
+use gaggle_web::params::rules::{Only, Rule};
 use gaggle_web::response::{empty_list, json};
-use gaggle_web::server::routing::{get, post};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Moderator, Staff};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/admin/accounts", get(list))
-        .route("/api/v2/admin/accounts", get(list))
-        .route("/api/v1/admin/accounts/{id}", get(show))
+const ADMIN_ACCOUNTS: &[Rule] = &[
+    Rule("email", Only::Empty, "finding accounts by email address"),
+    Rule("ip", Only::Empty, "finding accounts by IP address"),
+    Rule("invited_by", Only::Empty, "finding accounts by who invited them"),
+];
+
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/admin/accounts", Scope("admin:read:accounts"), list)
+        .with_rules(ADMIN_ACCOUNTS)
+        .get("/api/v2/admin/accounts", Scope("admin:read:accounts"), list)
+        .with_rules(ADMIN_ACCOUNTS)
+        .get("/api/v1/admin/accounts/{id}", Scope("admin:read:accounts"), show)
         // No account is ever in the states that these end.
-        .route("/api/v1/admin/accounts/{id}/enable", post(show))
-        .route("/api/v1/admin/accounts/{id}/unsensitive", post(show))
+        .post("/api/v1/admin/accounts/{id}/enable", Scope("admin:write:accounts"), show)
+        .post("/api/v1/admin/accounts/{id}/unsensitive", Scope("admin:write:accounts"), show)
 }
 
 #[derive(Clone, Copy, PartialEq, Deserialize)]

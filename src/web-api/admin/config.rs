@@ -16,9 +16,8 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::mail;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
-use gaggle_web::server::routing::{get, patch, post};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Admin, Staff};
-use gaggle_web::server::state::Routes;
 
 const SMTP: &str = "email.smtp";
 const PASSWORD: &str = "email.password";
@@ -43,10 +42,11 @@ const EVERYDAY: [&str; 16] = [
     "federation.post_max_age",
 ];
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/admin/config", get(show).merge(patch(update)))
-        .route("/api/gaggle/admin/config/test_email", post(test_email))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/admin/config", Scope("admin:read"), show)
+        .patch("/api/gaggle/admin/config", Scope("admin:write"), update)
+        .post("/api/gaggle/admin/config/test_email", Scope("admin:write"), test_email)
 }
 
 /// The newest settings, which this gateway may not run with yet. Saving them creates the file of a new password.

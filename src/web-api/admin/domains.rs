@@ -24,9 +24,8 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
-use gaggle_web::server::routing::{delete, get, post, put};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Admin, Event, Staff};
-use gaggle_web::server::state::Routes;
 
 const PAGE: PageSize = PageSize { default: 100, max: 200 };
 /// The most rules. Every gateway holds them all in memory.
@@ -53,17 +52,22 @@ impl Kind {
     }
 }
 
-pub(super) fn routes() -> Routes {
-    let mut routes = Routes::new().route("/api/gaggle/admin/domain_blocks.csv", get(export).merge(post(import)));
-    for kind in [Kind::Block, Kind::Allow] {
-        let path = format!("/api/v1/admin/domain_{}s", kind.name());
-        let all = if kind == Kind::Block { post(block) } else { post(allow) };
-        let one = get(move |admin, id| show(admin, id, kind)).merge(delete(move |admin, id| destroy(admin, id, kind)));
-        routes = routes
-            .route(&path, all.merge(get(move |admin, uri, page| list(admin, uri, page, kind))))
-            .route(&format!("{path}/{{id}}"), if kind == Kind::Block { one.merge(put(update)) } else { one });
-    }
-    routes
+pub(super) fn routes() -> ApiRoutes {
+    let list = |kind: Kind| move |admin, uri, page| list(admin, uri, page, kind);
+    let show = |kind: Kind| move |admin, id| show(admin, id, kind);
+    let destroy = |kind: Kind| move |admin, id| destroy(admin, id, kind);
+    ApiRoutes::new()
+        .get("/api/gaggle/admin/domain_blocks.csv", Scope("admin:read:domain_blocks"), export)
+        .post("/api/gaggle/admin/domain_blocks.csv", Scope("admin:write:domain_blocks"), import)
+        .get("/api/v1/admin/domain_blocks", Scope("admin:read:domain_blocks"), list(Kind::Block))
+        .post("/api/v1/admin/domain_blocks", Scope("admin:write:domain_blocks"), block)
+        .get("/api/v1/admin/domain_blocks/{id}", Scope("admin:read:domain_blocks"), show(Kind::Block))
+        .put("/api/v1/admin/domain_blocks/{id}", Scope("admin:write:domain_blocks"), update)
+        .delete("/api/v1/admin/domain_blocks/{id}", Scope("admin:write:domain_blocks"), destroy(Kind::Block))
+        .get("/api/v1/admin/domain_allows", Scope("admin:read:domain_allows"), list(Kind::Allow))
+        .post("/api/v1/admin/domain_allows", Scope("admin:write:domain_allows"), allow)
+        .get("/api/v1/admin/domain_allows/{id}", Scope("admin:read:domain_allows"), show(Kind::Allow))
+        .delete("/api/v1/admin/domain_allows/{id}", Scope("admin:write:domain_allows"), destroy(Kind::Allow))
 }
 
 /// The severities of a block in the API and in CSV.

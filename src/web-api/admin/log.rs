@@ -8,12 +8,11 @@ use gaggle_client::v2::admin_model::{AdminQuery, EventView, Listing};
 use gaggle_web::entities::admin::event;
 use gaggle_web::error::ApiResult;
 use gaggle_web::params::Params;
-use gaggle_web::server::routing::get;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::Moderator;
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/gaggle/admin/log", get(list))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/gaggle/admin/log", Scope("admin:read"), list)
 }
 
 async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {

@@ -14,10 +14,10 @@ mod roles;
 mod sanctions;
 mod site;
 
-use gaggle_web::server::state::Routes;
+use gaggle_web::server::api_routes::ApiRoutes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
         .merge(accounts::routes())
         .merge(config::routes())
         .merge(domains::routes())

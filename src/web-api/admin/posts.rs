@@ -11,14 +11,14 @@ use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
-use gaggle_web::server::routing::{delete, get, put};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Event, Moderator, Staff};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/admin/removed", get(list))
-        .route("/api/gaggle/admin/removed/{id}", put(remove).merge(delete(restore)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/admin/removed", Scope("admin:read"), list)
+        .put("/api/gaggle/admin/removed/{id}", Scope("admin:write"), remove)
+        .delete("/api/gaggle/admin/removed/{id}", Scope("admin:write"), restore)
 }
 
 async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {

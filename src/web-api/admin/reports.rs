@@ -16,25 +16,19 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
-use gaggle_web::server::routing::{get, post, put};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Event, Moderator, Staff};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    let mut routes = Routes::new()
-        .route("/api/v1/admin/reports", get(list))
-        .route("/api/v1/admin/reports/{id}", get(show).merge(put(classify)));
-    let steps = [
-        ("assign_to_self", Step::Assign),
-        ("reopen", Step::Reopen),
-        ("resolve", Step::Resolve),
-        ("unassign", Step::Unassign),
-    ];
-    for (name, step) in steps {
-        let handler = move |moderator: Moderator, id: Path<String>| advance(moderator, id, step);
-        routes = routes.route(&format!("/api/v1/admin/reports/{{id}}/{name}"), post(handler));
-    }
-    routes
+pub(super) fn routes() -> ApiRoutes {
+    let step = |step: Step| move |moderator, id| advance(moderator, id, step);
+    ApiRoutes::new()
+        .get("/api/v1/admin/reports", Scope("admin:read:reports"), list)
+        .get("/api/v1/admin/reports/{id}", Scope("admin:read:reports"), show)
+        .put("/api/v1/admin/reports/{id}", Scope("admin:write:reports"), classify)
+        .post("/api/v1/admin/reports/{id}/assign_to_self", Scope("admin:write:reports"), step(Step::Assign))
+        .post("/api/v1/admin/reports/{id}/reopen", Scope("admin:write:reports"), step(Step::Reopen))
+        .post("/api/v1/admin/reports/{id}/resolve", Scope("admin:write:reports"), step(Step::Resolve))
+        .post("/api/v1/admin/reports/{id}/unassign", Scope("admin:write:reports"), step(Step::Unassign))
 }
 
 #[derive(Default, Deserialize)]

@@ -9,15 +9,16 @@ use gaggle_client::v2::{Collection, Operation, Profile, Role, Value};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_object;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::{delete, post, put};
 use gaggle_web::server::staff::{Admin, Staff};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/gaggle/admin/offer", post(accept).merge(delete(decline)))
-        .route("/api/gaggle/admin/roles/{id}", put(grant).merge(delete(revoke)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .post("/api/gaggle/admin/offer", Scope("admin:write"), accept)
+        .delete("/api/gaggle/admin/offer", Scope("admin:write"), decline)
+        .put("/api/gaggle/admin/roles/{id}", Scope("admin:write"), grant)
+        .delete("/api/gaggle/admin/roles/{id}", Scope("admin:write"), revoke)
 }
 
 #[derive(Deserialize)]

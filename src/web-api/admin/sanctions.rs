@@ -13,17 +13,23 @@ use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, 
 use gaggle_engine::jobs::{Job, Task};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
+use gaggle_web::params::rules::{Only, Rule};
 use gaggle_web::response::empty_object;
-use gaggle_web::server::routing::{delete, post};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/admin/accounts/{id}", delete(delete_account))
-        .route("/api/v1/admin/accounts/{id}/action", post(act))
-        .route("/api/v1/admin/accounts/{id}/unsilence", post(unsilence))
-        .route("/api/v1/admin/accounts/{id}/unsuspend", post(unsuspend))
+const ADMIN_ACTION: &[Rule] = &[
+    Rule("warning_preset_id", Only::Empty, "warning presets"),
+    Rule("send_email_notification", Only::False, "notifying users of moderation by email"),
+];
+
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .delete("/api/v1/admin/accounts/{id}", Scope("admin:write:accounts"), delete_account)
+        .post("/api/v1/admin/accounts/{id}/action", Scope("admin:write:accounts"), act)
+        .with_rules(ADMIN_ACTION)
+        .post("/api/v1/admin/accounts/{id}/unsilence", Scope("admin:write:accounts"), unsilence)
+        .post("/api/v1/admin/accounts/{id}/unsuspend", Scope("admin:write:accounts"), unsuspend)
 }
 
 #[derive(Clone, Copy, Deserialize)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use axum::extract::{DefaultBodyLimit, Path, Request};
+use axum::extract::{Path, Request};
 use serde::Deserialize;
 
 use crate::admin::listing;
@@ -19,9 +19,8 @@ use gaggle_web::ids;
 use gaggle_web::media::{form, uploads};
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::{empty_object, json};
-use gaggle_web::server::routing::{delete, get, patch, post, put};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Admin, Event, Staff};
-use gaggle_web::server::state::Routes;
 
 /// The setting that names an account. It holds the account's id, because a name can change.
 const CONTACT_ACCOUNT: &str = "contact_account";
@@ -38,14 +37,19 @@ const SETTINGS: [(&str, Option<usize>); 8] = [
     (CONTACT_ACCOUNT, Some(200)),
 ];
 
-pub(super) fn routes() -> Routes {
-    let unlimited = DefaultBodyLimit::disable;
-    Routes::new()
-        .route("/api/gaggle/admin/site", get(show).merge(patch(update)))
-        .route("/api/gaggle/admin/pictures/icon", put(set_icon).merge(delete(remove_icon)).layer(unlimited()))
-        .route("/api/gaggle/admin/pictures/emoji/{name}", put(set_emoji).merge(delete(remove_emoji)).layer(unlimited()))
-        .route("/api/gaggle/admin/announcements", post(announce))
-        .route("/api/gaggle/admin/announcements/{id}", put(edit_announcement).merge(delete(delete_announcement)))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/admin/site", Scope("admin:read"), show)
+        .patch("/api/gaggle/admin/site", Scope("admin:write"), update)
+        .put("/api/gaggle/admin/pictures/icon", Scope("admin:write"), set_icon)
+        .without_body_limit()
+        .delete("/api/gaggle/admin/pictures/icon", Scope("admin:write"), remove_icon)
+        .put("/api/gaggle/admin/pictures/emoji/{name}", Scope("admin:write"), set_emoji)
+        .without_body_limit()
+        .delete("/api/gaggle/admin/pictures/emoji/{name}", Scope("admin:write"), remove_emoji)
+        .post("/api/gaggle/admin/announcements", Scope("admin:write"), announce)
+        .put("/api/gaggle/admin/announcements/{id}", Scope("admin:write"), edit_announcement)
+        .delete("/api/gaggle/admin/announcements/{id}", Scope("admin:write"), delete_announcement)
 }
 
 async fn current(staff: &Staff) -> ApiResult<SiteInfo> {

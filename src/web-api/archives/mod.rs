@@ -11,12 +11,15 @@ use axum::response::IntoResponse;
 
 use gaggle_archive::ListKind;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
-use gaggle_web::server::routing::{get, post};
-use gaggle_web::server::state::Routes;
 
-pub(super) fn routes() -> Routes {
-    Routes::new().route("/api/gaggle/import", post(import::start)).route("/api/gaggle/export/{file}", get(download))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new().post("/api/gaggle/import", Scope("write"), import::start).get(
+        "/api/gaggle/export/{file}",
+        Scope("read"),
+        download,
+    )
 }
 
 /// The files have Mastodon's names, by which an import recognises them.

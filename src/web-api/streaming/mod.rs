@@ -9,12 +9,11 @@ mod socket;
 mod sse;
 mod subscription;
 
-use gaggle_web::server::routing::get;
-use gaggle_web::server::state::Routes;
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
 
-pub(super) fn routes() -> Routes {
-    Routes::new()
-        .route("/api/v1/streaming", get(socket::upgrade))
-        .route("/api/v1/streaming/health", get(async || "OK"))
-        .route("/api/v1/streaming/{*stream}", get(sse::events))
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/streaming", Scope("read:statuses read:notifications"), socket::upgrade)
+        .get("/api/v1/streaming/health", NO_USER, async || "OK")
+        .get("/api/v1/streaming/{*stream}", Scope("read:statuses read:notifications"), sse::events)
 }

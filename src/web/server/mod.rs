@@ -1,6 +1,7 @@
 //! What all routes share: the gateway's state, authentication, middleware, TLS and rate limits.
 
 mod account_cache;
+pub mod api_routes;
 pub(crate) mod app_slots;
 pub mod app_tokens;
 pub(crate) mod bearer;

@@ -1,4 +1,4 @@
-//! axum's `get`, `post` and so on, for boxed handlers.
+//! axum's `get` and `post` for boxed handlers.
 //!
 //! axum compiles a dozen service types anew for each type of handler, and there are hundreds. Boxed handlers share one copy.
 //! Combine them with `merge`: the chained methods of a `MethodRouter` would not box.
@@ -13,22 +13,22 @@ use futures_util::future::BoxFuture;
 
 use super::state::Gateway;
 
-type Responding = BoxFuture<'static, Response>;
+pub(super) type Responding = BoxFuture<'static, Response>;
 
 /// The handlers of one path.
 type Methods = MethodRouter<Arc<Gateway>>;
 
 #[derive(Clone)]
-struct Boxed(Arc<dyn Fn(Request, Arc<Gateway>) -> Responding + Send + Sync>);
+pub(super) struct Boxed(pub(super) Arc<dyn Fn(Request, Arc<Gateway>) -> Responding + Send + Sync>);
 
 impl Boxed {
-    fn new<T>(handler: impl Handler<T, Arc<Gateway>, Future = Responding>) -> Self {
+    pub(super) fn new<T>(handler: impl Handler<T, Arc<Gateway>, Future = Responding>) -> Self {
         Self(Arc::new(move |request, gateway| handler.clone().call(request, gateway)))
     }
 
     // Inlined, it would instantiate axum's types in the caller's crate.
     #[inline(never)]
-    fn on(self, method: MethodFilter) -> Methods {
+    pub(super) fn on(self, method: MethodFilter) -> Methods {
         on(method, self)
     }
 }
@@ -49,19 +49,4 @@ pub fn get<T>(handler: impl Handler<T, Arc<Gateway>, Future = Responding>) -> Me
 /// Routes `POST` requests to a handler.
 pub fn post<T>(handler: impl Handler<T, Arc<Gateway>, Future = Responding>) -> Methods {
     Boxed::new(handler).on(MethodFilter::POST)
-}
-
-/// Routes `PUT` requests to a handler.
-pub fn put<T>(handler: impl Handler<T, Arc<Gateway>, Future = Responding>) -> Methods {
-    Boxed::new(handler).on(MethodFilter::PUT)
-}
-
-/// Routes `PATCH` requests to a handler.
-pub fn patch<T>(handler: impl Handler<T, Arc<Gateway>, Future = Responding>) -> Methods {
-    Boxed::new(handler).on(MethodFilter::PATCH)
-}
-
-/// Routes `DELETE` requests to a handler.
-pub fn delete<T>(handler: impl Handler<T, Arc<Gateway>, Future = Responding>) -> Methods {
-    Boxed::new(handler).on(MethodFilter::DELETE)
 }

@@ -21,9 +21,9 @@ use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use crate::params::Params;
 use crate::response::json;
+use crate::server::api_routes::{ApiRoutes, NO_USER};
 use crate::server::browser::has_cookie;
 use crate::server::caller::{Caller, Visitor};
-use crate::server::routing::get;
 use crate::server::state::Routes;
 use crate::ui::assets;
 use gaggle_client::PageOf;
@@ -41,8 +41,8 @@ pub(super) fn routes() -> Routes {
 }
 
 /// The route that belongs to the API.
-pub fn api_routes() -> Routes {
-    Routes::new().route("/api/oembed", get(oembed))
+pub fn api_routes() -> ApiRoutes {
+    ApiRoutes::new().get("/api/oembed", NO_USER, oembed)
 }
 
 /// The name and the rest of a path such as `/@ann/123`.

@@ -9,6 +9,7 @@ use super::{Reply, act, authorize, code_of, cookie_of, log_in, register_app, sen
 use crate::media::samples;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_web::server::api_routes::{Public, Scope};
 
 /// One route.
 pub(super) struct Row {
@@ -36,14 +37,19 @@ pub(super) fn rows() -> Vec<Row> {
     table.lines().filter(|line| !line.starts_with('#')).map(row).collect()
 }
 
-/// A gateway serves only the routes in its table, whose own test compares it with the router.
+#[test]
+fn every_scope_exists() {
+    for route in gaggle_web_api::resources().iter() {
+        let (Scope(scopes) | Public(scopes)) = route.access;
+        let exists = |scope| gaggle_web::scopes::NAMES.contains(&scope) || ["none", "write:*"].contains(&scope);
+        assert!(scopes.split(' ').all(exists), "{}", route.path);
+    }
+}
+
 #[test]
 fn every_served_route_is_listed() {
-    let mut served = BTreeSet::new();
-    for row in include_str!("../../../src/web-api/table.rs").split("    Route(").skip(1) {
-        let quoted: Vec<&str> = row.split('"').collect();
-        served.extend(quoted[1].split(' ').map(|method| format!("{method} {}", quoted[3])));
-    }
+    let served: BTreeSet<String> =
+        gaggle_web_api::resources().iter().map(|route| format!("{} {}", route.method, route.path)).collect();
     let listed = rows().into_iter().filter(|row| !row.path.starts_with("/oauth/"));
     let listed: BTreeSet<String> = listed.map(|row| format!("{} {}", row.method, row.path)).collect();
     assert_eq!(Vec::from_iter(served.symmetric_difference(&listed)), Vec::<&String>::new());
