@@ -14,6 +14,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
+use crate::backend::{MemoryBackend, Transport};
 use crate::error::ClientError;
 use crate::messages::{Command, Event, FeedBatch, FeedPermit, Shared};
 use crate::multiplex::Inboxes;
@@ -26,7 +27,7 @@ use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::time::{Now, micros};
 use gaggle_net::tasks::Tracker;
-use gaggle_net::{ClientEndpoint, CloseCode, FrameSender, Identity, Link, SendError};
+use gaggle_net::{ClientEndpoint, CloseCode, FrameSender, Identity, SendError};
 use gaggle_protocol::wire::client::{ClientFrame, Response, ServerFrame};
 
 /// Events handled between two looks at the clock and the timer.
@@ -85,6 +86,7 @@ pub(super) fn start(
         tracker: tracker.clone(),
         events,
         endpoint,
+        backend: options.backend,
         identity: options.identity,
         servers: options.servers.into_iter().map(|server| (server.id, server)).collect(),
         topology: options.topology,
@@ -104,7 +106,7 @@ struct ConnTask {
     process: ProcessId,
     /// Ends its task, wherever it is.
     stop: CancellationToken,
-    open: Option<(Link, FrameSender)>,
+    open: Option<(Transport, FrameSender)>,
     inboxes: Inboxes,
     /// Whether the server supports multiplexing, and has not been asked for it yet.
     may_multiplex: bool,
@@ -129,6 +131,7 @@ struct Driver {
     tracker: Tracker,
     events: mpsc::Sender<Event>,
     endpoint: ClientEndpoint,
+    backend: Option<MemoryBackend>,
     identity: Option<Identity>,
     servers: BTreeMap<ProcessId, ServerAddr>,
     /// The file that says who they are.
@@ -371,6 +374,7 @@ impl Driver {
             key: server.key,
             identity: self.identity.clone(),
             endpoint: self.endpoint.clone(),
+            backend: self.backend.clone().filter(|backend| backend.process == process),
             events: self.events.clone(),
         };
         let tracker = self.tracker.clone();
@@ -408,7 +412,10 @@ impl Driver {
         };
         let (link, inboxes) = (link.clone(), inboxes.clone());
         // Only a gateway subscribes on behalf of others.
-        if matches!(frame, ClientFrame::Subscribe { key: Some(_), .. }) && std::mem::take(may_multiplex) {
+        if matches!(frame, ClientFrame::Subscribe { key: Some(_), .. })
+            && let Transport::Quic(link) = &link
+            && std::mem::take(may_multiplex)
+        {
             let filling = inboxes.clone().fill(link.clone(), self.events.clone());
             self.tracker.spawn(stop.clone().run_until_cancelled_owned(filling));
         }

@@ -118,6 +118,7 @@
 //! Items that this documentation hides belong to the server, and may change in any release.
 
 mod act;
+mod backend;
 mod code;
 mod driver;
 mod error;
@@ -138,6 +139,8 @@ mod write;
 
 #[doc(hidden)]
 pub use act::{Act, Presence, Sender};
+#[doc(hidden)]
+pub use backend::{MemoryBackend, MemoryConnection};
 pub use code::read_code;
 pub use error::ClientError;
 pub use feed::{Feed, Notices};

@@ -6,12 +6,13 @@ use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::backend::Transport;
 use crate::error::ClientError;
 use crate::options::ServerAddr;
 use crate::session::{Ask, CallId, ConnId, FeedKey, Input, Notice};
 use gaggle_base::id::{HostId, ProcessId, SessionToken, VersionVector};
 use gaggle_base::time::Wall;
-use gaggle_net::{FrameSender, Link};
+use gaggle_net::FrameSender;
 use gaggle_protocol::model::response::StreamEvent;
 use gaggle_protocol::wire::client::{Response, StreamRequest};
 
@@ -55,7 +56,7 @@ pub(super) type FeedPermit = mpsc::OwnedPermit<FeedBatch>;
 #[expect(clippy::large_enum_variant, reason = "nearly every event is the large one")]
 pub(super) enum Event {
     /// The request stream is open.
-    Connected { conn: ConnId, link: Link, frames: FrameSender },
+    Connected { conn: ConnId, link: Transport, frames: FrameSender },
     /// For the session. A frame of a feed brings the permit for its items.
     Input { input: Input, permit: Option<FeedPermit> },
 }

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::backend::MemoryBackend;
 use crate::error::ClientError;
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::topology::shared::Layers;
@@ -55,6 +56,9 @@ pub struct ClientOptions {
     pub endpoint: Option<ClientEndpoint>,
     #[doc(hidden)]
     pub topology: Option<PathBuf>,
+    /// A server that is reached without QUIC.
+    #[doc(hidden)]
+    pub backend: Option<MemoryBackend>,
 }
 
 impl ClientOptions {
@@ -71,6 +75,7 @@ impl ClientOptions {
             standby: Standby::None,
             endpoint: None,
             topology: None,
+            backend: None,
         }
     }
 

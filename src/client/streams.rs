@@ -3,10 +3,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use tokio::io::{AsyncRead, AsyncWrite, split};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::backend::{MemoryBackend, Transport, open_pipe};
 use crate::messages::{Event, FeedBatch};
 use crate::multiplex::{Inbox, Inboxes};
 use crate::session::{ConnId, FeedKey, Input, StreamId, Trouble, TroubleKind};
@@ -14,9 +16,7 @@ use crate::session::{ConnId, FeedKey, Input, StreamId, Trouble, TroubleKind};
 use gaggle_base::id::PublicKey;
 use gaggle_base::limits;
 use gaggle_net::tasks::Tracker;
-use gaggle_net::{
-    ClientEndpoint, CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Identity, Link, ReadError,
-};
+use gaggle_net::{ClientEndpoint, CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Identity, ReadError};
 use gaggle_protocol::wire::client::{ClientFrame, FeedFrame, ServerFrame};
 
 /// Frames that wait to be written: all that may be under way, twice over, for requests are asked again.
@@ -37,6 +37,8 @@ pub(super) struct Dialing {
     pub(super) key: PublicKey,
     pub(super) identity: Option<Identity>,
     pub(super) endpoint: ClientEndpoint,
+    /// Set if the server runs in this process.
+    pub(super) backend: Option<MemoryBackend>,
     pub(super) events: mpsc::Sender<Event>,
 }
 
@@ -46,7 +48,15 @@ pub(super) struct Connection;
 
 impl Connection {
     pub(super) async fn run(dialing: Dialing, tracker: Tracker) {
-        let Dialing { conn, addr, key, identity, endpoint, events } = dialing;
+        let Dialing { conn, addr, key, identity, endpoint, backend, events } = dialing;
+        if let Some(backend) = backend {
+            return match backend.connect(identity.map(|identity| identity.public_key())).await {
+                Some((link, pipe)) => Self::read(conn, link, split(pipe), events, tracker).await,
+                None => {
+                    tell(&events, Input::ConnectFailed { conn, trouble: network("it has stopped".to_owned()) }).await
+                }
+            };
+        }
         let link = match endpoint.dial_queued(addr, key, identity.as_ref()).await {
             Ok(link) => link,
             Err(error) => return tell(&events, Input::ConnectFailed { conn, trouble: dial_trouble(&error) }).await,
@@ -58,6 +68,16 @@ impl Connection {
                 return tell(&events, Input::ConnectFailed { conn, trouble }).await;
             }
         };
+        Self::read(conn, Transport::Quic(link), (receive, send), events, tracker).await;
+    }
+
+    async fn read(
+        conn: ConnId,
+        link: Transport,
+        (receive, send): (impl AsyncRead + Unpin, impl AsyncWrite + Unpin + Send + 'static),
+        events: mpsc::Sender<Event>,
+        tracker: Tracker,
+    ) {
         let (frames, writer) = FrameWriter::new(send, FRAMES_WAITING_MAX);
         tracker.spawn(write(link.clone(), writer));
         if events.send(Event::Connected { conn, link: link.clone(), frames }).await.is_err() {
@@ -85,7 +105,7 @@ impl Connection {
 }
 
 /// Writes until the last sender is gone. If it cannot, the connection is of no use: its reader learns that.
-async fn write<W: tokio::io::AsyncWrite + Unpin>(link: Link, writer: FrameWriter<W>) {
+async fn write<W: AsyncWrite + Unpin>(link: Transport, writer: FrameWriter<W>) {
     if let Err(error) = writer.run().await {
         link.close(CloseCode::TooSlow, &error.to_string());
     }
@@ -96,7 +116,7 @@ async fn write<W: tokio::io::AsyncWrite + Unpin>(link: Link, writer: FrameWriter
 pub(super) struct Following {
     pub(super) feed: FeedKey,
     pub(super) stream: StreamId,
-    pub(super) link: Link,
+    pub(super) link: Transport,
     pub(super) inboxes: Inboxes,
     pub(super) batches: mpsc::Sender<FeedBatch>,
     pub(super) dropped: CancellationToken,
@@ -121,8 +141,26 @@ impl Following {
     }
 
     async fn read(&self, frame: ClientFrame) -> End {
-        let Ok((send, receive)) = self.link.open_bi().await else { return End::Broken };
-        let inbox = self.inboxes.open(send.id().index());
+        match &self.link {
+            Transport::Quic(link) => {
+                let Ok((send, receive)) = link.open_bi().await else { return End::Broken };
+                let inbox = self.inboxes.open(send.id().index());
+                self.subscribe(frame, (receive, send), inbox).await
+            }
+            Transport::Memory(opener) => {
+                let Some(pipe) = open_pipe(opener).await else { return End::Broken };
+                // Pipes are not multiplexed, so this inbox stays empty.
+                self.subscribe(frame, split(pipe), self.inboxes.open(self.stream.0)).await
+            }
+        }
+    }
+
+    async fn subscribe(
+        &self,
+        frame: ClientFrame,
+        (receive, send): (impl AsyncRead + Unpin, impl AsyncWrite + Unpin),
+        inbox: Inbox,
+    ) -> End {
         // The sending half stays open for as long as we read: its end would tell that the feed is not wanted.
         let (frames, writer) = FrameWriter::new(send, 1);
         if frames.try_send(&frame).is_err() {
@@ -136,7 +174,7 @@ impl Following {
         end
     }
 
-    async fn forward<R: tokio::io::AsyncRead + Unpin>(&self, mut reader: FrameReader<R>, mut inbox: Inbox) -> End {
+    async fn forward<R: AsyncRead + Unpin>(&self, mut reader: FrameReader<R>, mut inbox: Inbox) -> End {
         loop {
             // An inbox has its own limit and holds up no other stream, so a short overload need not close thousands of them.
             let (frame, patience) = tokio::select! {
@@ -184,7 +222,8 @@ fn dial_trouble(error: &DialError) -> Trouble {
     Trouble { kind, why: error.to_string() }
 }
 
-fn read_trouble(link: &Link, error: &ReadError) -> Trouble {
+fn read_trouble(link: &Transport, error: &ReadError) -> Trouble {
+    let Transport::Quic(link) = link else { return network(error.to_string()) };
     match (error, link.close_reason()) {
         (ReadError::Frame(_), _) => {
             link.close(CloseCode::BadFrame, "");

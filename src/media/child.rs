@@ -23,8 +23,8 @@ const MEMORY_BYTES_PER_PIXEL: u64 = 12;
 /// The child yields the CPU to the processes that serve requests.
 const NICENESS: i32 = 10;
 
-/// Set if this program starts the child when it is given [`ARGUMENT`].
-static IS_OWN_PROGRAM: OnceLock<()> = OnceLock::new();
+/// A program that runs as the child when it is given [`ARGUMENT`].
+static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
 
 /// The child's second argument.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -37,12 +37,17 @@ pub(super) struct Task {
 /// The program to start as the child: this one, even if an upgrade has replaced its file. A program that only links the
 /// library does not know [`ARGUMENT`], and needs `gaggle` on its path.
 pub(super) fn program() -> PathBuf {
-    if IS_OWN_PROGRAM.get().is_some() { "/proc/self/exe" } else { "gaggle" }.into()
+    PROGRAM.get().cloned().unwrap_or_else(|| "gaggle".into())
+}
+
+/// Names the `gaggle` binary that decodes files. Only the first call counts.
+pub fn set_program(path: &str) {
+    PROGRAM.get_or_init(|| path.into());
 }
 
 /// Runs as the child if the arguments say so. It processes the input in the current folder, and prints the result.
 pub fn run_if_child(arguments: &[OsString]) -> Option<ExitCode> {
-    IS_OWN_PROGRAM.get_or_init(|| ());
+    set_program("/proc/self/exe");
     let [_, first, task] = arguments else { return None };
     let task: Task = serde_json::from_str(task.to_str().filter(|_| first == ARGUMENT)?).ok()?;
     let result = restrict(&task).map_err(MediaError::from).and_then(|()| process(&task, Path::new(".")));

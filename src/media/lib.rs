@@ -23,7 +23,7 @@ mod stream;
 mod video;
 mod webm;
 
-pub use child::run_if_child;
+pub use child::{run_if_child, set_program};
 pub use detect::ACCEPTED_TYPES;
 pub use job::{Finished, Job};
 pub use model::{Format, Limits, MediaError, Purpose, Rendition};

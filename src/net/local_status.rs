@@ -2,6 +2,7 @@
 //!
 //! It is in memory, so it works when nothing else does: a gateway can report that it reaches no primary.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{LazyLock, OnceLock};
@@ -27,6 +28,11 @@ const EVENTS_MAX: usize = 256;
 /// A query for the cluster's health, as the channel for its response.
 type HealthQuery = oneshot::Sender<ClusterHealth>;
 
+thread_local! {
+    /// Set on the threads of a node that shares its program with other nodes.
+    static OF_THREAD: Cell<Option<&'static LocalStatus>> = const { Cell::new(None) };
+}
+
 /// What this operating system process reports, and a way to ask its node what the others report.
 #[derive(Debug, Default)]
 pub struct LocalStatus {
@@ -45,10 +51,15 @@ pub struct Parts {
 }
 
 impl LocalStatus {
-    /// The status of this process, which runs at most one node.
+    /// The status of the node that this thread works for. By default a process has only one.
     pub fn get() -> &'static Self {
         static STATUS: LazyLock<LocalStatus> = LazyLock::new(LocalStatus::default);
-        &STATUS
+        OF_THREAD.get().unwrap_or(&STATUS)
+    }
+
+    /// Makes this the status of the calling thread, so that one program can run several nodes and gateways.
+    pub fn attach_thread(&'static self) {
+        OF_THREAD.set(Some(self));
     }
 
     /// Sets or confirms the gateway's state. The gateway must do so at least once a second.

@@ -1,5 +1,7 @@
 //! Starts a gateway: binds its address, connects to the cluster and assembles the router.
 
+pub(crate) mod embedded;
+
 use std::convert::Infallible;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
@@ -21,6 +23,7 @@ use tokio::task::JoinSet;
 use tower::Service;
 
 use crate::acme::{self, AcmeService};
+use crate::entities::dates;
 use crate::readiness::{Readiness, no_primary};
 use crate::server::listener::{Port, bind, bind_problem, limited};
 use crate::server::middleware;
@@ -34,7 +37,8 @@ use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{Settings, Topology, Web};
 use gaggle_client::v2::Client;
 use gaggle_client::{
-    Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, ServerAddr, Standby,
+    Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, MemoryBackend,
+    ServerAddr, Standby,
 };
 use gaggle_node::certificate::Certificate;
 use gaggle_node::files::Files;
@@ -100,7 +104,17 @@ pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr,
 }
 
 fn runtime() -> std::io::Result<Runtime> {
-    let mut builder = if cores::has_spare() { Builder::new_multi_thread() } else { Builder::new_current_thread() };
+    build_runtime(if cores::has_spare() { Builder::new_multi_thread() } else { Builder::new_current_thread() })
+}
+
+/// The runtime's threads share the calling thread's status, and a new clock.
+fn build_runtime(mut builder: Builder) -> std::io::Result<Runtime> {
+    let (status, clock) = (LocalStatus::get(), dates::Clock::default());
+    dates::attach_thread(&clock);
+    builder.on_thread_start(move || {
+        status.attach_thread();
+        dates::attach_thread(&clock);
+    });
     builder.worker_threads(cores::count()).thread_name("web").enable_all().build()
 }
 
@@ -129,6 +143,9 @@ struct Opened {
     listener: TcpListener,
     /// `None` for plain HTTP.
     certificate: Option<Arc<CurrentCertificate>>,
+    /// Set if it reaches its own engine without QUIC.
+    backend: Option<MemoryBackend>,
+    current: CurrentGateway,
 }
 
 fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<Opened, (std::io::Error, Alarm)> {
@@ -150,14 +167,14 @@ fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<
         (error, problem)
     })?;
     Handover::get().keep(&listener);
-    Ok(Opened { listener, certificate })
+    Ok(Opened { listener, certificate, backend: None, current: CurrentGateway::default() })
 }
 
 async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: Api) -> std::io::Result<()> {
-    let Opened { listener, certificate } = opened;
+    let Opened { listener, certificate, backend, current } = opened;
     // `floating` sends from this port. Allowing that only after the bind keeps a second gateway from sharing it.
     SockRef::from(&listener).set_reuse_port(settings.floating_address.is_some())?;
-    let (client, servers) = connect(options).await;
+    let (client, servers) = connect(options, backend).await;
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "gateway is listening");
     let all = options.topology.processes().count();
@@ -172,7 +189,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     };
     // What starts here reads no setting that can change without a restart.
     let first = build(options.topology.clone(), settings);
-    first.provide_time();
+    dates::set_clock(client.clone());
     let host = options.topology.process(options.id).map(|process| process.host);
     let (tasks, readiness, connections) = (&first.tasks, Readiness::new(host), Connections::default());
     tasks.spawn(watch_keys(first.client(), options.file.clone(), servers, all));
@@ -188,7 +205,6 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let host_folder = host.map(|host| options.base().join(&options.topology.data).join(host.to_string()));
     let remote_media = host_folder.as_deref().map(media::remote::routes).unwrap_or_default();
     let routes = api().merge(oauth::routes()).merge(federation::routes()).merge(remote_media);
-    let current = CurrentGateway::default();
     let follow_settings = live::follow((options.topology.clone(), settings.clone()), |topology, settings| {
         let is_unchanged = topology == first.topology && settings == first.settings && current.is_unset();
         let gateway = if is_unchanged { Arc::clone(&first) } else { build(topology, &settings) };
@@ -213,7 +229,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
 
 /// The state and the router for the current settings. A change replaces both, and open connections use the new ones for
 /// their next request.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct CurrentGateway {
     router: watch::Sender<Router>,
     /// The current state, and earlier ones that streams still use.
@@ -280,10 +296,10 @@ where
 }
 
 /// Retries until the cluster is reachable, because it may start after its gateways.
-async fn connect(options: &DoorOptions) -> (Client, Vec<ServerAddr>) {
+async fn connect(options: &DoorOptions, backend: Option<MemoryBackend>) -> (Client, Vec<ServerAddr>) {
     let mut connecting = pin!(async {
         loop {
-            match try_connect(options).await {
+            match try_connect(options, backend.clone()).await {
                 Ok(connected) => return connected,
                 Err(error) => tracing::debug!(%error, "gateway is waiting for the cluster"),
             }
@@ -298,11 +314,15 @@ async fn connect(options: &DoorOptions) -> (Client, Vec<ServerAddr>) {
     }
 }
 
-async fn try_connect(options: &DoorOptions) -> Result<(Client, Vec<ServerAddr>), ClientError> {
+async fn try_connect(
+    options: &DoorOptions,
+    backend: Option<MemoryBackend>,
+) -> Result<(Client, Vec<ServerAddr>), ClientError> {
     let key = Keyring::private_key(&options.base().join(&options.topology.certs), options.id);
     // The process creates its key after it has bound its own address.
     let identity = Identity::load(&key).map_err(|error| ClientError::Invalid(error.to_string()))?;
-    let servers = ClientOptions::from_topology(&options.file)?;
+    let mut servers = ClientOptions::from_topology(&options.file)?;
+    servers.backend = backend;
     let known = servers.servers().to_vec();
     // Prefer the primary on this host, so that reads do not cross the network.
     let own = options.topology.process(options.id).and_then(|me| options.topology.host(me.host));

@@ -56,5 +56,6 @@ pub mod ui;
 pub use acme::{AttemptError, Issuance};
 pub use dns::delegation;
 pub use entities::attachment::original_url;
+pub use gateway::embedded::EmbeddedGateway;
 pub use gateway::{Api, DoorOptions, check, run, run_forever};
 pub use reachability::floating_holders;

@@ -4,11 +4,13 @@
 //! These tasks only decode and write; the node answers. The driver holds the sending end of each stream. If it drops
 //! that of a feed, the feed ends; if it drops that of the requests, the connection does.
 
+pub(super) mod memory;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use quinn::{RecvStream, SendStream};
-use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 
@@ -22,7 +24,7 @@ use gaggle_engine::core::io::{Input, Rank};
 use gaggle_engine::wire::TAGGED_SINCE;
 use gaggle_engine::wire::client::{ClientFrame, FeedFrame, RequestBody};
 use gaggle_engine::wire::frame::{self, FrameError};
-use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, MeteredStream, ReadError};
+use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, ReadError};
 
 /// Frames that may wait for a stream: its events, and the error that ends it.
 const FEED_FRAMES_WAITING_MAX: usize = limits::STREAM_FRAMES_UNWRITTEN_MAX + 1;
@@ -114,7 +116,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
 async fn read_requests(
     shared: &Shared,
     Caller { client, version, .. }: Caller,
-    mut reader: FrameReader<MeteredStream>,
+    mut reader: FrameReader<impl AsyncRead + Unpin>,
 ) -> Ended {
     let permits = Arc::new(Semaphore::new(limits::CLIENT_INPUTS_WAITING_MAX));
     loop {
@@ -225,7 +227,12 @@ async fn serve_feed(
 }
 
 /// Writes frames until the driver or the client ends the feed, or a frame is not taken in time. A slow reader delays only this stream.
-async fn write_feed(shared: &Shared, feed: FeedId, send: &mut SendStream, waiting: &mut mpsc::Receiver<FeedFrame>) {
+async fn write_feed(
+    shared: &Shared,
+    feed: FeedId,
+    send: &mut (impl AsyncWrite + Unpin),
+    waiting: &mut mpsc::Receiver<FeedFrame>,
+) {
     while let Some(frame) = waiting.recv().await {
         let last = matches!(frame, FeedFrame::Ended(_));
         if write(send, &frame).await.is_none() || last {

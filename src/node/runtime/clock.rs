@@ -1,5 +1,6 @@
 //! The only place where the runtime reads the clocks.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant as TokioInstant;
@@ -11,6 +12,8 @@ use gaggle_base::time::{Instant, Now, Wall, micros};
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Clock {
     start: TokioInstant,
+    /// The microseconds that a test has let pass, as if the machine had been suspended.
+    pub(super) skipped_us: Option<&'static AtomicU64>,
 }
 
 /// Sleeps until all processes of the host wake up for what they do so often.
@@ -21,7 +24,7 @@ pub(super) async fn sleep_until_beat(interval: Duration) {
 impl Clock {
     /// A clock that starts now.
     pub(crate) fn start() -> Self {
-        Self { start: TokioInstant::now() }
+        Self { start: TokioInstant::now(), skipped_us: None }
     }
 
     /// All clocks.
@@ -32,7 +35,8 @@ impl Clock {
         let wall = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(Wall(0), |age| Wall(micros(age)));
         let boot = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
         let boot = Duration::try_from(boot).map_or(0, micros);
-        Now { mono, boot: Instant::from_micros(boot), wall }
+        let skipped = self.skipped_us.map_or(0, |skipped| skipped.load(Ordering::Relaxed));
+        Now { mono, boot: Instant::from_micros(boot + skipped), wall: Wall(wall.0 + skipped) }
     }
 
     /// The monotonic clock, for tokio.

@@ -1,17 +1,23 @@
 //! Runs a process inside another program: the same driver and tasks, with the program's socket and store, and by the
-//! clock of its tokio runtime, which may be paused. `tests/turmoil` does this.
+//! clock of its tokio runtime, which may be paused. `tests/turmoil` and `tests/api` do this.
 //!
 //! Such a process is alone on its host, because only the kernel can report deaths of others. It has no pid file, no
 //! signals and no supervisor. Writes to the store take no time.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use tokio::sync::mpsc;
 
 use super::clock::Clock;
+use super::monitoring;
 use super::outcome::Outcome;
 use super::process::{LocalProcess, NodeOptions, RunError, node_config, start_error};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
+use crate::files::{FileServer, Files};
 use crate::store::Store;
+use gaggle_client::MemoryConnection;
 use gaggle_net::{CloseCode, Keyring, NodeEndpoint};
 
 /// What the program provides.
@@ -24,11 +30,32 @@ pub struct Resources {
     pub keyring: Keyring,
 }
 
+/// What a process needs to serve a gateway in the same program.
+#[doc(hidden)]
+pub struct GatewayResources {
+    /// The connections to its [`MemoryBackend`](gaggle_client::MemoryBackend).
+    pub connections: mpsc::Receiver<MemoryConnection>,
+    /// The media of its host.
+    pub files: Files,
+    /// How far its wall clock is ahead of the machine's, in microseconds.
+    pub skipped_us: &'static AtomicU64,
+}
+
 /// Runs a process that is alone on its host, until it shuts down or fails. Dropping the future is a crash.
 pub async fn run_embedded(options: &NodeOptions, resources: Resources) -> Result<(), RunError> {
+    run_embedded_with(options, resources, None).await
+}
+
+/// Like [`run_embedded`], and may serve a gateway.
+#[doc(hidden)]
+pub async fn run_embedded_with(
+    options: &NodeOptions,
+    resources: Resources,
+    gateway: Option<GatewayResources>,
+) -> Result<(), RunError> {
     let process = LocalProcess::find(options)?;
     let Resources { endpoint, store, keyring } = resources;
-    let setup = tasks::Setup {
+    let mut setup = tasks::Setup {
         config: node_config(options, &*store)?,
         endpoint: endpoint.clone(),
         store,
@@ -36,9 +63,19 @@ pub async fn run_embedded(options: &NodeOptions, resources: Resources) -> Result
         clock: Clock::start(),
         writer: RunIn::Task,
         files: None,
+        memory: None,
     };
+    let has_gateway = gateway.is_some();
+    if let Some(GatewayResources { connections, files, skipped_us }) = gateway {
+        setup.files = Some(FileServer::new(files, &setup.store));
+        setup.memory = Some(connections);
+        setup.clock.skipped_us = Some(skipped_us);
+    }
     let tasks = tasks::start(setup, &process.host, &process.data, std::iter::empty()).map_err(start_error)?;
-    let Tasks { driver, first, cancel, .. } = tasks;
+    let Tasks { driver, first, cancel, tracker, events } = tasks;
+    if has_gateway {
+        tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(None, options.id, events)));
+    }
     let _stop_tasks = cancel.drop_guard();
     let outcome = driver.run(first).await;
     endpoint.close(CloseCode::Goodbye, "");

@@ -32,6 +32,11 @@ pub(super) struct FeedSink {
 }
 
 impl FeedSink {
+    /// The sink of a stream that is not multiplexed.
+    pub(super) fn direct(own: mpsc::Sender<FeedFrame>) -> Self {
+        Self { own, shared: None }
+    }
+
     /// Queues a frame. If this returns `false`, the stream must end.
     pub(super) fn try_send(&self, feed: FeedId, frame: FeedFrame) -> bool {
         match (&self.shared, frame) {

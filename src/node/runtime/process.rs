@@ -271,6 +271,7 @@ async fn run(
         keyring,
         clock,
         writer: RunIn::Thread,
+        memory: None,
     };
     let others = process.host.processes.iter().map(|process| process.id).filter(|id| *id != options.id);
     let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;

@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicU64;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
+use super::clients::memory;
 use super::clock::{Clock, sleep_until_beat};
 use super::driver::{Driver, DriverChannels};
 use super::event::Event;
@@ -25,6 +26,7 @@ use crate::store::{LmdbStore, Store, disk_bytes};
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::topology::HostSpec;
+use gaggle_client::MemoryConnection;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{Node, NodeConfig};
 use gaggle_engine::service::commit::WriterMark;
@@ -41,6 +43,8 @@ pub(super) struct Setup {
     pub(super) clock: Clock,
     pub(super) writer: RunIn,
     pub(super) files: Option<FileServer>,
+    /// The connections of clients in this process.
+    pub(super) memory: Option<mpsc::Receiver<MemoryConnection>>,
 }
 
 /// The running tasks, and the driver, which the caller runs.
@@ -61,7 +65,7 @@ pub(super) fn start(
     data: &Path,
     siblings: impl Iterator<Item = ProcessId>,
 ) -> std::io::Result<Tasks> {
-    let Setup { config, endpoint, store, keyring, clock, writer, files } = setup;
+    let Setup { config, endpoint, store, keyring, clock, writer, files, memory } = setup;
     endpoint.expect_peers(
         config.topology.processes().filter(|process| process.id != config.me).map(|process| process.addr),
     );
@@ -108,6 +112,9 @@ pub(super) fn start(
     };
     tracker.spawn(watcher.run(tracker.clone(), cancel.clone(), events.clone()));
     tracker.spawn(Arc::clone(&shared).watch_keys());
+    if let Some(connections) = memory {
+        tracker.spawn(cancel.clone().run_until_cancelled_owned(memory::accept_all(Arc::clone(&shared), connections)));
+    }
     tracker.spawn(inbound::accept_all(shared));
     let driver = Driver::new(Node::new(config, clock.now()), clock, channels);
     Ok(Tasks { driver, first, events, tracker, cancel })

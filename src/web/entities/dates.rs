@@ -1,10 +1,12 @@
 //! Timestamps in the formats of the API.
 
-use std::sync::{PoisonError, RwLock};
+use std::cell::RefCell;
+use std::sync::{Arc, OnceLock};
 
 use jiff::fmt::temporal::DateTimePrinter;
 
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::v2::Client;
 
 const PRINTER: DateTimePrinter = DateTimePrinter::new().precision(Some(3));
 
@@ -19,20 +21,27 @@ pub fn wall_time(wall: Wall) -> String {
     PRINTER.timestamp_to_string(&jiff::Timestamp::from_microsecond(micros).unwrap_or_default())
 }
 
-/// Returns the cluster's time for as long as its gateway exists.
-type Clock = Box<dyn Fn() -> Option<Wall> + Send + Sync>;
+/// The client from which a gateway's threads learn the cluster's time, once it is connected.
+pub(crate) type Clock = Arc<OnceLock<Client>>;
 
-/// One for the process, like the machine's clock that it replaces.
-static CLOCK: RwLock<Option<Clock>> = RwLock::new(None);
+thread_local! {
+    /// Each gateway has its own threads, so several can run in one process.
+    static CLOCK: RefCell<Clock> = RefCell::default();
+}
 
-/// Sets the source of [`now`].
-pub(crate) fn set_clock(clock: Clock) {
-    *CLOCK.write().unwrap_or_else(PoisonError::into_inner) = Some(clock);
+/// Makes the calling thread use a gateway's clock.
+pub(crate) fn attach_thread(clock: &Clock) {
+    CLOCK.set(Arc::clone(clock));
+}
+
+/// Sets the source of [`now`] for all threads of this gateway.
+pub(crate) fn set_clock(client: Client) {
+    CLOCK.with_borrow(|clock| drop(clock.set(client)));
 }
 
 /// The cluster's time, which is right even if this machine's is wrong.
 pub fn now() -> Wall {
-    let agreed = CLOCK.read().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(|clock| clock());
+    let agreed = CLOCK.with_borrow(|clock| clock.get().map(Client::cluster_time));
     agreed.unwrap_or_else(|| Wall(u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap_or_default()))
 }
 

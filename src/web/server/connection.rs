@@ -36,7 +36,8 @@ pub(crate) struct SharedStream(Arc<Mutex<TcpStream>>);
 /// What is known about a connection. It does not keep the socket open.
 #[derive(Debug)]
 pub(crate) struct Connection {
-    stream: Weak<Mutex<TcpStream>>,
+    /// `None` if the caller is in this process.
+    stream: Option<Weak<Mutex<TcpStream>>>,
     /// Whether it crosses a network, and so may retransmit.
     pub(super) is_remote: bool,
     activity: Mutex<Activity>,
@@ -69,7 +70,15 @@ impl Connection {
         let is_remote =
             ends.is_some_and(|(peer, own)| peer.ip() != own.ip() && !peer.ip().to_canonical().is_loopback());
         let (stream, activity) = (Arc::new(Mutex::new(stream)), Activity { last: Instant::now(), is_idle: false });
-        (Self { stream: Arc::downgrade(&stream), is_remote, activity: Mutex::new(activity) }, SharedStream(stream))
+        (
+            Self { stream: Some(Arc::downgrade(&stream)), is_remote, activity: Mutex::new(activity) },
+            SharedStream(stream),
+        )
+    }
+
+    /// For one request that calls the router directly. Its caller always waits for the response.
+    pub(crate) fn direct() -> Self {
+        Self { stream: None, is_remote: false, activity: Mutex::new(Activity { last: Instant::now(), is_idle: false }) }
     }
 
     /// A request has arrived. Returns the time after which it was sent.
@@ -84,13 +93,17 @@ impl Connection {
         *lock(&self.activity) = Activity { last: Instant::now(), is_idle: then == Next::Idle };
     }
 
+    fn socket(&self) -> Option<Arc<Mutex<TcpStream>>> {
+        self.stream.as_ref()?.upgrade()
+    }
+
     fn info(&self) -> Option<[u32; 14]> {
-        getsockopt(&*lock(&*self.stream.upgrade()?), TcpInfo).ok()
+        getsockopt(&*lock(&*self.socket()?), TcpInfo).ok()
     }
 
     /// Whether neither side has closed it.
     pub(super) fn is_open(&self) -> bool {
-        self.info().is_some_and(|info| info[STATE].to_ne_bytes()[0] == ESTABLISHED)
+        self.stream.is_none() || self.info().is_some_and(|info| info[STATE].to_ne_bytes()[0] == ESTABLISHED)
     }
 
     /// How long ago the kernel received its last byte. A stopped process reads that much later.
@@ -102,7 +115,7 @@ impl Connection {
     pub(super) fn close_if_idle(&self, span: Duration) {
         let Activity { last, is_idle } = *lock(&self.activity);
         let is_quiet = || self.received_ago() >= Some(span) && self.info().is_some_and(|info| info[UNACKED] == 0);
-        if let Some(stream) = self.stream.upgrade().filter(|_| is_idle && last.elapsed() >= span && is_quiet()) {
+        if let Some(stream) = self.socket().filter(|_| is_idle && last.elapsed() >= span && is_quiet()) {
             // It fails only if the connection has ended already.
             let _ = SockRef::from(&*lock(&stream)).shutdown(Shutdown::Both);
         }

@@ -7,7 +7,7 @@ pub mod app_tokens;
 pub(crate) mod bearer;
 pub mod browser;
 pub mod caller;
-mod connection;
+pub(crate) mod connection;
 mod exchange;
 pub(crate) mod federation;
 pub(crate) mod file_cache;

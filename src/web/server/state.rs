@@ -11,7 +11,6 @@ use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 
 use crate::entities::account::Accounts;
-use crate::entities::dates;
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;
 use crate::push::KeyCache;
@@ -123,12 +122,6 @@ impl Gateway {
             site: SiteCache::default(),
             info: SiteCache::default(),
         }
-    }
-
-    /// Makes deadlines and expiry follow the cluster's time.
-    pub(crate) fn provide_time(self: &Arc<Self>) {
-        let gateway = Arc::downgrade(self);
-        dates::set_clock(Box::new(move || Some(gateway.upgrade()?.client.cluster_time())));
     }
 
     /// The site's icon and custom emoji, up to a few seconds old.
