@@ -8,12 +8,13 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::media::{samples, upload};
-use crate::polls::{eventually, path, post};
+use gaggle_testkit::http::posts::{eventually, path, post};
+use gaggle_testkit::http::uploads::upload;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::site::{self, Site};
 use gaggle_testkit::processes::{App, Postgres, clock, skip};
+use gaggle_testkit::samples::media as samples;
 
 const ALL: [&str; 3] = ["A", "B", "C"];
 const SCHEDULED: &str = "/api/v1/scheduled_statuses";

@@ -7,7 +7,7 @@ use gaggle_client::v2::Client;
 use serde_json::json;
 use tokio::task::block_in_place;
 
-use crate::polls::{post, users};
+use gaggle_testkit::http::posts::{post, users};
 use gaggle_testkit::processes::cli::Chat;
 use gaggle_testkit::processes::site::eventually;
 use gaggle_testkit::processes::store::fill_origins;

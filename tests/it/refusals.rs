@@ -1,103 +1,17 @@
 //! Bad input, each with its exit status and its words.
 
-use std::os::unix::fs::PermissionsExt;
 use std::process::Stdio;
 
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::{self, Action};
 use gaggle_client::{ClientError, Identity};
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::time::timeout;
 
+use gaggle_testkit::processes::cli::refused;
 use gaggle_testkit::processes::{Cluster, PATIENCE, Status, Ups, User, cli, skip};
-
-/// Runs a command that must fail so: its exit status, its error's name, and a part of its message.
-async fn refused(cluster: &Cluster, arguments: &[&str], status: i32, code: &str, part: &str) {
-    let ended = cluster.gaggle(&[arguments, &["--json"]].concat()).await;
-    assert_eq!((ended.status, ended.out.as_str()), (Some(status), ""), "{arguments:?}: {ended:?}");
-    let line = ended.err.lines().find(|line| line.contains(r#""error":"#));
-    let error: Value = serde_json::from_str(line.unwrap_or_else(|| panic!("{arguments:?}: {ended:?}"))).unwrap();
-    assert_eq!(error["error"], code, "{arguments:?}: {ended:?}");
-    assert!(error["message"].as_str().unwrap().contains(part), "{arguments:?}: {ended:?}");
-
-    let plain = cluster.gaggle(arguments).await;
-    assert_eq!((plain.status, plain.out.as_str()), (Some(status), ""), "{arguments:?}: {plain:?}");
-    assert!(plain.err.contains(part), "{arguments:?}: {plain:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_people_ask_wrongly_is_refused_and_changes_nothing() {
-    let cluster = Cluster::start(Ups::One).await;
-    for name in ["bob", "ann"] {
-        cluster.gaggle(&["login", name, "--json"]).await.json();
-    }
-    cluster.gaggle(&["join", "bob", "--json"]).await.json();
-
-    refused(&cluster, &["join", "nobody-here"], 3, "unknown-user", "nobody-here").await;
-    refused(&cluster, &["leave", "nobody-here"], 3, "unknown-user", "nobody-here").await;
-    refused(&cluster, &["timeline", "--user", "nobody-here"], 3, "unknown-user", "nobody-here").await;
-    refused(&cluster, &["join", "BOB"], 4, "already-joined", "bob").await;
-    refused(&cluster, &["join", "ann"], 2, "oneself", "").await;
-    refused(&cluster, &["leave", "ann"], 4, "not-joined", "ann").await;
-    refused(&cluster, &["leave", "ann", "--as", "bob"], 4, "not-joined", "ann").await;
-
-    refused(&cluster, &["login", &"a".repeat(33)], 2, "usage", "32").await;
-    refused(&cluster, &["login", ""], 2, "usage", "").await;
-    refused(&cluster, &["login", "two words"], 2, "usage", "").await;
-    refused(&cluster, &["login", "bell\u{7}"], 2, "usage", "").await;
-    refused(&cluster, &["login", "ann~3f2a"], 2, "usage", "").await;
-    refused(&cluster, &["post", &"x".repeat(1_001)], 2, "usage", "1001").await;
-    refused(&cluster, &["post", ""], 2, "usage", "empty").await;
-    refused(&cluster, &["post", "a\u{1b}[31mred"], 2, "usage", "control character").await;
-    refused(&cluster, &["post", "two\u{7}lines"], 2, "usage", "control character").await;
-    refused(&cluster, &["post", "x", "--id", "with space"], 2, "usage", "").await;
-    refused(&cluster, &["post", "x", "--id", &"i".repeat(65)], 2, "usage", "64").await;
-    refused(&cluster, &["post", "x", "--ack", "most"], 2, "usage", "most").await;
-    refused(&cluster, &["timeline", "-n", "100001"], 2, "usage", "100").await;
-    refused(&cluster, &["list", "--as", "carla"], 2, "usage", "carla").await;
-    refused(&cluster, &["list", "--via", "lenss9"], 2, "usage", "lenss9").await;
-    refused(&cluster, &["drain", "W99"], 2, "usage", "W99").await;
-
-    // What is at a limit, and not over it, is taken.
-    cluster.gaggle(&["login", &"z".repeat(32), "--json"]).await.json();
-    cluster.gaggle(&["post", &"é".repeat(1_000), "--as", "ann", "--json"]).await.json();
-    let list = cluster.gaggle(&["list", "--json", "--as", "ann"]).await.json();
-    assert_eq!(list["joined"], serde_json::json!(["bob"]));
-    let timeline = cluster.gaggle(&["timeline", "--json", "--as", "ann"]).await;
-    assert_eq!(timeline.out.lines().count(), 1, "{timeline:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keys_that_are_not_right_are_refused() {
-    let cluster = Cluster::start(Ups::One).await;
-    cluster.gaggle(&["login", "ann", "--json"]).await.json();
-
-    // Somebody else's name: another machine is another folder of profiles. Case makes no other name.
-    for name in ["ann", "ANN"] {
-        let mut command = cluster.command(&["login", name, "--json"]);
-        let ended = cli::run(command.env("GAGGLE_HOME", cluster.path("elsewhere")), "").await;
-        assert_eq!(ended.status, Some(5), "{ended:?}");
-        assert!(ended.err.contains(r#""error":"name-taken""#), "{ended:?}");
-    }
-
-    let key = cluster.path("home/profiles/ann/key");
-    let good = std::fs::read(&key).unwrap();
-    std::fs::write(&key, "no key").unwrap();
-    refused(&cluster, &["list"], 5, "identity", "profiles/ann/key").await;
-    std::fs::remove_file(&key).unwrap();
-    refused(&cluster, &["list"], 5, "identity", "profiles/ann/key").await;
-    std::fs::create_dir(&key).unwrap();
-    refused(&cluster, &["list"], 5, "identity", "profiles/ann/key").await;
-    std::fs::remove_dir(&key).unwrap();
-    std::fs::write(&key, good).unwrap();
-    std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).unwrap();
-    refused(&cluster, &["list"], 5, "identity", "profiles/ann/key").await;
-    std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o600)).unwrap();
-    cluster.gaggle(&["list", "--json"]).await.json();
-}
 
 /// Who runs a machine has the private keys of its processes, and nobody else drains them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -115,63 +29,6 @@ async fn an_operator_drains_a_process_and_a_stranger_does_not() {
     let served_by_another =
         |status: &Status| status.host("lenss3").serving.as_deref().is_some_and(|process| process != "W5");
     cluster.wait("served by another", served_by_another).await;
-}
-
-/// A login that is done is known at every host, so that without a partition nobody else gets the name.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_name_that_one_host_gave_is_taken_at_the_next_at_once() {
-    let cluster = Cluster::start(Ups::One).await;
-    let mut known = 0;
-    for number in 0..20 {
-        let name = format!("person-{number}");
-        let (first, second) = if number % 2 == 0 { ("lenss3", "lenss4") } else { ("lenss4", "lenss3") };
-        let written = User::claim_at(&cluster, &name, first).await.unwrap();
-        let again = User::claim_at(&cluster, &name, second).await;
-        // A machine that is too busy may have answered for want of time: that looks like a partition, and says so.
-        if written.copies == 3 {
-            known += 1;
-            let Err(ClientError::Refused(refusal)) = again else { panic!("{name} was given twice: {again:?}") };
-            assert_eq!(refusal.code, ErrorCode::NameTaken, "{refusal:?}");
-        }
-    }
-    assert!(known > 0, "no login waited for all hosts");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_stored_is_done_whatever_becomes_of_the_profile() {
-    let cluster = Cluster::start(Ups::One).await;
-    cluster.gaggle(&["login", "ann", "--json"]).await.json();
-    cluster.gaggle(&["login", "bob", "--json"]).await.json();
-
-    // The token cannot be kept: a failure would say that nothing was stored, and people would post again.
-    let lock = cluster.path("home/profiles/bob/lock");
-    std::fs::remove_file(&lock).unwrap();
-    std::fs::create_dir(&lock).unwrap();
-    let ended = cluster.gaggle(&["post", "stored", "--id", "one", "--json"]).await;
-    assert_eq!(ended.status, Some(0), "{ended:?}");
-    assert!(ended.out.contains(r#""id":"one""#), "{ended:?}");
-    assert!(ended.err.contains(r#""notice":"not-kept""#), "{ended:?}");
-    std::fs::remove_dir(&lock).unwrap();
-    // Nor if the answer cannot be printed.
-    for command in [["post", "stored, too"], ["post", "not for long"], ["delete", "last"]] {
-        let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
-        assert_eq!(cluster.command(&command).stdout(full).status().await.unwrap().code(), Some(0), "{command:?}");
-    }
-
-    for verb in ["edit", "reply"] {
-        refused(&cluster, &[verb, "last", "-"], 2, "usage", "standard input").await;
-    }
-
-    // A profile that is broken does not stop what needs none, nor anybody else; a login mends it, with its old key.
-    std::fs::write(cluster.path("home/profiles/bob/profile.toml"), "").unwrap();
-    refused(&cluster, &["list"], 2, "usage", "profile.toml").await;
-    let status = cluster.gaggle(&["status", "--json"]).await;
-    assert!(matches!(status.status, Some(0 | 8)), "{status:?}");
-    cluster.gaggle(&["list", "--as", "ann", "--json"]).await.json();
-    assert_eq!(cluster.gaggle(&["profiles", "--json"]).await.out.lines().count(), 2);
-    cluster.gaggle(&["login", "bob", "--json"]).await.json();
-    let timeline = cluster.gaggle(&["timeline", "--json"]).await;
-    assert_eq!(timeline.out.lines().count(), 2, "{timeline:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -229,20 +86,6 @@ async fn without_a_cluster_or_with_a_broken_file_commands_say_so() {
         std::fs::write(&broken, text).unwrap();
         refused(&cluster, &["config", "check", at], 2, "usage", part).await;
         refused(&cluster, &["up", "--topology", at], 2, "usage", "broken.toml:").await;
-    }
-}
-
-/// `head` reads a line, and goes.
-#[tokio::test]
-async fn who_stops_reading_is_told_of_no_error() {
-    let cluster = Cluster::prepare(Ups::One);
-    for format in [&[][..], &["--json"]] {
-        let (reader, writer) = std::io::pipe().unwrap();
-        drop(reader);
-        let mut command = cluster.command(&[&["config", "check"], format].concat());
-        let child = command.stdout(writer).stderr(Stdio::piped()).spawn().unwrap();
-        let ended = child.wait_with_output().await.unwrap();
-        assert!(ended.status.success() && ended.stderr.is_empty(), "{ended:?}");
     }
 }
 
@@ -394,21 +237,26 @@ async fn a_closed_pipe_loses_no_input_and_no_verdict() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_signal_is_heard_while_a_pipe_is_full() {
-    let cluster = Cluster::start(Ups::One).await;
+async fn posting_from_a_pipe_stops_at_an_outage_and_a_retry_posts_the_rest() {
+    let mut cluster = Cluster::start(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
-    cluster.gaggle(&["login", "bob", "--json"]).await.json();
-    cluster.gaggle(&["join", "bob", "--as", "ann", "--json"]).await.json();
-    cluster.gaggle(&["post", "first, @ann", "--as", "bob", "--json"]).await.json();
-    let (chat, timeline) = (&["chat", "--as", "ann"][..], &["timeline", "--follow", "--as", "ann"]);
-    for verb in [&["notifications", "--follow", "--as", "ann"][..], chat, timeline] {
-        let mut command = cluster.command(verb);
-        let mut reader = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
-        let (_input, mut unread) = (reader.stdin.take(), reader.stdout.take().unwrap());
-        unread.read_u8().await.unwrap();
-        let lines = format!("@ann {}\n", "long ".repeat(198)).repeat(200);
-        assert_eq!(cli::run(&mut cluster.command(&["post", "-", "--as", "bob"]), &lines).await.status, Some(0));
-        kill_process(Pid::from_raw(reader.id().unwrap().try_into().unwrap()).unwrap(), Signal::TERM).unwrap();
-        assert_eq!(timeout(PATIENCE, reader.wait()).await.expect("an end").unwrap().code(), Some(130), "{verb:?}");
-    }
+    let arguments = ["post", "-", "--as", "ann", "--id", "b"];
+    let mut command = cluster.command(&[&arguments[..], &["--timeout", "2"]].concat());
+    command.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    let mut input = child.stdin.take().unwrap();
+    input.write_all(b"1\n").await.unwrap();
+    let mut answers = BufReader::new(child.stdout.take().unwrap()).lines();
+    timeout(PATIENCE, answers.next_line()).await.unwrap().unwrap();
+    cluster.kill_all();
+    input.write_all(b"2\n").await.unwrap();
+    // Its input is still open.
+    let ended = timeout(PATIENCE, child.wait_with_output()).await.unwrap().unwrap();
+    let told = String::from_utf8(ended.stderr).unwrap();
+    assert!(matches!(ended.status.code(), Some(6 | 7)) && told.contains("nothing after line 2 is posted"), "{told}");
+    cluster.start_again().await;
+    assert_eq!(cli::run(&mut cluster.command(&arguments), "1\n2\n3\n").await.status, Some(0));
+    let timeline = cluster.gaggle(&["timeline", "--as", "ann", "--json"]).await.out;
+    let texts = timeline.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].take());
+    assert_eq!(texts.collect::<Vec<_>>(), ["1", "2", "3"]);
 }

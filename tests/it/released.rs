@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::import_times::events;
-use crate::media::download;
+use gaggle_testkit::http::uploads::download;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::mail::Smtp;
-use super::{Browser, parameter};
+use gaggle_testkit::http::browser::{Browser, parameter};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::{NAME, Site, eventually, states};
 use gaggle_testkit::processes::skip;

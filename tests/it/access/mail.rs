@@ -2,7 +2,6 @@
 
 use std::process::Stdio;
 
-use gaggle_base::limits::COMMAND_ITEMS_MAX;
 use gaggle_client::v2::{Client, Collection, Operation, Query, RecordKey, Value as Stored};
 use gaggle_client::{ClientOptions, Identity};
 use serde_json::{Value, json};
@@ -10,8 +9,8 @@ use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-use super::totp::turn_on;
-use super::{Browser, PASSWORD, admin, parameter, start};
+use super::{admin, start};
+use gaggle_testkit::http::browser::{Browser, PASSWORD, parameter, turn_on};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{PATIENCE, skip};
@@ -86,7 +85,8 @@ async fn start_with_mail(port: &str) -> Single {
 async fn an_invite_and_a_password_reset_arrive_by_e_mail() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
-    let (mut ann, mut bob, new) = (admin(&single).await, Browser::at(&single), || Browser::at(&single));
+    let (mut ann, mut bob, new) =
+        (admin(&single).await, Browser::at(&single.gateway()), || Browser::at(&single.gateway()));
 
     ann.post("/api/gaggle/admin/invites", json!({"email": "late@example.org"})).ok();
     let invite = parameter(&smtp.next("late@example.org").await, "invite");
@@ -155,7 +155,7 @@ async fn a_device_cannot_confirm_an_address_without_the_e_mail() {
 async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
-    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single.gateway()));
     ann.post("/api/gaggle/admin/invites", json!({"email": "bob@example.org"})).ok();
     let invite = parameter(&smtp.next("bob@example.org").await, "invite");
     single.gaggle(&["admin", "revoke", "ann", "--json"], b"").await.json();
@@ -175,7 +175,7 @@ async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
 async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start("").await;
-    let (mut ann, mut bob) = (admin(&single).await, Browser::at(&single));
+    let (mut ann, mut bob) = (admin(&single).await, Browser::at(&single.gateway()));
     let (config, test) = ("/api/gaggle/admin/config", "/api/gaggle/admin/config/test_email");
     let to = || json!({"to": "ann@example.org"});
     bob.sign_up("bob", json!({})).ok();
@@ -227,7 +227,7 @@ async fn only_an_operator_chooses_a_private_smtp_server() {
 async fn a_password_reset_revokes_more_devices_than_one_command_holds() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
-    let (mut ann, new) = (admin(&single).await, || Browser::at(&single));
+    let (mut ann, new) = (admin(&single).await, || Browser::at(&single.gateway()));
     ann.send("PUT", "/api/gaggle/email", &json!({"email": "ann@example.org", "current_password": PASSWORD})).ok();
     let code = parameter(&smtp.next("ann@example.org").await, "confirm");
     ann.post("/api/gaggle/email/confirm", json!({"code": code})).ok();

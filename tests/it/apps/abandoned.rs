@@ -10,7 +10,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{sleep, timeout};
 
-use super::{account, act, at, cluster, converged, relationship, status};
+use super::{at, cluster, converged};
+use gaggle_testkit::http::actions::{account, act, relationship, status};
 use gaggle_testkit::processes::site::Site;
 use gaggle_testkit::processes::{App, PATIENCE, skip};
 

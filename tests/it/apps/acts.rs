@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use super::{account, act, at, cluster, converged, each, relationship, start, status, switch};
+use super::{at, cluster, converged, start, switch};
+use gaggle_testkit::http::actions::{account, act, each, relationship, status};
 use gaggle_testkit::processes::App;
 
 const PROFILE: &str = "/api/v1/accounts/update_credentials";

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::{account, act, at, cluster, converged, each, start, switch};
+use super::{at, cluster, converged, start, switch};
+use gaggle_testkit::http::actions::{account, act, each};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 

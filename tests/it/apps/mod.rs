@@ -6,14 +6,12 @@ mod abandoned;
 mod acts;
 mod late;
 mod post_ids;
-mod retries;
 
 use std::net::Ipv4Addr;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use gaggle_testkit::processes::App;
-use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::{self, Site};
 
 /// Hosts with one process and one gateway each, and their users, whose apps use the first host.
@@ -59,40 +57,4 @@ async fn converged(site: &Site) {
 /// The same app at another gateway.
 fn at(site: &Site, id: &str, user: &App) -> App {
     App { gateways: vec![site.gateway(id).to_string()], ..user.clone() }
-}
-
-/// Sends a write without parameters and without a key.
-fn act(user: &App, path: &str) -> Value {
-    user.call("POST", path, "", &json!({}))
-}
-
-fn account(user: &App, action: &str) -> String {
-    format!("/api/v1/accounts/{}/{action}", user.id)
-}
-
-fn status(post: &Value, action: &str) -> String {
-    format!("/api/v1/statuses/{}{action}", text(&post["id"]))
-}
-
-fn relationship(user: &App, other: &App) -> Value {
-    user.get(&format!("/api/v1/accounts/relationships?id[]={}", other.id))[0].take()
-}
-
-/// One field of each item of a list.
-fn each(list: &Value, pointer: &str) -> Vec<String> {
-    list.as_array().unwrap().iter().map(|item| item.pointer(pointer).map(text).unwrap_or_default()).collect()
-}
-
-/// The events of a stream with their cursors: kind, payload and id.
-fn events(user: &App, headers: &[(&str, &str)]) -> impl Iterator<Item = [String; 3]> + use<> {
-    let headers = [headers, &[("accept", "text/event-stream")]].concat();
-    let (mut event, mut keep_alives) = (<[String; 3]>::default(), 0);
-    user.stream(&user.gateways[0], "user", &headers).unwrap().map(Result::unwrap).filter_map(move |line| {
-        keep_alives += usize::from(line.starts_with(':'));
-        assert!(keep_alives < 5, "an event is missing");
-        for (field, name) in event.iter_mut().zip(["event:", "data:", "id:"]) {
-            line.strip_prefix(name).into_iter().for_each(|value| value.trim().clone_into(field));
-        }
-        line.is_empty().then(|| std::mem::take(&mut event)).filter(|[kind, ..]| !kind.is_empty())
-    })
 }

@@ -7,7 +7,8 @@ use std::thread;
 use rustix::process::Signal;
 use serde_json::Value;
 
-use super::{at, cluster, converged, each, events, start, status, switch};
+use super::{at, cluster, converged, start, switch};
+use gaggle_testkit::http::actions::{each, events, status};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{App, PATIENCE};
 

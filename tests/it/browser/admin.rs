@@ -3,10 +3,10 @@
 use serde_json::json;
 
 use super::{Driver, PASSWORD, Page};
-use crate::api_routes::wait_for_current_version;
-use crate::media::samples;
+use gaggle_testkit::http::forms::wait_for_current_version;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::samples::media as samples;
 
 impl Page {
     pub(super) fn wait_for_text(&self, text: &str) {

@@ -9,7 +9,7 @@ use tokio::task::block_in_place;
 
 use super::{Driver, PASSWORD, Page};
 use crate::access::start;
-use crate::api_routes::{wait_for_current_version, with_scopes};
+use gaggle_testkit::http::forms::{wait_for_current_version, with_scopes};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 

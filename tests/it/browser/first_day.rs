@@ -3,7 +3,8 @@
 use tokio::task::block_in_place;
 
 use super::{Driver, PASSWORD, Page};
-use crate::access::{code_at, start};
+use crate::access::start;
+use gaggle_testkit::http::browser::code_at;
 use gaggle_testkit::processes::app::text;
 
 /// What the first page load may transfer, with headers.

@@ -4,9 +4,9 @@ use gaggle_client::text::length;
 use serde_json::json;
 
 use super::{PASSWORD, Page, in_browser};
-use crate::text::seeded_texts;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::samples::text::seeded_texts;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_composer_counts_like_the_server_and_prefills_the_participants() {

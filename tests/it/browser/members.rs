@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 
 use super::{PASSWORD, Page, in_browser};
-use crate::media::samples;
-use crate::polls::{eventually, post, users};
+use gaggle_testkit::http::posts::{eventually, post, users};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::samples::media as samples;
 
 impl Page {
     pub(super) fn devtools(&self, command: &str, params: &Value) -> Value {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{PASSWORD, Page, in_browser};
-use crate::polls::users;
+use gaggle_testkit::http::posts::users;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 

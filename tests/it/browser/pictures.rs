@@ -5,7 +5,7 @@ mod archives;
 use serde_json::json;
 
 use super::{Network, PASSWORD, Page, in_browser};
-use crate::media::samples;
+use gaggle_testkit::samples::media as samples;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pictures_survive_a_reload_and_another_browser_sees_them_live() {

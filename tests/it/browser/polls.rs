@@ -1,7 +1,7 @@
 //! Polls, quotes, scheduling them, and the Explore view.
 
 use super::{Page, in_browser};
-use crate::polls::users;
+use gaggle_testkit::http::posts::users;
 
 fn shows(page: &Page, selector: &str, text: &str) {
     page.wait_until(&format!("document.querySelector({selector:?})?.innerText.includes({text:?})"));

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{PASSWORD, Page, answer, in_browser};
-use crate::media::samples;
+use gaggle_testkit::samples::media as samples;
 
 /// Records each write in `writes`. Until `isDown` is cleared, writes and checks of the session get a 503.
 const OUTAGE: &str = "

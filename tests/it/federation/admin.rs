@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
 use super::{follow, handle, home, id_of, list, resolve, send, site, texts, until, user};
-use crate::api_routes::with_scopes;
+use gaggle_testkit::http::forms::with_scopes;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::single::Single;

@@ -5,9 +5,10 @@ use tokio::task::block_in_place;
 
 use super::admin::{add_rule, admin};
 use super::{follow, handle, list, send, site, until, user};
-use crate::media::{download, fetch, samples, send_form, upload};
+use gaggle_testkit::http::uploads::{download, fetch, send_form, upload};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::samples::media as samples;
 
 /// Posts a file, and returns the post and the attachment as a remote follower gets it.
 fn share(author: &App, follower: &App, file: &[u8]) -> (Value, Value) {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
 use super::{fetch_status, follow, handle, id_of, list, relationship, send, site, texts, until, user};
-use crate::archives::{check_counts, download, import};
+use gaggle_testkit::http::archives::{check_counts, download, import};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 

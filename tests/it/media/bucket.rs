@@ -8,10 +8,11 @@ use serde_json::Value;
 use tokio::task::block_in_place;
 
 use super::durability::{Posted, gauge, kill, move_data_away, start, until};
-use super::{fetch, samples, send_form};
+use gaggle_testkit::http::uploads::{fetch, send_form};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::garage::Garage;
 use gaggle_testkit::processes::{App, Cluster, HOSTS, Status, cli, skip};
+use gaggle_testkit::samples::media as samples;
 
 struct Site {
     cluster: Cluster,

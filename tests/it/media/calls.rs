@@ -4,12 +4,13 @@ use serde_json::{Value, json};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 
-use super::{samples, send_form, upload};
-use crate::api_routes::wait_for_current_version;
+use gaggle_testkit::http::forms::wait_for_current_version;
+use gaggle_testkit::http::uploads::{send_form, upload};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::site::eventually;
+use gaggle_testkit::samples::media as samples;
 
 const STATUSES: &str = "/api/v1/statuses";
 const FILTERS: &str = "/api/v2/filters";

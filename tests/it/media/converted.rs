@@ -8,13 +8,13 @@ use image::RgbaImage;
 use serde_json::Value;
 use tokio::task::block_in_place;
 
-use super::samples::{self, SECRET, has_secret};
-use super::{at_gateway, download, send_form, upload};
-use crate::api_routes::wait_for_current_version;
+use gaggle_testkit::http::forms::wait_for_current_version;
+use gaggle_testkit::http::uploads::{at_gateway, download, send_form, upload};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::site::Site;
 use gaggle_testkit::processes::{App, skip};
+use gaggle_testkit::samples::media::{self as samples, SECRET, has_secret};
 
 struct Uploader {
     app: App,

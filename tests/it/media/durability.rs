@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::thread;
 use std::time::{Duration, SystemTime};
 
@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use super::{download, fetch, samples, send_form, site, upload};
+use gaggle_testkit::http::uploads::{add_emoji, download, fetch, send_form, upload};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups};
+use gaggle_testkit::samples::media as samples;
 
 /// The host of all gateways.
 const GATEWAYS: &str = "lenss1";
@@ -183,7 +184,7 @@ async fn backups_and_exports_include_files() {
     let changed =
         block_in_place(|| send_form(&app, "PATCH", "/api/v1/accounts/update_credentials", &[("avatar", &avatar)], &[]));
     let avatar = (changed.1["avatar"].clone(), block_in_place(|| download(&changed.1["avatar"])));
-    let emoji = site::add_twice(&cluster, &app).await;
+    let emoji = add_emoji_twice(&cluster, &app).await;
     cluster.wait("converged", |status| status.is_healthy() && status.is_converged()).await;
 
     let exported = cluster.gaggle(&["export", "--media", "files"]).await;
@@ -218,4 +219,14 @@ async fn backups_and_exports_include_files() {
     cluster.gaggle(&["login", "reader", "--json"]).await.json();
     let post = cluster.gaggle(&["timeline", "--user", "recorded", "--json"]).await.json();
     assert_eq!([&post["text"], &post["attachments"][0]["alt"]], ["A picture", "A grey square"]);
+}
+
+/// Adds an emoji and replaces it. Returns its URL and its content.
+async fn add_emoji_twice(cluster: &Cluster, app: &App) -> (Value, Vec<u8>) {
+    let old = add_emoji(cluster, app, "flag", &samples::gif(2)).await;
+    let new = add_emoji(cluster, app, "flag", &samples::photo()).await;
+    get_when(app, "/api/v1/custom_emojis", |all| all[0]["url"] == new).await;
+    assert_eq!(block_in_place(|| fetch(&old, &[])).status(), 404);
+    let content = block_in_place(|| download(&new));
+    (new, content)
 }

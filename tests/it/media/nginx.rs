@@ -6,13 +6,14 @@ use std::process::Command;
 
 use tokio::task::block_in_place;
 
-use super::{at_gateway, download, samples, send_form};
-use crate::api_routes::start;
+use gaggle_testkit::http::forms::wait_for_current_version;
+use gaggle_testkit::http::uploads::{at_gateway, download, send_form};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::ports::Ports;
-use gaggle_testkit::processes::site::{NAME, eventually};
+use gaggle_testkit::processes::site::{NAME, Site, eventually};
 use gaggle_testkit::processes::{App, PATIENCE, https, skip};
+use gaggle_testkit::samples::media as samples;
 
 /// The page's configuration with local paths and addresses. Port 1 has TLS, and port 2 serves the same without it. Two of the
 /// three gateways are down.
@@ -82,4 +83,14 @@ async fn the_nginx_recipe_passes_uploads_and_streams() {
         check_uploads(&app);
         check_streams(&app);
     });
+}
+
+/// Starts a site at the current cluster version, and returns it with an anonymous client.
+async fn start() -> (Site, App) {
+    let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\npublic = true";
+    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], settings);
+    site.start(&["A1"]).await;
+    let anonymous = App::at(vec![site.gateway("A1").to_string()], "");
+    tokio::task::block_in_place(|| wait_for_current_version(&anonymous));
+    (site, anonymous)
 }

@@ -4,20 +4,20 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
-use age::secrecy::ExposeSecret;
 use data_encoding::HEXLOWER;
 use object_store::ObjectStoreExt;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{Machine, assert_fails};
-use crate::media::{download, samples, upload};
+use gaggle_testkit::http::uploads::{download, upload};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::Ended;
 use gaggle_testkit::processes::garage::Garage;
 use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::site::{Site, eventually};
 use gaggle_testkit::processes::{App, LOOK, PATIENCE, skip};
+use gaggle_testkit::samples::media as samples;
 
 const OPEN: &str = "[people]\nregistration = 'open'\n";
 

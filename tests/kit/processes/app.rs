@@ -9,6 +9,7 @@ use ureq::Agent;
 use ureq::http::Request;
 
 use super::{LOOK, PATIENCE};
+use crate::http::direct;
 
 /// An app of one user. If a gateway does not respond, it goes to the next one, as behind a load balancer.
 #[derive(Debug, Clone)]
@@ -23,7 +24,7 @@ pub struct App {
 impl App {
     /// An app that has this token, or none yet.
     pub fn at(gateways: Vec<String>, token: &str) -> Self {
-        let agent = Agent::config_builder().http_status_as_error(false).timeout_global(Some(PATIENCE)).build().into();
+        let agent = direct::agent().timeout_global(Some(PATIENCE)).build().into();
         Self { gateways, agent, token: token.to_owned(), name: String::new(), id: String::new() }
     }
 
@@ -81,7 +82,7 @@ impl App {
         name: &str,
         headers: &[(&str, &str)],
     ) -> Result<impl Iterator<Item = std::io::Result<String>> + use<>, ureq::Error> {
-        let agent: Agent = Agent::config_builder().http_status_as_error(false).build().into();
+        let agent: Agent = direct::agent().build().into();
         let request = agent.get(format!("http://{gateway}/api/v1/streaming/{name}"));
         let request = request.header("authorization", format!("Bearer {}", self.token));
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));

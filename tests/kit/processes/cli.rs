@@ -106,3 +106,17 @@ impl Chat {
         (rest, self.child.wait().await.unwrap().code())
     }
 }
+
+/// Runs a command that must fail with this exit status, error code and part of its message.
+pub async fn refused(cluster: &Cluster, arguments: &[&str], status: i32, code: &str, part: &str) {
+    let ended = cluster.gaggle(&[arguments, &["--json"]].concat()).await;
+    assert_eq!((ended.status, ended.out.as_str()), (Some(status), ""), "{arguments:?}: {ended:?}");
+    let line = ended.err.lines().find(|line| line.contains(r#""error":"#));
+    let error: Value = serde_json::from_str(line.unwrap_or_else(|| panic!("{arguments:?}: {ended:?}"))).unwrap();
+    assert_eq!(error["error"], code, "{arguments:?}: {ended:?}");
+    assert!(error["message"].as_str().unwrap().contains(part), "{arguments:?}: {ended:?}");
+
+    let plain = cluster.gaggle(arguments).await;
+    assert_eq!((plain.status, plain.out.as_str()), (Some(status), ""), "{arguments:?}: {plain:?}");
+    assert!(plain.err.contains(part), "{arguments:?}: {plain:?}");
+}

@@ -16,6 +16,7 @@ pub mod single;
 pub mod site;
 pub mod status;
 pub mod store;
+pub mod terminal;
 pub mod user;
 
 use std::io::Write as _;

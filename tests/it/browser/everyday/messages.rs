@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Scene;
-use crate::polls::{path, post};
+use gaggle_testkit::http::posts::{path, post};
 use gaggle_testkit::processes::App;
 
 const TEXTS: &str = ".message .text";

@@ -5,11 +5,12 @@ use std::net::TcpListener;
 use serde_json::{Value, json};
 
 use super::{Scene, messages};
-use crate::media::{samples, upload};
-use crate::polls::{path, post};
-use crate::previews::respond;
+use gaggle_testkit::http::pages::respond;
+use gaggle_testkit::http::posts::{path, post};
+use gaggle_testkit::http::uploads::upload;
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::samples::media as samples;
 
 const TEXTS: &str = "main .post .text";
 

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::Scene;
 use crate::browser::first_day::check_size;
-use crate::media::samples;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::samples::media as samples;
 
 pub(super) fn check_all(scene: &Scene) {
     let id = text(&scene.get("/api/v1/accounts/verify_credentials")["id"]);

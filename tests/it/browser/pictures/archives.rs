@@ -1,7 +1,7 @@
 //! Importing an archive in Settings.
 
-use crate::archives::samples;
 use crate::browser::{PASSWORD, Page, in_browser};
+use gaggle_testkit::samples::archives as samples;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_archive_is_imported_in_settings_and_downloaded_again() {

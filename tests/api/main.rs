@@ -1,0 +1,20 @@
+//! Features as apps and commands see them. Each test has its own [`site::Site`] in this process, and injects no fault.
+
+#![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "test code: a failure here fails the test")]
+
+mod access;
+mod archives;
+mod cli;
+mod hardening;
+mod media;
+mod polls;
+mod previews;
+mod responses;
+mod retries;
+mod routes;
+mod site;
+mod text;
+mod visibility;
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -1,0 +1,11 @@
+//! HTTP clients and servers for tests. The clients work with real gateways and with those in this process.
+
+pub mod actions;
+pub mod archives;
+pub mod browser;
+pub mod direct;
+pub mod forms;
+pub mod pages;
+pub mod posts;
+pub mod push;
+pub mod uploads;

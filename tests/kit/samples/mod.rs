@@ -1,0 +1,5 @@
+//! Generated input.
+
+pub mod archives;
+pub mod media;
+pub mod text;
