@@ -1,8 +1,9 @@
-//! The page in headless Chromium, while what stands behind it is killed.
+//! The web UI in headless Chromium.
 //!
 //! The browser is driven by chromedriver (Debian's `chromium-driver`), which speaks WebDriver: JSON over HTTP.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
 use std::thread;
 
 use rustix::process::Signal;
@@ -11,6 +12,7 @@ use tokio::time::Instant;
 use ureq::Agent;
 
 use self::driver::Driver;
+use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::cluster::signal;
 use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::status::Host;
@@ -54,30 +56,33 @@ struct Page {
     agent: Agent,
     session: String,
     name: &'static str,
+    /// The origins that it has opened.
+    origins: Mutex<BTreeSet<String>>,
 }
 
 impl Page {
-    /// Registers the name as an ordinary user, even if it is the first, and closes the welcome.
+    /// Signs up through the API as an ordinary user, even if it is the first, and closes the welcome.
     fn register(driver: &Driver, gateway: &str, name: &'static str, password: &str) -> Self {
-        let page = Self::sign_up(driver, gateway, name, password);
-        page.ask("document.querySelector('[data-action=close-welcome]').click()");
-        page.ask("document.querySelector('[data-action=decline-offer]')?.click()");
-        page.wait_until("!document.querySelector('[data-action=decline-offer]')");
+        let (page, mut user) = (Self::new(driver, name), Browser::at(gateway));
+        user.post("/signup", json!({"username": name, "password": password})).ok();
+        // Only the first user has an offer to decline.
+        user.send("DELETE", "/api/gaggle/admin/offer", &Value::Null);
+        let (key, value) = user.cookie.split_once('=').unwrap();
+        let cookie = json!({"name": key, "value": value, "url": user.base, "httpOnly": true, "sameSite": "Lax"});
+        page.send("/goog/cdp/execute", &json!({"cmd": "Network.setCookie", "params": cookie}));
+        page.open(gateway);
+        page.wait_for(".compose-here textarea");
+        page.click("[data-action=close-welcome]");
         page
     }
 
-    /// Starts a browser.
+    /// Takes a browser without any data.
     fn new(driver: &Driver, name: &'static str) -> Self {
         let agent = Agent::config_builder().http_status_as_error(false).timeout_global(Some(PATIENCE)).build().into();
-        let mut page = Self { agent, session: driver.address.clone(), name };
-        let wanted =
-            json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": driver::BROWSER_ARGUMENTS}}}});
-        let id = page.send("", &wanted)["sessionId"].as_str().unwrap().to_owned();
-        page.session = format!("{}/{id}", driver.address);
-        page
+        Self { session: driver.take_browser(&agent), agent, name, origins: Mutex::default() }
     }
 
-    /// Opens the page at a gateway and registers the name.
+    /// Signs up with the form of the web UI.
     fn sign_up(driver: &Driver, gateway: &str, name: &'static str, password: &str) -> Self {
         let page = Self::new(driver, name);
         page.open(&format!("{gateway}/signup"));
@@ -97,6 +102,7 @@ impl Page {
     }
 
     fn open(&self, place: &str) {
+        self.origins.lock().unwrap().insert(format!("http://{}", place.split('/').next().unwrap()));
         self.send("/url", &json!({"url": format!("http://{place}")}));
     }
 
@@ -186,7 +192,7 @@ impl Page {
 
 impl Drop for Page {
     fn drop(&mut self) {
-        let _ = self.agent.delete(&self.session).call();
+        driver::release_browser(&self.agent, &self.session, self.origins.get_mut().unwrap());
     }
 }
 
@@ -252,7 +258,7 @@ async fn in_browser(test: impl FnOnce(&Driver, &str)) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_registered_with_a_name_alone_sets_a_password_to_log_out_and_can_delete_all() {
     in_browser(|driver, gateway| {
-        let cat = Page::register(driver, gateway, "cat", "");
+        let cat = Page::sign_up(driver, gateway, "cat", "");
         let log_in = || {
             cat.write(".login [name=username]", "cat");
             cat.write(".login [name=password]", PASSWORD);
