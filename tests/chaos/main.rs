@@ -1,7 +1,7 @@
 //! Faults that need a network, disks and clocks of their own, while people post and read: partitions, lost and late
 //! packets, full disks, wrong clocks, and two faults at once.
 //!
-//! Without arguments every fault comes once; this is what `cargo test` runs. A developer says more:
+//! Without arguments every fault comes once; this is what `.ci/run` does. A developer says more:
 //!
 //! ```text
 //! cargo test --release --test chaos -- partition --times 50

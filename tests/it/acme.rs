@@ -37,6 +37,7 @@ async fn records(client: &Client, collection: Collection) -> Result<Vec<(UserId,
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Pebble"]
 async fn a_certificate_is_obtained_shared_and_renewed_while_a_host_is_down() {
     // The name resolves only to c, whose turn to order comes last.
     let Some(pebble) = Pebble::start(ip(3), 24).await else { return skip(NO_PEBBLE) };
@@ -69,6 +70,7 @@ async fn a_certificate_is_obtained_shared_and_renewed_while_a_host_is_down() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Pebble"]
 async fn status_says_why_an_order_failed_and_users_cannot_reach_the_account() {
     let Some(pebble) = Pebble::start(ip(2), YEAR).await else { return skip(NO_PEBBLE) };
     let mut site = Site::new(&[("A1", Some(ip(1)))], &format!("[people]\nregistration = \"open\"\n{}", pebble.table()));
@@ -99,6 +101,7 @@ async fn status_says_why_an_order_failed_and_users_cannot_reach_the_account() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Pebble"]
 async fn accounts_from_both_sides_of_a_partition_become_one() {
     let Some(pebble) = Pebble::start(ip(1), YEAR).await else { return skip(NO_PEBBLE) };
     let mut site = Site::new(&[("A1", Some(ip(1))), ("B1", Some(ip(1)))], "behind_proxy = true");
@@ -164,6 +167,7 @@ async fn the_clusters_records_are_listed_in_pages_without_deleted_ones() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Pebble"]
 async fn removing_a_host_replaces_the_account_and_the_certificate() {
     // Short enough for short turns, and too long for a regular renewal while the test waits.
     let Some(pebble) = Pebble::start(ip(1), 140).await else { return skip(NO_PEBBLE) };

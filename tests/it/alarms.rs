@@ -32,6 +32,7 @@ async fn wait_everywhere(cluster: &Cluster, begins: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
 async fn every_host_tells_what_is_wrong_with_another_one() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     let file = cluster.path("clock");
@@ -67,6 +68,7 @@ async fn every_host_tells_what_is_wrong_with_another_one() {
 
 /// After a dead battery a clock may stand decades back, and then nobody could write there, nor let anybody in.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
 async fn where_the_clock_is_behind_people_write_and_let_others_in() {
     if clock::library().is_none() {
         return skip("no clock can be wrong, because libfaketime is not installed");

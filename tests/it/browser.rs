@@ -207,6 +207,7 @@ fn talk(people: [&Page; 2], about: &str, posts: &mut Vec<String>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn two_people_talk_in_their_browsers_while_processes_and_a_host_are_killed() {
     let Some(driver) = Driver::start() else { return };
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
@@ -256,6 +257,7 @@ async fn in_browser(test: impl FnOnce(&Driver, &str)) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_registered_with_a_name_alone_sets_a_password_to_log_out_and_can_delete_all() {
     in_browser(|driver, gateway| {
         let cat = Page::sign_up(driver, gateway, "cat", "");
@@ -293,6 +295,7 @@ async fn whoever_registered_with_a_name_alone_sets_a_password_to_log_out_and_can
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_like_without_a_connection_is_kept_through_a_reload() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -312,6 +315,7 @@ async fn a_like_without_a_connection_is_kept_through_a_reload() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn posts_that_were_hidden_come_back_in_their_place() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -335,6 +339,7 @@ async fn posts_that_were_hidden_come_back_in_their_place() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_logs_out_without_a_connection_is_logged_out_later() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -351,6 +356,7 @@ async fn whoever_logs_out_without_a_connection_is_logged_out_later() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -398,6 +404,7 @@ async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
 
 /// The browser keeps the page for times without a connection. Somebody may have logged in since.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_page_that_was_kept_waits_for_a_door_and_knows_who_is_logged_in() {
     let Some(driver) = Driver::start() else { return };
     let mut cluster = Cluster::start(Ups::One).await;
@@ -560,6 +567,7 @@ fn check_link(ann: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn what_was_begun_is_found_again() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -575,6 +583,7 @@ async fn what_was_begun_is_found_again() {
 
 /// The tabs of a browser share its cookie.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn nobody_speaks_for_who_logged_in_in_another_tab() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

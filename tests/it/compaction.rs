@@ -47,6 +47,7 @@ fn contents(store: &impl Store) -> (usize, bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
 async fn old_markers_and_a_removed_secret_leave_every_host_after_nine_days() {
     if clock::library().is_none() {
         return skip("libfaketime is missing");

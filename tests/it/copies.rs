@@ -105,6 +105,7 @@ async fn a_mirror_tells_of_a_database_that_does_not_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");
@@ -132,6 +133,7 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_database_has_everything_once_whoever_is_killed() {
     let Some(mut postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");

@@ -89,6 +89,7 @@ fn contents(list: &Value) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
 async fn dates_follow_the_corrected_clock_of_a_host_that_booted_ten_days_ahead() {
     let begun = Timestamp::now();
     let Some((mut site, ann)) = cluster().await else { return };
@@ -134,6 +135,7 @@ async fn dates_follow_the_corrected_clock_of_a_host_that_booted_ten_days_ahead()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
 async fn an_isolated_host_waits_and_then_loses_to_a_cancellation_and_a_postponement() {
     let Some((mut site, ann)) = cluster().await else { return };
     let [cancelled, postponed, _] = ["cancelled", "postponed", "kept"].map(|words| {
@@ -168,6 +170,7 @@ async fn an_isolated_host_waits_and_then_loses_to_a_cancellation_and_a_postponem
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
 async fn the_second_zoe_learns_her_name_logs_in_with_the_old_one_and_gets_her_replies() {
     let Some((mut site, ann)) = cluster().await else { return };
     site.kill("A");
@@ -201,6 +204,7 @@ async fn the_second_zoe_learns_her_name_logs_in_with_the_old_one_and_gets_her_re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
 async fn a_gateway_with_a_wrong_clock_lets_things_expire_by_that_of_the_cluster() {
     let Some((site, ann)) = cluster().await else { return };
     let bob = App::register(ann.gateways.clone(), "bob");
@@ -216,6 +220,7 @@ async fn a_gateway_with_a_wrong_clock_lets_things_expire_by_that_of_the_cluster(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn the_mirror_corrects_the_dates_that_it_has_copied() {
     let Some(postgres) = Postgres::start().await else { return skip("this machine has no PostgreSQL") };
     let Some((mut site, ann)) = cluster().await else { return };

@@ -119,6 +119,7 @@ impl Setup {
 const TLS: &str = "ssl = on\nssl_ca_file = 'root.crt'\n";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_mirror_connects_when_psql_does() {
     let Some(mut setup) = Setup::start().await else { return skip("this machine has no PostgreSQL or no openssl") };
     setup.serve("own.crt", "own.key", TLS).await;

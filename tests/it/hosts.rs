@@ -166,6 +166,7 @@ async fn everything_is_killed_while_people_post_and_nothing_acknowledged_is_lost
 
 /// Only a disk that forgets tells whether a sync came before the answer: the kernel keeps what a killed process has written.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs to mount a file system"]
 async fn the_power_fails_everywhere_while_people_post_and_nothing_acknowledged_is_lost() {
     let mut cluster = Cluster::prepare(Ups::One);
     if let Err(why) = cluster.give_disk().await {

@@ -206,6 +206,7 @@ async fn audiences_survive_an_export_after_the_log_was_truncated() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_mirror_has_no_trace_of_restricted_posts() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");

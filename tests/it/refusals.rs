@@ -123,6 +123,7 @@ async fn a_topology_file_that_nobody_named_gets_no_code_and_is_not_remembered() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs to mount a file system"]
 async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     let mut cluster = Cluster::prepare(Ups::One);
     if let Err(why) = cluster.give_small_disk("lenss3", "256m").await {

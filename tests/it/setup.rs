@@ -268,6 +268,7 @@ async fn a_host_may_have_a_dns_name_and_listen_elsewhere() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the default ports"]
 async fn without_configuration_up_runs_the_reference_cluster_and_commands_find_it() {
     // Its ports are fixed, and a cluster of this machine's operator would be found first.
     let is_configured =

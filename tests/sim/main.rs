@@ -79,6 +79,11 @@ fn compaction_changes_no_result_and_survives_an_old_backup() {
         cutoffs += outcome.counts.cutoffs;
     }
     assert!(cutoffs >= 10, "{cutoffs}");
+}
+
+#[test]
+#[ignore = "slow: searches for mutants"]
+fn the_mutant_that_omits_cutoffs_diverges() {
     let mutated = |seed| run(Options { mutant: Some(Mutant::OmitsCutoffs), ..Options::new(seed) }).failure;
     assert_eq!((0..80).find_map(mutated).map(|failure| failure.breach.promise.to_string()).as_deref(), Some("P5"));
 }
@@ -106,16 +111,19 @@ fn living(mutants: &[Mutant]) -> Vec<Mutant> {
 }
 
 #[test]
+#[ignore = "slow: searches for mutants"]
 fn every_mutant_of_the_first_half_is_found() {
     assert_eq!(living(&Mutant::ALL[..9]), []);
 }
 
 #[test]
+#[ignore = "slow: searches for mutants"]
 fn every_mutant_of_the_second_half_is_found() {
     assert_eq!(living(&Mutant::ALL[9..26]), []);
 }
 
 #[test]
+#[ignore = "slow: searches for mutants"]
 fn each_mutant_for_apps_breaks_the_rule_that_its_mechanism_serves() {
     for (bug, rule) in [
         (AppBug::NoLease, "the last acknowledged act has lost"),
@@ -130,6 +138,7 @@ fn each_mutant_for_apps_breaks_the_rule_that_its_mechanism_serves() {
 }
 
 #[test]
+#[ignore = "slow: searches for mutants"]
 fn every_leak_is_found_as_a_breach_of_p12() {
     for mutant in Mutant::ALL.iter().filter(|mutant| matches!(mutant, Mutant::Leak(_))) {
         let failure = (0..100).find_map(|seed| run(Options { mutant: Some(*mutant), ..Options::new(seed) }).failure);

@@ -14,17 +14,6 @@ const DATE: &str = "Tue, 20 Apr 2021 02:07:55 GMT";
 const BODY: &[u8] = br#"{"hello": "world"}"#;
 const SUM: &str = "X48E9qOokqqrvdts8nOJRJN3OWDUoyWxBf7kbu9DBPE=";
 
-/// Whether a test that needs `openssl` can run. Earlier versions and LibreSSL lack some of the options.
-fn has_openssl() -> bool {
-    let version = Command::new("openssl").arg("version").output().map(|output| output.stdout).unwrap_or_default();
-    let major = version.strip_prefix(b"OpenSSL ").and_then(|number| number.first());
-    let is_usable = major.is_some_and(|major| *major >= b'3');
-    if !is_usable {
-        eprintln!("skipped: OpenSSL 3 is not installed");
-    }
-    is_usable
-}
-
 /// Runs `openssl` in a folder with these files, and returns its output.
 fn openssl(arguments: &str, files: &[(&str, &[u8])]) -> Vec<u8> {
     let folder = tempfile::tempdir().unwrap();
@@ -58,10 +47,8 @@ fn borrowed<'a>(headers: &'a [(&'static str, String)]) -> Vec<(&'a str, &'a str)
 }
 
 #[test]
+#[ignore = "needs OpenSSL 3"]
 fn openssl_accepts_a_generated_key() {
-    if !has_openssl() {
-        return;
-    }
     let run =
         |options: &str| String::from_utf8(openssl(&format!("rsa -inform DER -in key {options}"), &[("key", &PKCS8)]));
     let report = run("-check -noout -text").unwrap();
@@ -71,10 +58,8 @@ fn openssl_accepts_a_generated_key() {
 }
 
 #[test]
+#[ignore = "needs OpenSSL 3"]
 fn our_signature_is_the_one_that_openssl_makes() {
-    if !has_openssl() {
-        return;
-    }
     let text = format!("(request-target): post /inbox?a=1\nhost: a.example:8443\ndate: {DATE}\ndigest: SHA-256={SUM}");
     let signature = format!(
         r#"keyId="{KEY_ID}",algorithm="rsa-sha256",headers="(request-target) host date digest",signature="{}""#,
@@ -143,10 +128,8 @@ fn a_signature_must_cover_the_request() {
 }
 
 #[test]
+#[ignore = "needs OpenSSL 3"]
 fn hs2019_without_the_query_verifies_with_either_key_format() {
-    if !has_openssl() {
-        return;
-    }
     let text = format!("(request-target): post /inbox\n(created): {NOW}\nhost: a.example:8443\ndigest: sha-256={SUM}");
     let header = format!(
         r#"keyId="{KEY_ID},1", algorithm="hs2019", created={NOW}, headers="(request-target) (created) host digest", signature="{}""#,
@@ -161,10 +144,8 @@ fn hs2019_without_the_query_verifies_with_either_key_format() {
 }
 
 #[test]
+#[ignore = "needs OpenSSL 3"]
 fn rfc_9421_verifies_with_rsa_and_ed25519_but_not_with_a_short_key() {
-    if !has_openssl() {
-        return;
-    }
     let digest = format!("sha-256=:{SUM}:");
     let input = format!(r#"("@method" "@target-uri" "content-digest");created={NOW};expires={NOW};keyid="{KEY_ID}""#);
     let text = format!(

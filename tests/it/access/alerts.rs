@@ -101,6 +101,7 @@ async fn mail(smtp: &mut Smtp, part: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
 async fn staff_hear_of_sign_ups_and_reports_and_once_of_the_death_of_the_host_that_sent_alerts() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let receiver = Receiver::start().await;

@@ -8,6 +8,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{App, Cluster, Status, skip};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs to mount a file system"]
 async fn on_a_full_disk_a_suspension_takes_effect_and_its_report_stays_open() {
     let mut cluster = Cluster::prepare_one_process();
     let [gateway, ..] = cluster.gateways();

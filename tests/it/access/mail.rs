@@ -82,6 +82,7 @@ async fn start_with_mail(port: &str) -> Single {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
 async fn an_invite_and_a_password_reset_arrive_by_e_mail() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
@@ -152,6 +153,7 @@ async fn a_device_cannot_confirm_an_address_without_the_e_mail() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
 async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
@@ -172,6 +174,7 @@ async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
 async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start("").await;
@@ -210,6 +213,7 @@ async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
 async fn only_an_operator_chooses_a_private_smtp_server() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start("").await;
@@ -224,6 +228,7 @@ async fn only_an_operator_chooses_a_private_smtp_server() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
 async fn a_password_reset_revokes_more_devices_than_one_command_holds() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;

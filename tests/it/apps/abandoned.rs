@@ -103,7 +103,7 @@ fn enter_namespace() -> bool {
         return false;
     }
     let mut test = inside("exec \"$0\" \"$@\"");
-    test.arg("sh").arg(std::env::current_exe().unwrap()).args(["--exact", std::thread::current().name().unwrap()]);
+    test.arg("sh").arg(std::env::current_exe().unwrap()).args(["--ignored", "--exact", std::thread::current().name().unwrap()]);
     let output = test.env(INSIDE, "1").output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && printed.contains(" 1 passed"), "{printed}");
@@ -111,6 +111,7 @@ fn enter_namespace() -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs nft and a network namespace"]
 async fn a_request_that_is_retransmitted_to_an_unplugged_machine_does_not_overtake_later_acts() {
     if !enter_namespace() {
         return;

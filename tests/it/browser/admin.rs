@@ -132,6 +132,7 @@ fn moderate(ann: &Page) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn the_first_user_sets_the_site_up_and_handles_a_report() {
     let Some(driver) = Driver::start() else { return };
     let mut single = Single::prepare();

@@ -4,6 +4,7 @@ use super::{Driver, PASSWORD, Page};
 use crate::access::start;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_admin_changes_settings_and_sees_why_a_test_e_mail_fails() {
     let Some(driver) = Driver::start() else { return };
     let single = start("").await;

@@ -105,6 +105,7 @@ fn check_logout(ann: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn editors_and_tabs_share_what_is_written() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -118,6 +119,7 @@ async fn editors_and_tabs_share_what_is_written() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_edits_begins_with_what_is_there_now() {
     in_browser(|driver, gateway| check_edit(&Page::register(driver, gateway, "ann", ""), gateway)).await;
 }

@@ -84,6 +84,7 @@ fn recover(admin: &Page, member: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_invited_member_chooses_a_password_and_posts_on_a_phone_and_on_a_desktop() {
     let Some(driver) = Driver::start() else { return };
     let single = start("[people]\nregistration = \"invite\"\npublic = false\n").await;

@@ -72,6 +72,7 @@ fn check_push(ann: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_member_schedules_a_post_and_turns_push_notifications_on() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

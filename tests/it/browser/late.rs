@@ -24,6 +24,7 @@ fn let_in(ann: &Page) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -42,6 +43,7 @@ async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
 
 /// After a long time offline, one's own post may get through before the stream does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_own_post_does_not_hide_what_came_before_it() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -62,6 +64,7 @@ async fn an_own_post_does_not_hide_what_came_before_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn what_was_deleted_is_not_counted_any_more() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -87,6 +90,7 @@ async fn what_was_deleted_is_not_counted_any_more() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -108,6 +112,7 @@ async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_post_that_opens_late_for_a_change_is_not_written_into() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -173,6 +178,7 @@ fn check_profile(ann: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_late_answer_is_not_taken_for_one_about_something_else() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -186,6 +192,7 @@ async fn a_late_answer_is_not_taken_for_one_about_something_else() {
 
 /// The socket breaks, and the next one never opens. The lid of the laptop was closed for an hour, and a post was deleted meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_page_that_slept_gives_up_a_silent_socket_and_hears_what_it_missed() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

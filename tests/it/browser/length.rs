@@ -9,6 +9,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::samples::text::seeded_texts;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn the_composer_counts_like_the_server_and_prefills_the_participants() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

@@ -42,6 +42,7 @@ fn check_taken_back(ann: &Page, button: &str, method: &str, take_back: impl FnOn
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_closes_a_dialog_takes_back_what_it_has_not_done_yet() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -58,6 +59,7 @@ async fn whoever_closes_a_dialog_takes_back_what_it_has_not_done_yet() {
 
 /// Each tab sends what waits. The other one has sent it, and the person may have taken it back there.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_boost_that_was_taken_back_does_not_come_again() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -76,6 +78,7 @@ async fn a_boost_that_was_taken_back_does_not_come_again() {
 
 /// A tab without a connection leaves to another one what was done in it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_tab_hears_what_another_one_has_done_for_it() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -116,6 +119,7 @@ fn check_held(ann: &Page, button: &str, focused: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_key_that_is_held_too_long_deletes_nothing() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -133,6 +137,7 @@ async fn a_key_that_is_held_too_long_deletes_nothing() {
 
 /// Words that are dictated, or typed with the focus elsewhere, act on posts unless the keys are off.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn single_keys_can_be_turned_off() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -158,6 +163,7 @@ const WRITTEN: &str = "const dialog = document.querySelector('dialog');
 
 /// The answer to the first of two quick presses does not know of the second yet.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_pressed_button_stays_pressed_while_another_is_answered() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -179,6 +185,7 @@ async fn a_pressed_button_stays_pressed_while_another_is_answered() {
 
 /// Letters of an answer must not open an editor, which would take the rest of them for a new post.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_answer_is_never_posted_as_something_else() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -200,6 +207,7 @@ async fn an_answer_is_never_posted_as_something_else() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_types_beside_the_field_likes_and_boosts_nothing() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -232,6 +240,7 @@ async fn whoever_types_beside_the_field_likes_and_boosts_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_open_dialog_says_what_went_wrong() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -262,6 +271,7 @@ async fn an_open_dialog_says_what_went_wrong() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_was_logged_out_from_elsewhere_reads_as_a_stranger() {
     in_browser(|driver, gateway| {
         let bob = Page::register(driver, gateway, "bob", "");
@@ -282,6 +292,7 @@ async fn whoever_was_logged_out_from_elsewhere_reads_as_a_stranger() {
 
 /// Somebody without a password has nothing but the browser's token.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_was_suspended_by_mistake_comes_back() {
     let Some(driver) = Driver::start() else { return };
     let cluster = Cluster::start(Ups::One).await;
@@ -300,6 +311,7 @@ async fn whoever_was_suspended_by_mistake_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -312,6 +324,7 @@ async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
 
 /// It may be on the other side of a split.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -325,6 +338,7 @@ async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
@@ -340,6 +354,7 @@ async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
 
 /// Some browsers say of whatever the worker sends that it comes from our page.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn the_worker_of_the_page_sends_no_form_on() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -362,6 +377,7 @@ async fn the_worker_of_the_page_sends_no_form_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_change_of_the_profile_that_was_given_up_can_be_discarded() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

@@ -98,6 +98,7 @@ fn check_notification(ann: &Page, bob: &App) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn late_posts_and_notifications_appear_once() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

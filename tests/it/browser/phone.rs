@@ -240,6 +240,7 @@ pub(super) fn check_saved(cat: &Page) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_phone_keeps_the_place_and_asks_for_no_more_than_it_shows() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

@@ -8,6 +8,7 @@ use super::{Network, PASSWORD, Page, in_browser};
 use gaggle_testkit::samples::media as samples;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn pictures_survive_a_reload_and_another_browser_sees_them_live() {
     in_browser(|driver, gateway| {
         let folder = tempfile::tempdir().unwrap();

@@ -87,6 +87,7 @@ fn check_scheduled(bob: &Page) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn members_vote_quote_and_explore() {
     in_browser(|driver, gateway| {
         users(gateway, ["cat"]);

@@ -150,6 +150,7 @@ fn check_permanent_link(ann: &Page) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn private_posts_follow_requests_and_messages_work_end_to_end() {
     in_browser(|driver, gateway| {
         let [ann, bob] = ["ann", "bob"].map(|name| Page::register(driver, gateway, name, ""));

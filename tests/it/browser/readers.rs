@@ -86,6 +86,7 @@ fn check_app(ann: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn whoever_does_not_see_the_page_finds_the_way() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
@@ -99,6 +100,7 @@ async fn whoever_does_not_see_the_page_finds_the_way() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_author_finds_out_who_likes_a_post() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

@@ -74,6 +74,7 @@ fn check_double_click(ann: &Page) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn what_is_left_or_taken_back_leaves_no_trace() {
     in_browser(|driver, gateway| {
         let (ann, bob) = (Page::register(driver, gateway, "ann", ""), Page::register(driver, gateway, "bob", ""));

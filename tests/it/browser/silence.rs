@@ -29,6 +29,7 @@ async fn proxy(listener: TcpListener, gateway: String, silence: Arc<Notify>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_post_without_a_response_is_posted_once_and_the_stream_resumes() {
     let Some(driver) = Driver::start() else { return };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

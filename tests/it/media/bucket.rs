@@ -215,6 +215,7 @@ impl Site {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Garage"]
 async fn files_move_to_a_bucket_and_survive_its_outage() {
     let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
     let (cluster, app) = start().await;

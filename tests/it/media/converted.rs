@@ -144,6 +144,7 @@ fn assert_red(picture: &RgbaImage) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs ffmpeg"]
 async fn usual_formats_are_converted_or_ask_for_ffmpeg() {
     let processes = ["A1", "A2"].map(|id| (id, Some(Ipv4Addr::LOCALHOST)));
     let mut site = Site::new(&processes, "behind_proxy = true\n[people]\nregistration = \"open\"");

@@ -66,6 +66,7 @@ fn check_streams(app: &App) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs nginx"]
 async fn the_nginx_recipe_passes_uploads_and_streams() {
     let is_installed = |program: &&str| Command::new(program).arg("-v").output().is_ok();
     let Some(program) = ["nginx", "/usr/sbin/nginx"].into_iter().find(is_installed) else {

@@ -232,6 +232,7 @@ async fn the_backup_of_a_host_that_has_not_caught_up_never_counts_for_the_day() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Garage"]
 async fn media_in_a_bucket_are_backed_up_and_restored_under_a_new_prefix() {
     let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
     let (ports, [a, new], url) = (Ports::reserve(), [1, 1].map(Machine::new), garage.url());
@@ -276,6 +277,7 @@ async fn media_in_a_bucket_are_backed_up_and_restored_under_a_new_prefix() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Garage"]
 async fn a_copy_from_a_single_file_deletes_nothing_in_the_bucket_of_the_original() {
     let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
     let (ports, [a, copy], client) = (Ports::reserve(), [1, 2].map(Machine::new), garage.client());

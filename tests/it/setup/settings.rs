@@ -60,6 +60,7 @@ impl Machine {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Garage"]
 async fn settings_reach_machines_that_are_down_new_or_restored() {
     let (ports, [a, b, c, new_a]) = (Ports::reserve(), [1, 2, 3, 4].map(Machine::new));
     let (invite, garage) = (text(&a.found(&ports).await["invite"]), Garage::start().await);

@@ -37,7 +37,7 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 /// The pause between two looks at a condition.
 pub const LOOK: Duration = Duration::from_millis(50);
 
-/// Says that a test is left out. Cargo would hide what `eprintln!` prints in a test that passes.
+/// Reports a skipped test, which fails `.ci/run`. Cargo would hide what `eprintln!` prints in a test that passes.
 #[expect(clippy::explicit_write, reason = "see above")]
 pub fn skip(why: &str) {
     let test = std::thread::current();

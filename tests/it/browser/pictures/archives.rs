@@ -4,6 +4,7 @@ use crate::browser::{PASSWORD, Page, in_browser};
 use gaggle_testkit::samples::archives as samples;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn an_archive_is_imported_in_settings_and_downloaded_again() {
     in_browser(|driver, gateway| {
         let (folder, ann) = (tempfile::tempdir().unwrap(), Page::register(driver, gateway, "ann", PASSWORD));

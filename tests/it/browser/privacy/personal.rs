@@ -75,6 +75,7 @@ fn check_notifications(ann: &Page, bob: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn a_member_uses_lists_filters_and_notification_requests() {
     in_browser(|driver, gateway| {
         let [ann, bob] = ["ann", "bob"].map(|name| Page::register(driver, gateway, name, PASSWORD));
