@@ -1,6 +1,6 @@
 //! Link previews, from a web server that the test runs on loopback.
 
-use std::io::Read;
+use std::io::{BufReader, Read};
 use std::net::TcpListener;
 
 use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};

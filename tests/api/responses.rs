@@ -284,7 +284,7 @@ fn check_notifications(ann: &App, others: [&App; 2]) {
     let path = format!("/api/v2/notifications/{}", text(&groups[0]["group_key"]));
     assert_eq!(ann.get(&path)["notification_groups"][0]["notifications_count"], 2);
     assert_eq!(ann.get(&format!("{path}/accounts")).as_array().unwrap().len(), 2);
-    let site = ann.get("/api/v1/notifications?limit=1");
+    let single = ann.get("/api/v1/notifications?limit=1");
     check("a notification", &single[0], NOTIFICATION);
     let number = &groups[0]["most_recent_notification_id"];
     assert_eq!(ann.get(&format!("/api/v1/notifications/{number}"))["id"], single[0]["id"]);

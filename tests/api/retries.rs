@@ -65,16 +65,16 @@ fn check_retries([ann, bob]: &[App; 2], key: impl Fn() -> String) {
     twice(ann, &key(), "POST", &format!("/api/v1/notifications/{newest}/dismiss"), &json!({}));
 }
 
-#[tokio::test]
-async fn a_retry_with_its_key_gets_the_first_response_and_has_no_second_effect() {
+#[test]
+fn a_retry_with_its_key_gets_the_first_response_and_has_no_second_effect() {
     let site = Site::start();
     let users = ["ann", "bob"].map(|name| App::register(vec![site.gateway()], name));
     check_retries(&users, || uuid::Uuid::now_v7().to_string());
     check_retries(&users, || format!("key {}", uuid::Uuid::now_v7()));
 }
 
-#[tokio::test]
-async fn a_multipart_form_is_a_retry_only_if_its_content_is_the_same() {
+#[test]
+fn a_multipart_form_is_a_retry_only_if_its_content_is_the_same() {
     let site = Site::start();
     let ann = App::register(vec![site.gateway()], "ann");
     let rename = |name: &str, boundary: &str| {
@@ -90,8 +90,8 @@ async fn a_multipart_form_is_a_retry_only_if_its_content_is_the_same() {
     assert_eq!([rename("First", "a"), rename("Second", "b"), rename("First", "c")], ["First", "Second", "Second"]);
 }
 
-#[tokio::test]
-async fn a_stream_that_is_resumed_from_a_post_continues_with_its_notification() {
+#[test]
+fn a_stream_that_is_resumed_from_a_post_continues_with_its_notification() {
     let site = Site::start();
     let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![site.gateway()], name));
     act(&ann, &account(&bob, "follow"));

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
 use gaggle_base::topology::{self, Settings};
@@ -84,7 +83,7 @@ impl Site {
         let site = Self { cluster, store, clock, stop, threads };
         for gateway in site.running_gateways() {
             let readyz = || site.anonymous().send(&gateway, "GET", "/readyz", "", "").ok();
-            block_in_place(|| eventually("a gateway", || readyz().filter(|(status, _)| *status == 200)));
+            eventually("a gateway", || readyz().filter(|(status, _)| *status == 200));
         }
         site
     }

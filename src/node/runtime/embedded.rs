@@ -68,6 +68,8 @@ pub async fn run_embedded_with(
     let has_gateway = gateway.is_some();
     if let Some(GatewayResources { connections, files, skipped_us }) = gateway {
         setup.files = Some(FileServer::new(files, &setup.store));
+        // In real time, a large batch must not delay the responses to probes.
+        setup.writer = RunIn::Thread;
         setup.memory = Some(connections);
         setup.clock.skipped_us = Some(skipped_us);
     }

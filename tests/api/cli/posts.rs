@@ -252,7 +252,8 @@ async fn repeated_and_mistyped_commands_change_nothing() {
 /// As with `| less`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_reader_of_the_output_does_not_time_posts_out() {
-    let cluster = ann_and_bob().await;
+    let cluster = Site::start();
+    cluster.gaggle(&["login", "ann", "--json"]).await.json();
     std::fs::write(cluster.path("lines"), "a line\n".repeat(1_000)).unwrap();
     let mut post = cluster.command(&["post", "-", "--json", "--timeout", "5"]);
     post.stdin(File::open(cluster.path("lines")).unwrap()).stdout(Stdio::piped()).kill_on_drop(true);

@@ -2,25 +2,11 @@
 
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
-use tokio::time::{Instant, sleep};
 
-use gaggle_testkit::http::uploads::{add_emoji, download, fetch};
+use gaggle_testkit::http::uploads::{add_emoji, download, fetch, get_when};
 use gaggle_testkit::processes::app::text;
-use gaggle_testkit::processes::{App, Cluster, LOOK, PATIENCE};
+use gaggle_testkit::processes::{App, Cluster};
 use gaggle_testkit::samples::media as samples;
-
-/// Polls a resource until the gateway's cache has caught up.
-async fn get_when(app: &App, path: &str, is_current: impl Fn(&Value) -> bool) -> Value {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        let value = block_in_place(|| app.get(path));
-        if is_current(&value) {
-            return value;
-        }
-        assert!(Instant::now() < deadline, "{value}");
-        sleep(LOOK).await;
-    }
-}
 
 fn size(url: &Value) -> (u32, u32) {
     let bytes = block_in_place(|| download(url));

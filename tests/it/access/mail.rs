@@ -2,6 +2,7 @@
 
 use std::process::Stdio;
 
+use gaggle_base::limits::COMMAND_ITEMS_MAX;
 use gaggle_client::v2::{Client, Collection, Operation, Query, RecordKey, Value as Stored};
 use gaggle_client::{ClientOptions, Identity};
 use serde_json::{Value, json};

@@ -103,7 +103,11 @@ fn enter_namespace() -> bool {
         return false;
     }
     let mut test = inside("exec \"$0\" \"$@\"");
-    test.arg("sh").arg(std::env::current_exe().unwrap()).args(["--ignored", "--exact", std::thread::current().name().unwrap()]);
+    test.arg("sh").arg(std::env::current_exe().unwrap()).args([
+        "--ignored",
+        "--exact",
+        std::thread::current().name().unwrap(),
+    ]);
     let output = test.env(INSIDE, "1").output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && printed.contains(" 1 passed"), "{printed}");

@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::thread;
 use std::time::{Duration, SystemTime};
 
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use gaggle_testkit::http::uploads::{add_emoji, download, fetch, send_form, upload};
+use gaggle_testkit::http::uploads::{add_emoji, download, fetch, get_when, send_form, upload};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups};
 use gaggle_testkit::samples::media as samples;

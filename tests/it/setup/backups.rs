@@ -4,6 +4,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
+use age::secrecy::ExposeSecret;
 use data_encoding::HEXLOWER;
 use object_store::ObjectStoreExt;
 use serde_json::{Value, json};

@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use crate::processes::App;
 use crate::processes::app::text;
-use crate::processes::site::{self};
 
 /// Sends a write without parameters and without a key.
 pub fn act(user: &App, path: &str) -> Value {

@@ -3,7 +3,8 @@
 use std::thread;
 
 use serde_json::Value;
-use tokio::time::Instant;
+use tokio::task::block_in_place;
+use tokio::time::{Instant, sleep};
 use ureq::http::{Request, Response};
 
 use crate::processes::app::text;
@@ -64,4 +65,17 @@ pub async fn add_emoji(cluster: &Cluster, app: &App, name: &str, file: &[u8]) ->
     std::fs::write(cluster.path("emoji"), file).unwrap();
     let added = cluster.gaggle(&["emoji", "add", name, "emoji", "--json"]).await.json();
     format!("http://{}{}", app.gateways[0], text(&added["path"])).into()
+}
+
+/// Polls a resource until the gateway's cache has caught up.
+pub async fn get_when(app: &App, path: &str, is_current: impl Fn(&Value) -> bool) -> Value {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let value = block_in_place(|| app.get(path));
+        if is_current(&value) {
+            return value;
+        }
+        assert!(Instant::now() < deadline, "{value}");
+        sleep(LOOK).await;
+    }
 }
