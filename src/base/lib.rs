@@ -10,3 +10,4 @@ pub mod limits;
 mod macros;
 pub mod time;
 pub mod topology;
+pub mod version;

@@ -3,6 +3,8 @@
 //! The JSON derives from the status types of the wire: a new field of theirs appears by itself. Only values that are not
 //! plain (numbers, names, yes or no) are written down here.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
@@ -35,6 +37,7 @@ pub(crate) fn health_json(status: &ClusterStatus, health: &ClusterHealth) -> Val
     value["gateways"] = health.gateways.iter().map(gateway_json).collect();
     value["floating_holders"] = json!(floating_holders(health));
     for (at, host) in status.hosts.iter().enumerate() {
+        value["hosts"][at]["versions"] = json!(versions(host, health));
         for (index, process) in host.processes.iter().enumerate() {
             let report = health.processes.iter().filter(|report| report.process == process.id);
             let gauges = report.clone().flat_map(|report| &report.gauges);
@@ -44,6 +47,26 @@ pub(crate) fn health_json(status: &ClusterStatus, health: &ClusterHealth) -> Val
         }
     }
     value
+}
+
+/// The programs that a host runs. There are several during an upgrade, and older releases report none.
+fn versions<'a>(host: &HostStatus, health: &'a ClusterHealth) -> BTreeSet<&'a str> {
+    let reports = health.processes.iter().filter(|report| host.processes.iter().any(|own| own.id == report.process));
+    reports.filter_map(|report| report.version.as_deref()).collect()
+}
+
+/// A line for each version, with the hosts that run it.
+fn versions_text(status: &ClusterStatus, health: &ClusterHealth) -> String {
+    let all: BTreeSet<&str> = status.hosts.iter().flat_map(|host| versions(host, health)).collect();
+    let line = |version| {
+        let hosts = status.hosts.iter().filter(|host| versions(host, health).contains(version));
+        format!(
+            "\nversion {} on {}",
+            escape(version),
+            Vec::from_iter(hosts.map(|host| host.name.to_string())).join(", ")
+        )
+    };
+    all.into_iter().map(line).collect()
 }
 
 fn alarm_json(alarm: &Alarm) -> Value {
@@ -116,6 +139,10 @@ pub(crate) fn status_text(output: Output, source: &str, status: &ClusterStatus) 
 /// [`status_text`] with tables of the media files and the gateways.
 pub(crate) fn health_text(output: Output, source: &str, status: &ClusterStatus, health: &ClusterHealth) -> String {
     let mut text = status_text(output, source, status);
+    let versions = versions_text(status, health);
+    if !versions.is_empty() {
+        text += &format!("\n{versions}");
+    }
     let media: Vec<Value> = status.hosts.iter().filter_map(|host| media_row(host, health)).collect();
     if !media.is_empty() {
         text += &format!("\n\n{}", table_within(media, columns(), &[]));

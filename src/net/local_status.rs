@@ -4,7 +4,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 
@@ -48,6 +48,7 @@ pub struct Parts {
     alarms: BTreeMap<&'static str, Vec<Alarm>>,
     gauges: BTreeMap<&'static str, u64>,
     floating_clients: Vec<SocketAddr>,
+    ipv6: Option<Ipv6Addr>,
 }
 
 impl LocalStatus {
@@ -89,6 +90,11 @@ impl LocalStatus {
     pub fn set_floating_clients(&self, clients: &[SocketAddr]) {
         self.parts
             .send_if_modified(|parts| std::mem::replace(&mut parts.floating_clients, clients.to_vec()) != clients);
+    }
+
+    /// Sets the IPv6 address at which apps reach the gateway.
+    pub fn set_ipv6(&self, address: Option<Ipv6Addr>) {
+        self.parts.send_if_modified(|parts| std::mem::replace(&mut parts.ipv6, address) != address);
     }
 
     /// What this process's node knows about all processes; `None` if it is not running or does not respond.
@@ -135,6 +141,8 @@ impl Parts {
             alarms: self.alarms.values().flatten().cloned().collect(),
             gauges: self.gauges.iter().map(|(name, value)| Gauge::from_parts((*name).to_owned(), *value)).collect(),
             floating_clients: self.floating_clients.clone(),
+            version: Some(gaggle_base::version::get().to_owned()),
+            ipv6: self.ipv6,
             ..ProcessReport::from_parts(process)
         })
     }

@@ -26,7 +26,15 @@ use gaggle_base::time::{Hlc, Wall};
 #[doc(hidden)]
 impl ProcessReport {
     pub fn from_parts(process: ProcessId) -> Self {
-        Self { process, gateway: None, alarms: Vec::new(), gauges: Vec::new(), floating_clients: Vec::new() }
+        Self {
+            process,
+            gateway: None,
+            alarms: Vec::new(),
+            gauges: Vec::new(),
+            floating_clients: Vec::new(),
+            version: None,
+            ipv6: None,
+        }
     }
 }
 

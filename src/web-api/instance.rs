@@ -263,7 +263,7 @@ async fn node_info(visitor: Visitor) -> ApiResult {
     let (users, posts) = totals(&visitor).await?;
     json(&json!({
         "version": "2.0",
-        "software": {"name": "gaggle", "version": env!("CARGO_PKG_VERSION")},
+        "software": {"name": "gaggle", "version": gaggle_base::version::get()},
         "protocols": Vec::from_iter(visitor.gateway.federation.as_ref().map(|_| "activitypub")),
         "services": {"inbound": [], "outbound": []},
         "openRegistrations": visitor.gateway.topology.registration == Registration::Open,

@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 use crate::core::clones::CLONED;
 use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
-use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport, RESTART_GAUGE};
+use crate::wire::health::{
+    Alarm, ClusterHealth, FAILOVER_GAUGES, GatewayReport, GatewayStatus, Gauge, ProcessReport, RESTART_GAUGE,
+};
 use crate::wire::heartbeat::Life;
 use gaggle_base::build;
 use gaggle_base::id::{HostId, ProcessId};
@@ -49,7 +51,10 @@ fn is_alike(one: &ProcessReport, other: &ProcessReport) -> bool {
     state(one) == state(other)
         && one.alarms == other.alarms
         && one.floating_clients == other.floating_clients
-        && [VERSION_GAUGE, RESTART_GAUGE].iter().all(|name| gauge_in(one, name) == gauge_in(other, name))
+        && [VERSION_GAUGE, RESTART_GAUGE]
+            .iter()
+            .chain(&FAILOVER_GAUGES)
+            .all(|name| gauge_in(one, name) == gauge_in(other, name))
 }
 
 impl ProcessReports {

@@ -29,6 +29,10 @@ pub enum EventKind {
     Storage,
     /// A setting was changed.
     Settings,
+    /// A channel for alerts failed, or works again.
+    Alert,
+    /// `[failover] command` moved the floating address, or failed.
+    Failover,
 }
 
 impl EventKind {
@@ -43,6 +47,8 @@ impl EventKind {
             Self::Backup => "backup",
             Self::Storage => "storage",
             Self::Settings => "settings",
+            Self::Alert => "alert",
+            Self::Failover => "failover",
         }
     }
 }

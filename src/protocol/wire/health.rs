@@ -3,7 +3,7 @@
 //! The fields are tagged, and alarms and gauges are data, so a new one needs no new message.
 
 use std::fmt;
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 
 use minicbor::{Decode, Encode};
 
@@ -15,6 +15,9 @@ const ALARM_CHARS_MAX: usize = 4_000;
 /// The gauge that is one while a process claims the cluster's turn to restart. A change of it spreads at once.
 #[doc(hidden)]
 pub const RESTART_GAUGE: &str = "restarting";
+/// The gauges by which gateways agree on who runs `[failover] command`. A change of them spreads at once.
+#[doc(hidden)]
+pub const FAILOVER_GAUGES: [&str; 3] = ["failover_priority", "failover_claim", "failover_claim_seen"];
 
 /// A problem that needs an operator.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -107,6 +110,13 @@ pub struct ProcessReport {
     #[n(4)]
     #[doc(hidden)]
     pub floating_clients: Vec<SocketAddr>,
+    /// The version of its program, with the build. Since version 13.
+    #[n(5)]
+    pub version: Option<String>,
+    /// The IPv6 address at which apps reach its gateway, for the cluster's DNS. Since version 13.
+    #[n(6)]
+    #[doc(hidden)]
+    pub ipv6: Option<Ipv6Addr>,
 }
 
 /// The state of one gateway, as any process knows it.
