@@ -12,6 +12,7 @@ mod bucket;
 mod dns;
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 mod email;
+mod failover;
 mod federation;
 mod file;
 mod media;
@@ -36,6 +37,8 @@ pub use backup::{BackupConfig, BackupTarget};
 pub use bucket::BucketConfig;
 #[doc(hidden)]
 pub use email::{Email, SmtpSecurity};
+#[doc(hidden)]
+pub use failover::Failover;
 #[doc(hidden)]
 pub use federation::FederationConfig;
 #[doc(hidden)]

@@ -13,7 +13,7 @@ mod packets;
 mod veto;
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -39,8 +39,14 @@ struct Interface {
     prefix: u8,
 }
 
-/// The text of `keepalived.conf` for `host`, which must be this machine.
-pub fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<String> {
+/// The addresses of a host that can serve at the floating address.
+struct Addresses {
+    floating: IpAddr,
+    own: IpAddr,
+    gateway: SocketAddr,
+}
+
+fn addresses(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<Addresses> {
     let floating = settings.floating_address.ok_or_else(|| io::Error::other("no floating address is configured"))?;
     let mut processes = topology.processes().filter(|process| process.host == host);
     let Some((process, gateway)) = processes.find_map(|process| Some((process, process.http?))) else {
@@ -57,16 +63,33 @@ pub fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> 
             "a gateway at {gateway} would not accept connections to {floating}. It must listen on 0.0.0.0, or for IPv6 on [::]"
         )));
     }
-    let interfaces = interfaces()?;
-    let interface = choose(&interfaces, process.addr.ip(), floating).map_err(io::Error::other)?;
+    Ok(Addresses { floating, own: process.addr.ip(), gateway })
+}
+
+/// Checks that `host`, which must be this machine, can hold the floating address.
+pub(crate) fn check(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<()> {
+    let (Addresses { floating, own, .. }, interfaces) = (addresses(topology, settings, host)?, interfaces()?);
+    // The command may be set later.
+    if settings.failover.is_some() || interfaces.iter().any(|one| one.address == own && one.is_routed()) {
+        return Ok(());
+    }
+    choose(&interfaces, own, floating).map(drop).map_err(io::Error::other)
+}
+
+/// The text of `keepalived.conf` for `host`, which must be this machine.
+pub fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<String> {
+    if settings.failover.is_some() {
+        return Err(io::Error::other("failover.command moves the floating address, so keepalived is not needed"));
+    }
+    let (Addresses { floating, own, gateway }, interfaces) = (addresses(topology, settings, host)?, interfaces()?);
+    let interface = choose(&interfaces, own, floating).map_err(io::Error::other)?;
     // Port 80 answers before there is a certificate, and costs no TLS handshake.
     let (scheme, port) = match &settings.acme {
         Some(acme) => ("http", acme.http),
         None if settings.is_https(topology) => ("https", gateway.port()),
         None => ("http", gateway.port()),
     };
-    let local = if gateway.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
-    let url = format!("{scheme}://{}/readyz", SocketAddr::new(local, port));
+    let url = format!("{scheme}://127.0.0.1:{port}/readyz");
     Ok(render(host, floating, interface, &url, &std::env::current_exe()?))
 }
 
@@ -123,12 +146,18 @@ fn choose(interfaces: &[Interface], own: IpAddr, floating: IpAddr) -> Result<&st
     chosen.map(|interface| interface.name.as_str()).ok_or_else(|| {
         format!(
             "the floating address {floating} is on none of this machine's networks. Choose an unused address of the \
-             network that all machines share, or use --dns for machines in different places"
+             network that all machines share. If a provider routes it, set failover.command (`init --failover-command`). \
+             For machines in different places, use --dns"
         )
     })
 }
 
 impl Interface {
+    /// Whether the address has no neighbours, as at providers that route each address separately.
+    fn is_routed(&self) -> bool {
+        self.prefix == if self.address.is_ipv4() { 32 } else { 128 }
+    }
+
     /// Whether `other` is on this interface's network.
     fn reaches(&self, other: IpAddr) -> bool {
         let shared_bits = match (self.address, other) {

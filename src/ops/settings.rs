@@ -82,7 +82,13 @@ impl<'a> Proposal<'a> {
             Encryption::new(recipient.value.as_deref())?;
         }
         let resolve = |layers: &Layers| layers.resolve("").map_err(SettingError::from);
-        Ok(Self { file, client, settings, before: resolve(&current)?, after: resolve(&layers)?, layers })
+        let (before, after) = (resolve(&current)?, resolve(&layers)?);
+        let has_command = settings.iter().any(|setting| setting.key == "failover.command" && setting.value.is_some());
+        if has_command && after.settings.floating_address.is_none() {
+            return Err(Error::invalid("failover.command has no address to move")
+                .hint("first add floating_address to [web] in each machine's topology file"));
+        }
+        Ok(Self { file, client, settings, before, after, layers })
     }
 
     /// What the change would delete or break. The operator must confirm each.

@@ -1,11 +1,13 @@
-//! Resets the connections that a machine leaves behind when the floating address moves. A restart leaves only
-//! streams behind: see [`handover`].
+//! Follows the floating address, which keepalived or a [`command`] moves, and resets the connections that a move leaves
+//! behind. A restart leaves only streams behind: see [`handover`].
 //!
 //! A client that waits for a response or reads a stream sends nothing, so it would not notice the move until its own
 //! timeout. Each gateway therefore reports its connections to the floating address, and the address's next holder sends
 //! a SYN on each of them. The client responds with an ACK (RFC 5961), which the holder's kernel resets. Unlike a forged
 //! ACK, a SYN needs no raw socket. A connection that is still good ignores it.
 
+mod claims;
+mod command;
 mod handover;
 
 use std::collections::BTreeMap;
@@ -20,6 +22,7 @@ use tokio::time::sleep;
 use crate::reachability::HOLDER_GAUGE;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
+use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::LocalStatus;
 use gaggle_net::tasks::spawn_blocking;
 pub(crate) use handover::hand_over;
@@ -29,11 +32,15 @@ const ROUND_PAUSE: Duration = Duration::from_millis(250);
 /// The rounds in which a connection gets a SYN. The first may be sent before the router has learned of the move.
 const TICKLES: u8 = 3;
 
-/// Reports and resets connections to `addr`, the floating address of the gateway `me`, until the future is dropped.
-pub(super) async fn run(me: ProcessId, addr: SocketAddr) {
+/// Runs the part of the gateway `me` until the future is dropped. Returns at once without a floating address.
+pub(super) async fn run(topology: Topology, settings: Settings, me: ProcessId, port: u16) {
+    let Some(addr) = settings.floating_address.map(|ip| SocketAddr::new(ip, port)) else { return };
+    let mut mover = command::Mover::new(&topology, &settings, me);
     let (mut orphans, mut has_clients) = (Orphans::default(), false);
     loop {
-        let is_holder = handover::is_local(addr.ip());
+        let health = LocalStatus::get().cluster().await.unwrap_or_default();
+        // Where a provider routes the address, every machine has it on an interface, or none does.
+        let is_holder = mover.as_mut().map_or_else(|| handover::is_local(addr.ip()), |mover| mover.round(&health));
         LocalStatus::get().set_gauge(HOLDER_GAUGE, is_holder.into());
         // Connections outlive the address, and are then the next holder's to reset.
         if is_holder || has_clients {
@@ -41,8 +48,7 @@ pub(super) async fn run(me: ProcessId, addr: SocketAddr) {
             has_clients = !clients.is_empty();
             LocalStatus::get().set_floating_clients(&clients);
         }
-        let reports = LocalStatus::get().cluster().await.map(|health| health.processes).unwrap_or_default();
-        for report in reports.into_iter().filter(|report| report.process != me) {
+        for report in health.processes.into_iter().filter(|report| report.process != me) {
             orphans.replace(report.process, report.floating_clients);
         }
         if is_holder {

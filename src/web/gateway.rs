@@ -85,9 +85,7 @@ pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr,
         let mut services = JoinSet::new();
         services.spawn(dns::run(options.topology.clone(), settings.clone(), options.id));
         services.spawn(reachability::run(options.topology.clone(), settings.clone(), options.file.clone(), options.id));
-        if let Some(ip) = settings.floating_address {
-            services.spawn(floating::run(options.id, SocketAddr::new(ip, addr.port())));
-        }
+        services.spawn(floating::run(options.topology.clone(), settings.clone(), options.id, addr.port()));
         let mut logged = None;
         loop {
             let problem = match open(options, settings, addr) {
@@ -212,7 +210,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
         run_services(gateway, options.id, certificate.clone())
     });
     let hand_over = async {
-        if let Some(floating) = settings.floating_address.zip(host) {
+        if let Some(floating) = settings.floating_address.zip(host).filter(|_| settings.failover.is_none()) {
             floating::hand_over(&listener, floating, &readiness, async || connections.drained().await).await;
         }
     };

@@ -14,7 +14,7 @@
 //! | module | job |
 //! |---|---|
 //! | `gateway` | binds the address, connects to the cluster and assembles the router |
-//! | `dns`, `floating` | the DNS server; resetting connections when the floating address moves |
+//! | `dns`, `floating` | the DNS server; moving the floating address, and resetting the connections that it leaves |
 //! | `jobs` | runs background jobs |
 //! | `alerts` | turns lasting alarms into messages for admins |
 //! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |

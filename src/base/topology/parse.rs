@@ -16,6 +16,7 @@ use super::alerts::RawAlerts;
 use super::backup::RawBackup;
 use super::dns::RawDns;
 use super::email::RawEmail;
+use super::failover::RawFailover;
 use super::federation::RawFederation;
 use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
@@ -63,6 +64,8 @@ struct RawTopology {
     backup: RawBackup,
     #[serde(default)]
     federation: RawFederation,
+    #[serde(default)]
+    failover: RawFailover,
     acme: Option<Spanned<RawAcme>>,
     dns: Option<Spanned<RawDns>>,
     email: Option<RawEmail>,
@@ -80,6 +83,7 @@ struct RawWeb {
     behind_proxy: bool,
     contact: Option<String>,
     floating_address: Option<IpAddr>,
+    ipv6: Option<bool>,
 }
 
 #[derive(Deserialize, Default)]
@@ -322,6 +326,8 @@ impl Checker<'_> {
             backup: raw.backup.check(source)?,
             is_drill: raw.backup.drill,
             floating_address: raw.web.floating_address,
+            failover: raw.failover.config(),
+            has_ipv6: raw.web.ipv6.unwrap_or(false),
             media: raw.media.config(),
             store_limit: raw.store.limit(source)?,
             allows_private_outbound: raw.outbound.allow_private,

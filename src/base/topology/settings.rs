@@ -10,6 +10,7 @@ use super::backup::BackupConfig;
 use super::bucket::BucketConfig;
 use super::dns::Dns;
 use super::email::Email;
+use super::failover::Failover;
 use super::federation::FederationConfig;
 use super::media::MediaConfig;
 use super::model::{ProcessSpec, Topology};
@@ -36,8 +37,14 @@ pub struct Settings {
     /// Whether the cluster is a practice restore, which must not act in the original's name. It has no e-mail, alert URLs
     /// or backups, whatever the other keys say. Everything else that sends on the site's behalf must check this.
     pub is_drill: bool,
-    /// The address that keepalived moves to a machine whose gateway is ready.
+    /// The address that moves to a machine whose gateway is ready.
     pub floating_address: Option<IpAddr>,
+    /// The command that moves the floating address. Without one, keepalived does.
+    pub failover: Option<Failover>,
+    /// Whether gateways serve IPv6 clients too, even if the hosts use IPv4 among themselves.
+    pub has_ipv6: bool,
+    /// A hash of the backup bucket's credentials, so that a change of them counts as a change of the settings.
+    pub backup_credentials_hash: Option<[u8; 32]>,
     /// The limits and the maintenance of media files.
     pub media: MediaConfig,
     /// The most bytes of a host's store, if not the default.
@@ -64,6 +71,7 @@ impl Settings {
         let without_gateway = |settings: &Self| Self {
             email: None,
             federation: None,
+            failover: None,
             alerts: Alerts::default(),
             allows_private_outbound: false,
             has_link_previews: false,

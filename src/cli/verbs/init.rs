@@ -1,6 +1,6 @@
 //! `init`.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{AddrParseError, IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -96,9 +96,12 @@ struct NameOptions {
     /// This host's name [default: a, or that of the restored backup]
     #[arg(long, value_name = "NAME")]
     host: Option<HostId>,
-    /// Write keepalived's configuration for this address
-    #[arg(long, value_name = "IP")]
+    /// An address that moves to another machine when its holder dies
+    #[arg(long, value_name = "IP", value_parser = single_address)]
     floating_address: Option<IpAddr>,
+    /// Move that address with this shell command instead of keepalived
+    #[arg(long, value_name = "COMMAND", requires_all = ["floating_address", "url"])]
+    failover_command: Option<String>,
     /// Answer DNS queries for the URL's name
     #[arg(long, requires = "url")]
     dns: bool,
@@ -128,7 +131,7 @@ struct HttpsOptions {
     /// Its private key
     #[arg(long, value_name = "FILE", requires = "cert")]
     key: Option<PathBuf>,
-    /// A reverse proxy terminates TLS; gateways listen on 127.0.0.1:6080
+    /// A reverse proxy terminates TLS; gateways listen on 127.0.0.1:6080, or on --http
     #[arg(long, conflicts_with = "cert")]
     behind_proxy: bool,
 }
@@ -151,7 +154,7 @@ impl Verb for Init {
                 report(context, &file, token.grant.name, Setup::Joined)
             }));
         }
-        let NameOptions { url, host, floating_address, dns, dns_port } = self.name;
+        let NameOptions { url, host, floating_address, failover_command, dns, dns_port } = self.name;
         let url = url.or_else(|| self.drill.then(|| DRILL_URL.to_owned()));
         // The topology's parser reports an invalid URL.
         let url = url.map(|url| origin(&url).unwrap_or(url));
@@ -161,6 +164,7 @@ impl Verb for Init {
             url,
             https,
             floating_address,
+            failover_command,
             dns_port: dns.then(|| dns_port.unwrap_or(DNS_PORT)),
             federates: self.federate,
         });
@@ -187,6 +191,11 @@ impl Verb for Init {
         drop(owner);
         report(context, &file, host, Setup::Founded(&invite))
     }
+}
+
+/// An IP address, which providers often show as a network of one address.
+fn single_address(typed: &str) -> Result<IpAddr, AddrParseError> {
+    typed.strip_suffix(if typed.contains(':') { "/128" } else { "/32" }).unwrap_or(typed).parse()
 }
 
 impl AddressOptions {
@@ -252,7 +261,7 @@ fn report(context: &Context, file: &TopologyFile, host: HostId, setup: Setup<'_>
     let (topology, settings) = (&file.topology, &file.settings);
     let (url, start) = (topology.web.url.clone().unwrap_or_default(), context.start_command(file));
     let mut lines = vec![format!("this machine is the host {host} of {} ({})", topology.cluster, shown(&file.path))];
-    let keepalived = settings.floating_address.and_then(|_| {
+    let keepalived = settings.floating_address.filter(|_| settings.failover.is_none()).and_then(|_| {
         let not_written = |failure: &Failure| {
             let message = format!("this machine will not hold the floating address: {}", failure.message);
             context.output.notice("keepalived", &message);
@@ -264,6 +273,8 @@ fn report(context: &Context, file: &TopologyFile, host: HostId, setup: Setup<'_>
     if !records.is_empty() {
         lines.push("add these records to the parent DNS zone:".to_owned());
         lines.extend(records.iter().map(|record| format!("  {record}")));
+    } else if let Some(floating) = settings.floating_address.filter(|_| keepalived.is_none()) {
+        lines.push(format!("add a DNS record that points {} to {floating}", topology.web.host().unwrap_or_default()));
     } else if settings.floating_address.is_none() && settings.is_https(topology) {
         lines.push(format!("add a DNS record that points {} to this machine", topology.web.host().unwrap_or_default()));
     }

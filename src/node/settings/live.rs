@@ -19,6 +19,7 @@ pub(crate) fn update((topology, settings): (&mut Topology, &mut Settings), new: 
     topology.web.contact = contact;
     (settings.email, settings.alerts, settings.federation) = (new.email, new.alerts, new.federation);
     (settings.backup, settings.is_drill) = (new.backup, new.is_drill);
+    settings.backup_credentials_hash = new.backup_credentials_hash;
     settings.allows_private_outbound = new.allows_private_outbound;
     settings.has_link_previews = new.has_link_previews;
 }

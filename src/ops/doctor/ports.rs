@@ -1,7 +1,7 @@
 //! Checks that a local host's processes are running and listening, and that the kernel allows large UDP buffers.
 
 use std::collections::BTreeMap;
-use std::net::TcpStream;
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
 use super::finding::{Finding, GatewayEvidence, bad, good};
@@ -97,11 +97,16 @@ fn check_paused(host: &HostSpec, paused: &BTreeMap<ProcessId, u32>) -> Option<Fi
     (!paused.is_empty()).then(|| bad("ports", message, format!("run `kill -CONT {}`", pids.join(" "))))
 }
 
+/// Where this machine reaches a listener. Both wildcards accept IPv4, and IPv6 may be turned off.
+fn reachable(addr: SocketAddr) -> SocketAddr {
+    if addr.ip().is_unspecified() { (Ipv4Addr::LOCALHOST, addr.port()).into() } else { addr }
+}
+
 /// Connects to each gateway, because a process keeps running when it cannot serve HTTP.
 fn check_gateways(host: &HostSpec, paused: &BTreeMap<ProcessId, u32>) -> Vec<Finding> {
     let running = host.processes.iter().filter(|process| !paused.contains_key(&process.id));
     let gateways = running.filter_map(|process| Some((process.id, process.http?)));
-    let probe = |id, addr| match TcpStream::connect_timeout(&addr, CONNECT_TIMEOUT) {
+    let probe = |id, addr| match TcpStream::connect_timeout(&reachable(addr), CONNECT_TIMEOUT) {
         Ok(_) => good("web", format!("gateway {id} is listening on {addr}")),
         Err(error) => {
             let hint = format!("see `journalctl -u gaggle@{id}` or the output of `gaggle up`");

@@ -28,6 +28,8 @@ pub struct NewCluster {
     pub url: String,
     pub https: Https,
     pub floating_address: Option<IpAddr>,
+    /// The command that moves that address, if keepalived does not.
+    pub failover_command: Option<String>,
     /// The port of the cluster's DNS service, if it has one.
     pub dns_port: Option<u16>,
     /// Whether it exchanges posts with other servers.
@@ -79,6 +81,9 @@ impl Configuration {
             "# Change settings with `gaggle config set`. `gaggle config get` shows the values in effect.\n".to_owned();
         settings += &format!("{}\n[web]\n{}", line("cluster", &cluster.name), line("url", &cluster.url));
         settings.extend(cluster.floating_address.map(|ip| line("floating_address", ip)));
+        if matches!(cluster.https, Https::Files { .. } | Https::Acme { .. }) {
+            settings += "ipv6 = true\n";
+        }
         let mut acme_ca = None;
         match &cluster.https {
             Https::None => {}
@@ -99,6 +104,7 @@ impl Configuration {
             }
         }
         settings.extend(cluster.dns_port.map(|port| format!("\n[dns]\nport = {port}\n")));
+        settings.extend(cluster.failover_command.iter().map(|text| format!("\n[failover]\n{}", line("command", text))));
         if cluster.federates {
             if !cluster.url.starts_with("https://") {
                 return Err(

@@ -59,7 +59,7 @@ impl NewMachine {
         let text = render(&configuration.settings_for(host), &[self.draft(host)]).map_err(Error::invalid)?;
         let (topology, settings) = parse_topology(&text, "").map_err(Error::invalid)?;
         if settings.floating_address.is_some() {
-            keepalived::configuration(&topology, &settings, host).map_err(Error::invalid)?;
+            keepalived::check(&topology, &settings, host).map_err(Error::invalid)?;
         }
         Ok(Plan { host, configuration })
     }

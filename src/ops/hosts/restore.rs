@@ -275,7 +275,7 @@ fn configuration<'a>(
         *url = below(url.as_str(), prefix);
     }
     if changes.site.is_some() {
-        table.retain(|key, _| key != "acme" && key != "dns");
+        table.retain(|key, _| key != "acme" && key != "dns" && key != "failover");
         if let Some(Value::Table(web)) = table.get_mut("web") {
             web.retain(|key, _| !SITE_KEYS.contains(&key));
         }
@@ -349,6 +349,7 @@ mod tests {
             url,
             https: Https::Proxy,
             floating_address: None,
+            failover_command: None,
             dns_port: None,
             federates: false,
         };

@@ -51,6 +51,7 @@ pub fn render(settings: &str, members: &[Member]) -> Result<String, LayoutError>
 pub struct Layout {
     web: Web,
     floating: Option<IpAddr>,
+    has_ipv6: bool,
 }
 
 impl Layout {
@@ -58,12 +59,12 @@ impl Layout {
     pub fn new(settings: &str, overrides: &Overrides) -> Result<Self, LayoutError> {
         let probe = "[[host]]\nname = \"a\"\n[[host.process]]\nid = \"a\"\nrole = \"worker\"\naddr = \"127.0.0.1:1\"\n";
         let (topology, extra) = Topology::parse_overridden(&format!("{settings}{MARKER}{probe}"), "", overrides)?;
-        Ok(Self { web: topology.web, floating: extra.floating_address })
+        Ok(Self { web: topology.web, floating: extra.floating_address, has_ipv6: extra.has_ipv6 })
     }
 
     /// The `[[host]]` tables of these members.
     pub fn hosts(&self, members: &[Member]) -> Result<String, LayoutError> {
-        members.iter().map(|member| member.section(&self.web, self.floating)).collect()
+        members.iter().map(|member| member.section(self)).collect()
     }
 }
 
@@ -91,7 +92,7 @@ impl Member {
         Self::process_ids(self.name).unwrap_or_default().into_iter().zip(self.keys)
     }
 
-    fn section(&self, web: &Web, floating: Option<IpAddr>) -> Result<String, LayoutError> {
+    fn section(&self, layout: &Layout) -> Result<String, LayoutError> {
         let machine = &self.machine;
         let mut text = format!("\n[[host]]\nname = \"{}\"\n", self.name);
         text.extend(machine.public.map(|ip| format!("public = \"{ip}\"\n")));
@@ -101,7 +102,7 @@ impl Member {
             text.extend(machine.listen.map(|ip| format!("listen = \"{}\"\n", SocketAddr::new(ip, port))));
             if role == Role::Master {
                 let metrics = machine.metrics.unwrap_or(SocketAddr::new(machine.loopback(), port));
-                text.push_str(&format!("http = \"{}\"\nmetrics = \"{metrics}\"\n", machine.gateway(web, floating)));
+                text.push_str(&format!("http = \"{}\"\nmetrics = \"{metrics}\"\n", machine.gateway(layout)));
             }
         }
         Ok(text)
@@ -151,7 +152,7 @@ impl Machine {
     }
 
     /// A gateway that terminates TLS binds all addresses, which include a floating one. Any other stays on loopback.
-    fn gateway(&self, web: &Web, floating: Option<IpAddr>) -> SocketAddr {
+    fn gateway(&self, Layout { web, floating, has_ipv6 }: &Layout) -> SocketAddr {
         let url = web.url.as_deref().unwrap_or_default();
         let port = url.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
         let default = if web.behind_proxy || url.is_empty() {
@@ -160,7 +161,7 @@ impl Machine {
             (self.loopback(), port.unwrap_or(80))
         } else {
             let own = self.listen.or(self.ip());
-            let has_v6 = [own, self.public, floating].iter().flatten().any(IpAddr::is_ipv6);
+            let has_v6 = *has_ipv6 || [own, self.public, *floating].iter().flatten().any(IpAddr::is_ipv6);
             let all = if has_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
             // Any single address would exclude the floating one.
             if let Some(http) = self.http.filter(|_| floating.is_some()) {

@@ -10,7 +10,7 @@ mod testing;
 mod zone;
 
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep};
 
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{ProcessSpec, Settings, Topology};
-use gaggle_client::{Alarm, GatewayStatus, LocalStatus};
+use gaggle_client::{Alarm, ClusterHealth, GatewayStatus, LocalStatus};
 use responder::Responder;
 use sockets::{Sockets, lock};
 use zone::{Candidate, Readiness, Zone};
@@ -56,10 +56,9 @@ pub(crate) async fn run(topology: Topology, settings: Settings, id: ProcessId) {
     let started = Instant::now();
     let refresh = async {
         loop {
-            let health = LocalStatus::get().cluster().await;
-            let gateways = health.iter().flat_map(|health| &health.gateways);
-            let candidates = gateways.filter_map(|gateway| candidate(gateway, &topology, &settings)).collect();
-            let mut listed = zone::listed(candidates);
+            LocalStatus::get().set_ipv6(own_ipv6(me, &settings));
+            let health = LocalStatus::get().cluster().await.unwrap_or_default();
+            let mut listed = zone::listed(candidates(&health, &topology, &settings));
             if listed.is_empty() && started.elapsed() < START_GRACE {
                 listed.extend(public_ip(me, &settings));
             }
@@ -82,6 +81,35 @@ fn zone_of(topology: &Topology, settings: &Settings) -> Option<Zone> {
 /// None while the process's host name does not resolve.
 fn public_ip(process: &ProcessSpec, settings: &Settings) -> Option<IpAddr> {
     Some(settings.public_ip(process)).filter(|address| !address.is_unspecified())
+}
+
+/// A global IPv6 address of this machine, if the gateway accepts clients there and is not listed with one already.
+fn own_ipv6(me: &ProcessSpec, settings: &Settings) -> Option<Ipv6Addr> {
+    let public = settings.public_ip(me);
+    if !settings.has_ipv6 || me.http?.ip() != Ipv6Addr::UNSPECIFIED || public.is_ipv6() {
+        return None;
+    }
+    let all = if_addrs::get_if_addrs().ok()?;
+    // Another interface may be a tunnel or a bridge for containers.
+    let uplink = [public, me.addr.ip()].into_iter().find_map(|ip| all.iter().find(|one| one.ip() == ip));
+    let near = all.iter().filter(|one| uplink.is_none_or(|uplink| uplink.index == one.index));
+    let global = near.map(if_addrs::Interface::ip).filter(|ip| Some(*ip) != settings.floating_address);
+    global
+        .filter_map(|ip| if let IpAddr::V6(ip) = ip { Some(ip) } else { None })
+        .filter(|ip| ip.octets()[0] >> 5 == 1)
+        .min()
+}
+
+/// Every gateway that may be listed, once for each of its addresses.
+fn candidates(health: &ClusterHealth, topology: &Topology, settings: &Settings) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for gateway in &health.gateways {
+        let Some(first) = candidate(gateway, topology, settings) else { continue };
+        let reports = health.processes.iter().filter(|report| report.process == gateway.process);
+        all.push(first);
+        all.extend(reports.filter_map(|report| Some(Candidate { address: report.ipv6?.into(), ..first })));
+    }
+    all
 }
 
 fn candidate(gateway: &GatewayStatus, topology: &Topology, settings: &Settings) -> Option<Candidate> {

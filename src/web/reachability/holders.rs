@@ -31,7 +31,7 @@ pub(super) fn alarm(floating: IpAddr, health: &ClusterHealth) -> Option<Alarm> {
     let mut up = health.gateways.iter().filter(|gateway| health.hosts_up.contains(&gateway.host));
     up.all(|gateway| holds(gateway.host, health) == Some(false)).then(|| {
         let next_step = "check that keepalived runs (`systemctl status gaggle-keepalived keepalived`), and that no \
-                         other device has the address";
+                         other device has the address. If a provider routes it, set failover.command";
         Alarm::new("no_holder", format_args!("no reachable host holds the floating address {floating}"), next_step)
     })
 }

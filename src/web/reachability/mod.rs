@@ -49,7 +49,8 @@ pub(crate) async fn run(mut topology: Topology, settings: Settings, file: PathBu
         let results: Vec<_> = targets.into_iter().zip(outcomes).collect();
         let lasting = blocked.confirm(ports::blocked(&results, &health));
         let mut alarms = ports::alarms(me, &lasting);
-        if let Some(floating) = settings.floating_address {
+        // A failover command has an alarm of its own.
+        if let Some(floating) = settings.floating_address.filter(|_| settings.failover.is_none()) {
             let vrrp = is_vetoed(&veto_file(me, floating)).then(|| holders::vrrp_blocked(me, floating));
             alarms.extend(problems.confirm(vrrp.into_iter().chain(holders::alarm(floating, &health))));
         }

@@ -41,9 +41,18 @@ pub(crate) enum Port {
     Shared,
 }
 
-/// Binds a non-blocking listener.
+/// Binds a non-blocking listener. `[::]` accepts both families, or only IPv4 if the kernel has no IPv6.
 pub(crate) fn bind(addr: SocketAddr, port: Port) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::for_address(addr), Type::STREAM.nonblocking(), None)?;
+    let is_dual = addr.is_ipv6() && addr.ip().is_unspecified();
+    let socket = match Socket::new(Domain::for_address(addr), Type::STREAM.nonblocking(), None) {
+        Err(error) if is_dual && error.raw_os_error() == Some(rustix::io::Errno::AFNOSUPPORT.raw_os_error()) => {
+            return bind(SocketAddr::from(([0; 4], addr.port())), port);
+        }
+        socket => socket?,
+    };
+    if is_dual {
+        socket.set_only_v6(false)?;
+    }
     socket.set_reuse_address(true)?;
     socket.set_reuse_port(port == Port::Shared)?;
     socket.bind(&addr.into())?;

@@ -290,6 +290,10 @@ impl Layers {
             email.admin = admin_of("email.smtp");
             email.login.take_if(|_| has_own_password && email.admin.is_some());
         }
+        // A practice restore would take the original's address, and an admin must not run programs on the machines.
+        settings.failover.take_if(|_| settings.is_drill || admin_of("failover.command").is_some());
+        let credentials = Key::named("backup.s3_credentials").and_then(|key| self.value(key));
+        settings.backup_credentials_hash = credentials.map(|text| blake3::hash(text.as_bytes()).into());
         if settings.is_drill {
             (settings.email, settings.alerts.webhook, settings.alerts.ping, settings.backup) = (None, None, None, None);
         }

@@ -132,6 +132,7 @@ fn the_file_keeps_its_settings_and_places_gateways_by_the_url() {
     for (web, http) in [
         ("url = \"https://g.example\"\n[acme]", "0.0.0.0:443"),
         ("url = \"https://g.example\"\nfloating_address = \"2001:db8::1\"\n[acme]", "[::]:443"),
+        ("url = \"https://g.example\"\nipv6 = true\n[acme]", "[::]:443"),
         ("url = \"https://g.example:8443\"\n[acme]", "0.0.0.0:8443"),
         ("url = \"https://g.example\"\nbehind_proxy = true", "127.0.0.1:6080"),
         ("url = \"http://localhost:8080\"", "127.0.0.1:8080"),
