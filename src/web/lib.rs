@@ -54,6 +54,7 @@ pub mod token;
 pub mod ui;
 
 pub use acme::{AttemptError, Issuance};
+pub use alerts::{ChannelTest, Channels};
 pub use dns::delegation;
 pub use entities::attachment::original_url;
 pub use gateway::embedded::EmbeddedGateway;

@@ -6,6 +6,7 @@
 //! [`RequestOptions`](crate::options::RequestOptions): a session repeats it after an outage, and with one id it is done once.
 
 mod admin;
+mod alerts;
 mod backup;
 mod bench;
 mod cert;
@@ -205,6 +206,7 @@ const GROUPS: &[Group] = &[
                 entries: &[
                     entry::<status::Status>("status"),
                     entry::<events::Events>("events"),
+                    entry::<alerts::Alerts>("alerts"),
                     entry::<doctor::Doctor>("doctor"),
                     entry::<config::Config>("config"),
                 ],

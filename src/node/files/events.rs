@@ -13,6 +13,7 @@ use minicbor::bytes::ByteVec;
 use super::disk;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
+use gaggle_base::time::Wall;
 use gaggle_engine::social::model::tagged;
 use gaggle_engine::wire::events::{Event, EventExchange, Recorded};
 
@@ -65,7 +66,17 @@ impl EventFolder {
 
     /// Stores an event that happens now. A failure is only logged, because it must not stop the work that it describes.
     pub fn record(&self, event: &Event, process: Option<ProcessId>) {
-        if let Err(error) = self.add_own(&[self.stamp(event, process)]) {
+        self.store(event, self.stamp(event, process));
+    }
+
+    /// Like [`Self::record`], for an event that must sort after another, even if that host's clock was ahead.
+    pub fn record_after(&self, event: &Event, other: Wall) {
+        let time = disk::now().max(Wall(other.0.saturating_add(1)));
+        self.store(event, tagged::encode(&Recorded::new(event, time, self.host, None)).into());
+    }
+
+    fn store(&self, event: &Event, bytes: ByteVec) {
+        if let Err(error) = self.add_own(&[bytes]) {
             tracing::warn!(%error, ?event, "cannot record an event");
         }
     }

@@ -12,6 +12,7 @@ use gaggle_base::topology::shared::{Change, Key, Layers, Origin, Resolved, Setti
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_node::files::disk;
 use gaggle_node::settings::{local, records};
+use gaggle_web::Channels;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::mail;
 use gaggle_web::params::{Params, Verbatim};
@@ -47,6 +48,7 @@ pub(super) fn routes() -> ApiRoutes {
         .get("/api/gaggle/admin/config", Scope("admin:read"), show)
         .patch("/api/gaggle/admin/config", Scope("admin:write"), update)
         .post("/api/gaggle/admin/config/test_email", Scope("admin:write"), test_email)
+        .post("/api/gaggle/admin/config/test_alerts", Scope("admin:write"), test_alerts)
 }
 
 /// The newest settings, which this gateway may not run with yet. Saving them creates the file of a new password.
@@ -145,4 +147,10 @@ async fn test_email(Admin(staff): Admin, Params(params): Params<TestParams>) -> 
     let config = settings.email.ok_or_else(|| ApiError::unprocessable("Save a sender and an SMTP server first"))?;
     mail::send_test(&config, &staff.caller.gateway.outbound, &staff.caller.base, &to).await?;
     Ok(empty_object())
+}
+
+/// Sends a test through each channel of the saved settings, and returns the results.
+async fn test_alerts(Admin(staff): Admin) -> ApiResult {
+    let settings = resolve(&current(&staff).await?)?.settings;
+    json(&Channels { settings: &settings, ..Channels::of(&staff.caller.gateway) }.test().await?)
 }

@@ -2,17 +2,20 @@
 //!
 //! [`IncidentTracker`] decides. `tests/it/access/alerts.rs` tests the whole path.
 
+mod channels;
 pub(crate) mod delivery;
+mod webhook;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::readiness::leader;
 use crate::server::state::Gateway;
 use crate::server::tls::{CurrentCertificate, unix_now};
+pub use channels::{ChannelTest, Channels};
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::key_of;
 use gaggle_client::{ClientError, ClusterHealth, GatewayStatus, LocalStatus};
@@ -47,6 +50,9 @@ pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Optio
         Monitor { gateway: Arc::clone(&gateway), certificate, tracker, started, unstored: BTreeMap::new() };
     loop {
         sleep((after / 5).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+        if let Ok(Ok(alarms)) = timeout(PAUSE_MIN, Channels::of(&gateway).alarms()).await {
+            LocalStatus::get().set_alarms("alert channels", alarms);
+        }
         let Some(health) = LocalStatus::get().cluster().await else { continue };
         monitor.observe(&health).await;
         if leader(&health) != Some(me) {
@@ -54,7 +60,8 @@ pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Optio
         }
         if Instant::now() >= next_ping && health.gateways.iter().any(GatewayStatus::is_ready) {
             next_ping = Instant::now() + after.clamp(PAUSE_MAX, PING_PAUSE_MAX);
-            gateway.tasks.spawn(delivery::ping(Arc::clone(&gateway)));
+            let shared = Arc::clone(&gateway);
+            gateway.tasks.spawn(async move { Channels::of(&shared).ping().await });
         }
         if let Err(error) = monitor.report().await {
             tracing::debug!(%error, "cannot update the incidents");

@@ -146,20 +146,6 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
     }
 }
 
-/// Sends a text to an account, if the site has e-mail and the account a confirmed address. `id` identifies the message.
-pub(crate) async fn send_to_account(
-    gateway: &Gateway,
-    id: UserId,
-    user: UserId,
-    subject: &str,
-    body: String,
-) -> Result<(), Retry> {
-    let Some(config) = &gateway.settings.email else { return Ok(()) };
-    let Some(mailbox) = gateway.client().mailboxes(format!("~{user}")).await?.pop() else { return Ok(()) };
-    let base = gateway.topology.web.url.as_deref().unwrap_or_default();
-    Sender { config, outbound: &gateway.outbound, id, base }.send(&mailbox.address, subject, body).await.map(drop)
-}
-
 enum Outcome {
     Sent,
     /// The server has refused it for good.
@@ -167,16 +153,24 @@ enum Outcome {
 }
 
 /// One message's way to the SMTP server.
-struct Sender<'a> {
-    config: &'a Email,
+pub(crate) struct Sender<'a> {
+    pub(crate) config: &'a Email,
     /// Decides which addresses an admin's server may have.
-    outbound: &'a Outbound,
-    id: UserId,
+    pub(crate) outbound: &'a Outbound,
+    pub(crate) id: UserId,
     /// The site's URL.
-    base: &'a str,
+    pub(crate) base: &'a str,
 }
 
 impl Sender<'_> {
+    /// Sends a message whose rejection somebody must hear of.
+    pub(crate) async fn send_or_fail(&self, to: &str, subject: &str, body: String) -> Result<(), Retry> {
+        match self.send(to, subject, body).await? {
+            Outcome::Sent => Ok(()),
+            Outcome::Rejected => Err(Retry::of("the SMTP server has rejected the sender or the recipient")),
+        }
+    }
+
     async fn send(&self, to: &str, subject: &str, body: String) -> Result<Outcome, Retry> {
         let message = Message::builder()
             .from(self.config.from.clone())
@@ -248,10 +242,9 @@ impl Sender<'_> {
 /// Sends a test message at once, without a job, so that the admin sees why it fails.
 pub async fn send_test(config: &Email, outbound: &Outbound, base: &str, to: &str) -> ApiResult<()> {
     let sender = Sender { config, outbound, id: key_of(typed_code()?), base };
-    let sent = sender.send(to, "Test e-mail", format!("This is a test: {base} can send e-mail.\n"));
+    let sent = sender.send_or_fail(to, "Test e-mail", format!("This is a test: {base} can send e-mail.\n"));
     let reason = match tokio::time::timeout(SMTP_TIMEOUT, sent).await {
-        Ok(Ok(Outcome::Sent)) => return Ok(()),
-        Ok(Ok(Outcome::Rejected)) => "the SMTP server has rejected the sender or the recipient".to_owned(),
+        Ok(Ok(())) => return Ok(()),
         Ok(Err(retry)) => retry.error,
         Err(_) => "the SMTP server does not respond".to_owned(),
     };
