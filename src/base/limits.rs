@@ -542,7 +542,7 @@ pub const FILE_WINDOW_BYTES: u64 = 256 << 10;
 pub const FILE_STALL_MAX: Duration = Duration::from_secs(30);
 /// How long a bucket may take to respond. It is shorter, so that a host can report an outage to the host that asked it.
 pub const BUCKET_WAIT: Duration = Duration::from_secs(15);
-/// The further time for moving bytes to or from a bucket, at 250 kB/s.
+/// The further time that another host has to sync a file, or to move it to or from its bucket, at 250 kB/s.
 pub const fn bucket_transfer_time(bytes: u64) -> Duration {
     Duration::from_micros(bytes.saturating_mul(4))
 }

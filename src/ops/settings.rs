@@ -3,6 +3,8 @@
 use std::io;
 use std::time::Duration;
 
+use tempfile::NamedTempFile;
+
 use crate::backups::{self, Destination, Encryption};
 use crate::clock::now;
 use crate::error::Error;
@@ -11,6 +13,7 @@ use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits::DISK_RESERVE;
 use gaggle_base::topology::shared::{Change, Key, Layers, Resolved, Setting, SettingError};
+use gaggle_base::topology::{BackupTarget, BucketConfig};
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClusterHealth, ErrorCode, Life};
 use gaggle_net::tasks::spawn_blocking;
@@ -201,15 +204,34 @@ impl<'a> Proposal<'a> {
         Some(format!("{amount} media files in the bucket {name} become unavailable, unless you have copied them"))
     }
 
+    /// Points a bucket at a temporary file with the proposed credentials.
+    fn draft_credentials(&self, key: &str, bucket: &mut BucketConfig) -> Result<NamedTempFile, Error> {
+        let draft = NamedTempFile::new().map_err(Error::failed)?;
+        if let Some(variables) = self.layers.value(Key::find(key)?) {
+            std::fs::write(&draft, variables).map_err(Error::failed)?;
+            bucket.credentials = Some(draft.path().to_owned());
+        }
+        Ok(draft)
+    }
+
+    /// Tries a new bucket or new credentials for backups. A folder is not tried, because this may be another user.
+    pub async fn backup_problem(&self) -> Result<Option<String>, Error> {
+        let is_changed = self.settings.iter().any(|one| matches!(&*one.key, "backup.to" | "backup.s3_credentials"));
+        let target = self.after.settings.backup.clone().filter(|_| is_changed).map(|backup| backup.to);
+        let Some(BackupTarget::Bucket(mut bucket)) = target else { return Ok(None) };
+        let (_draft, base) = (self.draft_credentials("backup.s3_credentials", &mut bucket)?, self.file.base());
+        let probed = spawn_blocking(move || Destination::open(&BackupTarget::Bucket(bucket), &base)?.probe()).await;
+        let error = probed.map_err(Error::failed)?.err();
+        Ok(error.map(|error| {
+            format!("backups would fail with these backup.to and backup.s3_credentials: {}", error.message)
+        }))
+    }
+
     /// Tries a new bucket or new credentials.
     async fn bucket_problem(&self) -> Result<Option<String>, Error> {
         let is_changed = self.settings.iter().any(|setting| setting.key.starts_with("media.s3"));
         let Some(mut bucket) = self.after.settings.bucket.clone().filter(|_| is_changed) else { return Ok(None) };
-        let draft = tempfile::NamedTempFile::new().map_err(Error::failed)?;
-        if let Some(variables) = self.layers.value(Key::find("media.s3_credentials")?) {
-            std::fs::write(&draft, variables).map_err(Error::failed)?;
-            bucket.credentials = Some(draft.path().to_owned());
-        }
+        let _draft = self.draft_credentials("media.s3_credentials", &mut bucket)?;
         let topology = &self.after.topology;
         let checked =
             Storage::new(topology, &self.file.base(), topology.hosts[0].id, Some(&bucket)).check_bucket().await;

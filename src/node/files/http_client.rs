@@ -16,9 +16,9 @@ use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::{GaiResolver, Name};
 use hyper_util::client::legacy::{Client, ResponseFuture};
-use hyper_util::rt::{TokioExecutor, TokioTimer};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::{ClientConfig, RootCertStore};
-use tower::util::BoxCloneSyncService;
+use tower::util::{BoxCloneSyncService, MapResponse};
 use tower::{ServiceExt, service_fn};
 
 /// How long an idle connection is kept. Amazon closes one after about 20 seconds.
@@ -27,6 +27,17 @@ const IDLE_MAX: Duration = Duration::from_secs(15);
 const KEEPALIVE: Duration = Duration::from_secs(5);
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
 
+/// The bytes that may wait in the kernel to be sent. Its default of megabytes would hide an upload's progress.
+const UNSENT_BYTES_MAX: u32 = 64 << 10;
+
+type Stream = TokioIo<tokio::net::TcpStream>;
+
+fn limit_unsent(stream: Stream) -> Stream {
+    // The connection works without it.
+    let _ = socket2::SockRef::from(stream.inner()).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
+    stream
+}
+
 /// Finds the addresses of a name.
 type Resolver = BoxCloneSyncService<Name, std::vec::IntoIter<SocketAddr>, io::Error>;
 
@@ -34,7 +45,7 @@ type Resolver = BoxCloneSyncService<Name, std::vec::IntoIter<SocketAddr>, io::Er
 ///
 /// It has no type parameters, so that hyper's client is compiled once, and not again in every crate that sends a request.
 #[derive(Debug, Clone)]
-pub struct HttpClient(Client<HttpsConnector<HttpConnector<Resolver>>, Body>);
+pub struct HttpClient(Client<HttpsConnector<MapResponse<HttpConnector<Resolver>, fn(Stream) -> Stream>>, Body>);
 
 impl HttpClient {
     /// Sends a request, and waits for the head of the response.
@@ -89,8 +100,11 @@ impl HttpClientBuilder {
         tcp.set_connect_timeout(Some(self.connect_max));
         tcp.set_keepalive(Some(KEEPALIVE));
         tcp.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX));
-        let connector =
-            HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().wrap_connector(tcp);
+        let connector = HttpsConnectorBuilder::new()
+            .with_tls_config(tls)
+            .https_or_http()
+            .enable_http1()
+            .wrap_connector(tcp.map_response(limit_unsent as fn(Stream) -> Stream));
         let mut client = Client::builder(TokioExecutor::new());
         Ok(HttpClient(client.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX).build(connector)))
     }

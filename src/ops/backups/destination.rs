@@ -17,6 +17,7 @@ use gaggle_node::files::{Content, Objects, disk};
 use gaggle_node::runtime::disk_bytes;
 
 const BUCKET_HINT: &str = "check the bucket's URL and its credentials";
+const NETWORK_HINT: &str = "check this machine's network, the provider's status and the bucket's URL";
 const FOLDER_HINT: &str = "check that the folder is mounted, has free space and belongs to the user that runs Gaggle; \
                            the packaged service can write to /var/backups/gaggle";
 
@@ -61,8 +62,23 @@ impl Destination {
 
     /// A failure of this destination.
     pub(super) fn error(&self, problem: impl fmt::Display) -> Error {
-        let hint = if matches!(self.store, Store::Bucket(_)) { BUCKET_HINT } else { FOLDER_HINT };
+        let problem = problem.to_string();
+        let is_rejected = ["400 Bad", "401 Un", "403 For", "404 Not"].iter().any(|status| problem.contains(status));
+        let hint = match self.store {
+            Store::Folder(_) => FOLDER_HINT,
+            Store::Bucket(_) if is_rejected => BUCKET_HINT,
+            Store::Bucket(_) => NETWORK_HINT,
+        };
         Error::failed(format!("{self}: {problem}")).hint(hint)
+    }
+
+    /// Lists, writes, reads and deletes, as a backup does.
+    pub(crate) fn probe(&self) -> Result<(), Error> {
+        let (key, mut file) = ("gaggle-probe", tempfile::tempfile().map_err(local_error)?);
+        file.write_all(b"gaggle").map_err(local_error)?;
+        self.list(key)?;
+        self.put(&file, |_| key.to_owned())?;
+        self.delete(key)
     }
 
     /// The sizes of all files below a folder, by their keys relative to it.

@@ -73,6 +73,10 @@ fn read_value(key: &Key, name: &str, typed: &str) -> io::Result<String> {
     }
 }
 
+fn can_ask(output: Output) -> bool {
+    stdin().is_terminal() && !output.is_json()
+}
+
 impl ChangeOptions {
     /// Validates the changes, asks if they cost data, and stores them.
     pub(super) fn apply(&self, context: &Context, changes: &[Change]) -> Result<(), Failure> {
@@ -92,7 +96,12 @@ impl ChangeOptions {
         changes: &[Change],
     ) -> Result<(), Failure> {
         let proposal = Proposal::new(file, client, changes).await?;
-        let warnings = proposal.warnings().await?;
+        let mut warnings = proposal.warnings().await?;
+        match proposal.backup_problem().await? {
+            // Scripts may set the bucket before its credentials, and must keep working.
+            Some(problem) if !can_ask(output) => output.notice("warning", &problem),
+            problem => warnings.extend(problem),
+        }
         if !warnings.is_empty() {
             self.confirm(output, warnings.join("; ")).await?;
         }
@@ -116,7 +125,7 @@ impl ChangeOptions {
             output.notice("warning", &warning);
             return Ok(());
         }
-        if stdin().is_terminal() && !output.is_json() {
+        if can_ask(output) {
             output.notice("warning", &format!("{warning}. Continue? [y/N]"));
             let reply = input::lines().recv().await.and_then(|line| line.text.ok()).unwrap_or_default();
             if matches!(reply.trim().to_ascii_lowercase().as_str(), "y" | "yes") {

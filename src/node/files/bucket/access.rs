@@ -7,21 +7,17 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
+use object_store::StaticCredentialProvider;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AwsCredential};
-use object_store::{RetryConfig, StaticCredentialProvider};
 use url::{Host, Url};
 
-use super::http::Connector;
+use super::http::{Connector, Patience};
 use gaggle_base::convert::text::read_file;
 use gaggle_base::topology::BucketConfig;
 
 /// The largest credentials file.
 const FILE_BYTES_MAX: usize = 64 << 10;
-/// Retries of one request. Users wait meanwhile, and their clients retry too.
-const RETRIES: usize = 2;
-const RETRY_TIME: Duration = Duration::from_secs(10);
 
 /// Why there is no client for the bucket. No message quotes a value, which may be a secret.
 #[derive(Debug, thiserror::Error)]
@@ -113,19 +109,19 @@ impl Variables {
 }
 
 /// A client for the bucket. `base` is the folder of the topology file. Reads files, and sends nothing.
-pub(super) fn client(config: &BucketConfig, base: &Path) -> Result<AmazonS3, AccessError> {
+pub(super) fn client(config: &BucketConfig, base: &Path, patience: Patience) -> Result<AmazonS3, AccessError> {
     let file = config.credentials.as_ref().map(|path| Variables::read(&base.join(path)));
     let variables = file.transpose()?.unwrap_or_else(Variables::of_environment);
     let (credential, endpoint) = (variables.credential()?, variables.endpoint(config.endpoint.as_deref())?);
     AmazonS3Builder::new()
         .with_credentials(Arc::new(StaticCredentialProvider::new(credential)))
-        .with_http_connector(Connector::new(&endpoint).map_err(AccessError::Tls)?)
+        .with_http_connector(Connector::new(&endpoint, patience).map_err(AccessError::Tls)?)
         .with_endpoint(endpoint.as_str())
         .with_region(variables.region()?)
         .with_bucket_name(&config.name)
         // Not every store has the bulk request.
         .with_disable_bulk_delete(true)
-        .with_retry(RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_TIME, ..RetryConfig::default() })
+        .with_retry(patience.retry_config())
         .build()
         .map_err(AccessError::Library)
 }

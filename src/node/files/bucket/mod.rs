@@ -32,6 +32,7 @@ use gaggle_base::time::Wall;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::wire::files::Content;
+use http::{NO_RESPONSE, Patience};
 
 /// Larger files are uploaded in parts, of which one is in memory at a time. S3 allows none smaller, and no more.
 const PART_BYTES: u64 = 5 << 20;
@@ -47,6 +48,7 @@ pub(super) struct Bucket {
     /// The folder of the topology file.
     base: PathBuf,
     root: Key,
+    patience: Patience,
     state: Mutex<State>,
 }
 
@@ -73,7 +75,7 @@ impl Bucket {
     /// Opens nothing yet.
     pub(super) fn new(config: &BucketConfig, base: &Path, cluster: &str) -> Self {
         let root = Key::from(config.prefix.as_str()).join(cluster);
-        Self { config: config.clone(), base: base.to_owned(), root, state: Mutex::default() }
+        Self { config: config.clone(), base: base.to_owned(), root, patience: Patience::MEDIA, state: Mutex::default() }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -85,19 +87,16 @@ impl Bucket {
         if let Some((_, reason)) = state.outage.as_ref().filter(|(at, _)| at.elapsed() < OUTAGE_PAUSE) {
             return Err(FileError::Bucket(reason.clone()));
         }
-        let client = state.client.take().map_or_else(|| access::client(&self.config, &self.base), Ok);
+        let client = state.client.take().map_or_else(|| access::client(&self.config, &self.base, self.patience), Ok);
         Ok(state.client.insert(client.map_err(|error| FileError::Bucket(error.to_string()))?).clone())
     }
 
-    /// Awaits a request that sends so many bytes, or the next part of a response.
-    async fn step<T>(&self, bytes: u64, work: impl Future<Output = object_store::Result<T>>) -> Result<T, FileError> {
-        let reason = match timeout(limits::BUCKET_WAIT + limits::bucket_transfer_time(bytes), work).await {
-            Ok(Ok(result)) => return Ok(result),
-            Ok(Err(error)) => reason(&error),
-            Err(_) => "it does not respond".to_owned(),
-        };
-        self.state().client = None;
-        Err(FileError::Bucket(reason))
+    /// Awaits a request, or the next part of a response. The client limits how long that may stall.
+    async fn step<T>(&self, work: impl Future<Output = object_store::Result<T>>) -> Result<T, FileError> {
+        work.await.map_err(|error| {
+            self.state().client = None;
+            FileError::Bucket(reason(&error))
+        })
     }
 
     fn key(&self, object: Object) -> Key {
@@ -140,19 +139,19 @@ impl Bucket {
         let mut parts = Chunks::new(file, content, PART_BYTES.max(content.bytes.div_ceil(PARTS_MAX)));
         if content.bytes <= PART_BYTES {
             let whole = parts.next().await?.unwrap_or_default();
-            return self.step(content.bytes, client.put(&key, whole.into())).await.map(drop);
+            return self.step(client.put(&key, whole.into())).await.map(drop);
         }
-        let mut upload = self.step(0, client.put_multipart(&key)).await?;
+        let mut upload = self.step(client.put_multipart(&key)).await?;
         let result = async {
             while let Some(part) = parts.next().await? {
-                self.step(part.len() as u64, upload.put_part(part.into())).await?;
+                self.step(upload.put_part(part.into())).await?;
             }
-            self.step(content.bytes, upload.complete()).await
+            self.step(upload.complete()).await
         }
         .await;
         if result.is_err() {
             // If this fails too, the parts stay until the bucket's lifecycle rule removes them.
-            let _ = self.step(0, upload.abort()).await;
+            let _ = self.step(upload.abort()).await;
         }
         result.map(drop)
     }
@@ -160,10 +159,10 @@ impl Bucket {
     /// Downloads an object into a temporary file in a folder. `None` if it does not match its hash.
     pub(super) async fn get(&self, object: Object, folder: &Path) -> Result<Option<NamedTempFile>, FileError> {
         let (client, key, folder) = (self.client()?, self.key(object), folder.to_owned());
-        let mut body = self.step(0, client.get(&key)).await?.into_stream();
+        let mut body = self.step(client.get(&key)).await?.into_stream();
         let (mut draft, mut bytes) = (blocking(move || Draft::new(&folder).map(Box::new)).await?, 0);
         while bytes <= object.bytes
-            && let Some(chunk) = self.step(0, body.try_next()).await?
+            && let Some(chunk) = self.step(body.try_next()).await?
         {
             bytes += chunk.len() as u64;
             draft = blocking(move || draft.append(&chunk).map(|()| draft)).await?;
@@ -210,7 +209,9 @@ impl Bucket {
             let is_gone = |error: &_| matches!(error, object_store::Error::NotFound { .. });
             client.delete(&key).await.or_else(|error| if is_gone(&error) { Ok(()) } else { Err(error) })
         };
-        self.step(0, delete).await
+        // A backup that stops another host's pruning relies on this limit, which includes all retries.
+        let deleted = timeout(limits::BUCKET_WAIT, self.step(delete)).await;
+        deleted.unwrap_or_else(|_| Err(FileError::Bucket(NO_RESPONSE.to_owned())))
     }
 
     /// Checks that the bucket can be read.
@@ -221,7 +222,7 @@ impl Bucket {
     /// Checks that the bucket can be written.
     pub(super) async fn probe_write(&self) -> Result<(), FileError> {
         let (client, key) = (self.client()?, self.root.clone().join("probe"));
-        self.step(0, client.put(&key, "gaggle".into())).await.map(drop)
+        self.step(client.put(&key, "gaggle".into())).await.map(drop)
     }
 }
 
@@ -236,7 +237,7 @@ pub(super) struct Listing<'a> {
 impl Listing<'_> {
     async fn next(&mut self) -> Result<Option<Object>, FileError> {
         while self.ahead.is_none() {
-            let next = self.bucket.step(0, self.objects.try_next()).await;
+            let next = self.bucket.step(self.objects.try_next()).await;
             if let Err(FileError::Bucket(reason)) = &next {
                 self.bucket.state().outage = Some((Instant::now(), reason.clone()));
             }

@@ -11,6 +11,7 @@ use object_store::path::Path as Key;
 use object_store::{ObjectStore, ObjectStoreExt};
 
 use super::Bucket;
+use super::http::Patience;
 use crate::files::disk;
 use crate::files::error::FileError;
 use crate::files::transfer::block_on_transfer_thread;
@@ -27,7 +28,11 @@ fn plain(error: FileError) -> io::Error {
 impl Objects {
     /// Reads the credentials, and sends nothing. `base` is the folder that their path starts from.
     pub fn open(config: &BucketConfig, base: &Path) -> io::Result<Self> {
-        let bucket = Bucket { root: Key::from(config.prefix.as_str()), ..Bucket::new(config, base, "") };
+        let bucket = Bucket {
+            root: Key::from(config.prefix.as_str()),
+            patience: Patience::BACKUP,
+            ..Bucket::new(config, base, "")
+        };
         bucket.client().map_err(plain)?;
         Ok(Self(Arc::new(bucket)))
     }
@@ -42,7 +47,7 @@ impl Objects {
         let list = async move {
             let (mut objects, start) = (bucket.client()?.list(Some(&folder)), format!("{folder}/"));
             let mut found = BTreeMap::new();
-            while let Some(meta) = bucket.step(0, objects.try_next()).await? {
+            while let Some(meta) = bucket.step(objects.try_next()).await? {
                 found.extend(meta.location.as_ref().strip_prefix(&start).map(|key| (key.to_owned(), meta.size)));
             }
             Ok(found)
@@ -67,14 +72,14 @@ impl Objects {
                     result => result.map(|found| Some(found.into_stream())),
                 }
             };
-            bucket.step(0, get).await
+            bucket.step(get).await
         };
         let mut body = block_on_transfer_thread(open)?.map_err(plain)?.ok_or(ErrorKind::NotFound)?;
         loop {
             let chunk;
             let bucket = Arc::clone(&self.0);
             (chunk, body) = block_on_transfer_thread(async move {
-                let chunk = bucket.step(0, body.try_next()).await;
+                let chunk = bucket.step(body.try_next()).await;
                 (chunk, body)
             })?;
             let Some(chunk) = chunk.map_err(plain)? else { return Ok(()) };
