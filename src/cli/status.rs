@@ -16,6 +16,7 @@ use gaggle_base::id::{Digest, ProcessId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::{Alarm, ClusterHealth, ClusterStatus, GatewayStatus, HostStatus, Life, ProcessStatus};
 use gaggle_web::floating_holders;
+use gaggle_web::links::{Link, LinkState, Reach, links, reach};
 
 /// Characters of a digest that people compare.
 const DIGEST_CHARS: usize = 8;
@@ -35,8 +36,10 @@ pub(crate) fn status_json(status: &ClusterStatus) -> Value {
 pub(crate) fn health_json(status: &ClusterStatus, health: &ClusterHealth) -> Value {
     let mut value = status_json(status);
     value["gateways"] = health.gateways.iter().map(gateway_json).collect();
+    value["links"] = json!(links(&status.hosts));
     value["floating_holders"] = json!(floating_holders(health));
     for (at, host) in status.hosts.iter().enumerate() {
+        value["hosts"][at]["reach"] = json!(reach(host, &status.hosts));
         value["hosts"][at]["versions"] = json!(versions(host, health));
         for (index, process) in host.processes.iter().enumerate() {
             let report = health.processes.iter().filter(|report| report.process == process.id);
@@ -121,7 +124,7 @@ fn process_json(process: &ProcessStatus) -> Value {
 
 /// What the columns of the tables say, for `--help`.
 pub(crate) const LEGEND: &str = "\
-SERVES      the host's primary, which serves its clients; 'down' if the host is down
+SERVES      the host's primary, which serves its clients; 'unreachable' if only other hosts hear it, 'down' if none does
 RELAYS      the process that replicates the host's writes to the other hosts
 DIRECTS     the process that routes clients to hosts
 CLIENTS     connected clients
@@ -150,7 +153,7 @@ pub(crate) fn health_text(output: Output, source: &str, status: &ClusterStatus, 
     if health.gateways.is_empty() {
         return text;
     }
-    let rows = health.gateways.iter().map(gateway_row).collect();
+    let rows = health.gateways.iter().map(|gateway| gateway_row(gateway, &status.hosts)).collect();
     text += &format!("\n\n{}", table_within(rows, columns(), &["connections", "certificate_until"]));
     let holders: Vec<_> = floating_holders(health).iter().map(ToString::to_string).collect();
     if !holders.is_empty() {
@@ -178,11 +181,13 @@ fn media_row(host: &HostStatus, health: &ClusterHealth) -> Option<Value> {
     Some(row)
 }
 
-fn gateway_row(gateway: &GatewayStatus) -> Value {
+fn gateway_row(gateway: &GatewayStatus, hosts: &[HostStatus]) -> Value {
+    let is_indirect = hosts.iter().any(|host| host.name == gateway.host && reach(host, hosts) == Reach::Indirect);
+    let code = gateway.problem.as_ref().map_or("ready", |problem| if is_indirect { "unknown" } else { &problem.code });
     json!({
         "host": gateway.host.to_string(),
         "gateway": gateway.process.to_string(),
-        "state": gateway.problem.as_ref().map_or("ready".to_owned(), |problem| escape(&problem.code.replace('_', " ")).to_string()),
+        "state": escape(&code.replace('_', " ")).to_string(),
         "connections": gateway.is_listening.then_some(gateway.connections),
         "certificate_until": certificate_expiry(gateway).map(seconds_text),
     })
@@ -196,12 +201,13 @@ fn text_within(columns: Option<usize>, output: Output, source: &str, status: &Cl
     for alarm in alarms {
         text.push_str(&format!("  {} {}\n", output.paint(Paint::Bad, "!"), escape(alarm)));
     }
-    let hosts = status.hosts.iter().map(host_row).collect();
+    let hosts = status.hosts.iter().map(|host| host_row(host, &status.hosts)).collect();
     let processes =
         status.hosts.iter().flat_map(|host| host.processes.iter().map(|process| process_row(host, process)));
     let hosts = table_within(hosts, columns, &["digest", "disk_bytes", "clients", "directs"]);
     let processes = table_within(processes.collect(), columns, &["address", "role", "pid"]);
-    text.push_str(&format!("\n{hosts}\n\n{processes}"));
+    let cut: String = links(&status.hosts).iter().filter(|link| link.state == LinkState::Cut).map(link_text).collect();
+    text.push_str(&format!("\n{hosts}{cut}\n\n{processes}"));
     let trims = status.hosts.iter().filter_map(|host| host.report.as_ref()).map(|report| report.trimmed_before);
     if let Some(trim) = trims.max().filter(|trim| *trim > Hlc::ZERO) {
         text.push_str(&format!("\n\nposts before {} have expired", seconds_text(trim.wall())));
@@ -209,13 +215,23 @@ fn text_within(columns: Option<usize>, output: Output, source: &str, status: &Cl
     text
 }
 
-fn host_row(host: &HostStatus) -> Value {
+fn link_text(Link { hosts: [one, other], via, .. }: &Link) -> String {
+    let via = Vec::from_iter(via.iter().map(ToString::to_string)).join(" or ");
+    let forwarded = if via.is_empty() { via } else { format!("; {via} forwards between them") };
+    format!("\n\nthe link between {one} and {other} is cut{forwarded}")
+}
+
+fn host_row(host: &HostStatus, all: &[HostStatus]) -> Value {
     let id = |id: Option<ProcessId>| json!(id.map(|id| id.to_string()));
     // Nothing is known of a host that was never heard of, or where nobody has served since it started.
     let known = |value: Value| if host.serving.is_some() || host.entries > 0 { value } else { Value::Null };
     json!({
         "host": host.name.to_string(),
-        "serves": if host.up { id(host.serving) } else { json!("down") },
+        "serves": match reach(host, all) {
+            Reach::Direct => id(host.serving),
+            Reach::Indirect => json!("unreachable"),
+            Reach::None => json!("down"),
+        },
         "relays": id(host.relaying),
         "directs": id(host.directing),
         "clients": host.sessions,
@@ -245,6 +261,7 @@ mod tests {
     use gaggle_base::id::{Epoch, Origin, ProcessId, Seq};
     use gaggle_base::topology::Role;
     use gaggle_client::{Duty, HostHealth, HostReport};
+    use gaggle_engine::wire::report::HeardHost;
 
     fn host(name: &str, process: &str) -> HostStatus {
         let origin = Origin { host: "a".parse().unwrap(), incarnation: 1 };
@@ -331,6 +348,37 @@ mod tests {
     }
 
     #[test]
+    fn a_host_that_another_hears_is_unreachable_and_not_down() {
+        let hearing = |name: &str, lost: [(&str, u8); 2]| {
+            let heard =
+                lost.map(|(other, lost_percent)| HeardHost { host: other.parse().unwrap(), clock_us: 0, lost_percent });
+            let (own, health) = (host(name, "P"), HostHealth { heard: heard.into(), ..HostHealth::default() });
+            let report = HostReport {
+                host: own.name,
+                at: Hlc(1),
+                wire: 2,
+                trimmed_before: Hlc::ZERO,
+                differing: vec![],
+                health,
+            };
+            HostStatus { report: Some(report), ..own }
+        };
+        let shown = |lost_at_c| {
+            let silent = HostStatus { up: false, ..host("b", "B1") };
+            let hosts = vec![hearing("a", [("b", 100), ("c", 0)]), silent, hearing("c", [("a", 0), ("b", lost_at_c)])];
+            let status = ClusterStatus { hosts, ..cluster() };
+            (text(&status), health_json(&status, &ClusterHealth::default()))
+        };
+        let (text, json) = shown(0);
+        assert!(text.contains("unreachable") && text.contains("a and b is cut; c forwards") && !text.contains("down"));
+        assert_eq!(json["links"][0], json!({"hosts": ["a", "b"], "state": "cut", "via": ["c"]}));
+        assert_eq!([&json["hosts"][1]["reach"], &json["links"][2]["state"]], ["indirect", "up"]);
+        let (text, json) = shown(100);
+        assert!(text.contains("down") && !text.contains("cut"), "{text}");
+        assert_eq!([&json["hosts"][1]["reach"], &json["links"][0]["state"]], ["none", "unknown"]);
+    }
+
+    #[test]
     fn an_alarm_degrades() {
         let mut status = cluster();
         assert_eq!(status_json(&status)["degraded"], false);
@@ -347,9 +395,9 @@ mod tests {
     #[test]
     fn what_is_not_known_of_a_host_is_not_nothing() {
         let starts = HostStatus { serving: None, entries: 0, ..host("a", "A1") };
-        let row = host_row(&starts);
+        let row = host_row(&starts, &[]);
         assert_eq!([&row["entries"], &row["disk_bytes"], &row["digest"]], [&Value::Null; 3]);
-        assert_eq!(host_row(&HostStatus { entries: 0, ..host("a", "A1") })["entries"], 0, "its disk is new");
+        assert_eq!(host_row(&HostStatus { entries: 0, ..host("a", "A1") }, &[])["entries"], 0, "its disk is new");
     }
 
     #[test]

@@ -11,6 +11,7 @@ use gaggle_engine::wire::events::{EventKind, Recorded};
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::links::{links, reach};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
 use gaggle_web::server::caller::{User, Visitor};
@@ -39,7 +40,9 @@ async fn status(User(caller): User) -> ApiResult {
     let events = spawn_blocking(move || folder.latest(EVENTS_MAX, is_shown)).await.map_err(ApiError::internal)?;
     json(&json!({
         "alarms": status.alarms,
-        "hosts": status.hosts.iter().map(host).collect::<Vec<_>>(),
+        "hosts": status.hosts.iter().map(|one| host(one, &status.hosts)).collect::<Vec<_>>(),
+        "links": links(&status.hosts),
+        "served_by": caller.gateway.files.host(),
         "events": events.iter().map(event).collect::<Vec<_>>(),
         "demo": demo::state(&caller.gateway).await,
     }))
@@ -90,11 +93,12 @@ fn event(Recorded { time, host, kind, found, done, .. }: &Recorded) -> Value {
     json!({"time": wall_time(*time), "host": host, "kind": kind, "found": found, "done": done})
 }
 
-fn host(host: &HostStatus) -> Value {
+fn host(host: &HostStatus, all: &[HostStatus]) -> Value {
     let unheard = host.report.iter().flat_map(|report| &report.health.heard).filter(|other| other.is_silent());
     json!({
         "name": host.name,
         "up": host.up,
+        "reach": reach(host, all),
         "serving": host.serving,
         "relaying": host.relaying,
         "directing": host.directing,

@@ -24,6 +24,7 @@
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
 //! | `outbound`, `push` | the guarded HTTP client; the keys and the encryption of Web Push |
+//! | `links` | which hosts reach each other, for the status |
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 
@@ -39,6 +40,7 @@ mod floating;
 mod gateway;
 pub mod ids;
 mod jobs;
+pub mod links;
 pub mod media;
 pub mod oauth;
 mod outbound;

@@ -73,6 +73,11 @@ impl Files {
         })))
     }
 
+    /// The host of this process.
+    pub fn host(&self) -> HostId {
+        self.0.host
+    }
+
     /// The `[media]` table.
     pub fn config(&self) -> &MediaConfig {
         &self.0.config

@@ -25,7 +25,7 @@ pub(super) const TALKERS: [(&str, &[&str]); 2] = [
         &[
             "Welcome to the #demo. Open Cluster status and stop a host: this timeline will keep moving.",
             "Kill a primary, and another process of its host is elected.",
-            "Cut both links of one host. Each side keeps accepting posts, and they merge when you restore a link.",
+            "Isolate a host. Each side keeps accepting posts, and they merge when you reconnect it.",
             "You can stop two of the three hosts. The last one still serves everybody.",
         ],
     ),
@@ -111,15 +111,7 @@ impl Bots {
     }
 
     async fn register(&mut self, options: ClientOptions, name: String) -> Result<Arc<Bot>, Error> {
-        let client = Client::connect(options.identity(Identity::generate().map_err(Error::failed)?)).await?;
-        client.login(&name).ack(AckLevel::All).await?;
-        for (collection, text) in [
-            (Collection::DisplayName, name.replace("_bot", " (demo bot)").as_str()),
-            (Collection::About, "An automated account of this demo."),
-            (Collection::Preferences, r#"{"bot":true,"discoverable":false}"#),
-        ] {
-            client.write(Operation::set_own(collection, Value::Text(text.parse().map_err(Error::failed)?))).await?;
-        }
+        let client = sign_up(options.identity(Identity::generate().map_err(Error::failed)?), &name).await?;
         let bot = Arc::new(Bot { name, client, progress: Mutex::default(), post_now: Notify::new() });
         self.tasks.spawn(Arc::clone(&bot).count());
         self.all.push(Arc::clone(&bot));
@@ -153,6 +145,20 @@ impl Bots {
             doubled: sum.doubled + one.doubled,
         })
     }
+}
+
+/// Creates the account of a bot.
+pub(super) async fn sign_up(options: ClientOptions, name: &str) -> Result<Client, Error> {
+    let client = Client::connect(options).await?;
+    client.login(name).ack(AckLevel::All).await?;
+    for (collection, text) in [
+        (Collection::DisplayName, name.replace("_bot", " (demo bot)").as_str()),
+        (Collection::About, "An automated account of this demo."),
+        (Collection::Preferences, r#"{"bot":true,"discoverable":false}"#),
+    ] {
+        client.write(Operation::set_own(collection, Value::Text(text.parse().map_err(Error::failed)?))).await?;
+    }
+    Ok(client)
 }
 
 impl Bot {

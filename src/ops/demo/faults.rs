@@ -1,6 +1,6 @@
 //! Injects and ends the demo's faults, and measures what follows each.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::bots::Bots;
+use super::partition::Partition;
 use crate::clock::now;
 use crate::error::Error;
 use crate::temporary_cluster::Cluster;
@@ -31,6 +32,10 @@ enum Action {
     Cut(HostId, HostId),
     /// Ends that.
     Restore(HostId, HostId),
+    /// Cuts all links of a host, and shows both sides.
+    Isolate(HostId),
+    /// Restores them.
+    Reconnect(HostId),
 }
 
 /// A click. The page repeats it with the same id if it has hit the page's own gateway.
@@ -58,6 +63,7 @@ struct Outcome {
 pub(super) struct Faults {
     folder: DemoFolder,
     bots: Bots,
+    partition: Partition,
     /// What each host has last said of itself.
     hosts: Vec<HostStatus>,
     stopped: BTreeSet<HostId>,
@@ -67,8 +73,17 @@ pub(super) struct Faults {
 }
 
 impl Faults {
-    pub(super) fn new(folder: DemoFolder, bots: Bots, hosts: Vec<HostStatus>) -> Self {
-        Self { folder, bots, hosts, stopped: BTreeSet::new(), cut: BTreeSet::new(), ids: VecDeque::new(), last: None }
+    pub(super) fn new(folder: DemoFolder, bots: Bots, partition: Partition, hosts: Vec<HostStatus>) -> Self {
+        Self {
+            folder,
+            bots,
+            partition,
+            hosts,
+            stopped: BTreeSet::new(),
+            cut: BTreeSet::new(),
+            ids: VecDeque::new(),
+            last: None,
+        }
     }
 
     /// Performs a request once, and starts to measure.
@@ -79,6 +94,9 @@ impl Faults {
     ) -> Result<(), Error> {
         if self.ids.contains(&id) {
             return Ok(());
+        }
+        if self.partition.isolated().is_none() {
+            self.partition.clear();
         }
         let at = now();
         self.inject(cluster, action).await?;
@@ -115,18 +133,46 @@ impl Faults {
                     signal_host(cluster, host, Signal::KILL).await;
                 }
             }
-            Action::Cut(one, other) if one != other && is_host(one) && is_host(other) => {
-                std::fs::write(self.folder.cut(one, other), "").map_err(Error::failed)?;
-                self.cut.insert((one.min(other), one.max(other)));
+            Action::Cut(one, other) if one != other && is_host(one) && is_host(other) => self.cut_link(one, other)?,
+            Action::Restore(one, other) if is_host(one) && is_host(other) => self.restore_link(one, other)?,
+            Action::Isolate(host) if is_host(host) => {
+                let other = self.running().map(|other| other.name).filter(|other| *other != host).last();
+                let other = other.filter(|_| !self.stopped.contains(&host));
+                let other = other.ok_or_else(|| Error::invalid("a partition needs a running host on each side"))?;
+                self.others(host).into_iter().try_for_each(|other| self.cut_link(host, other))?;
+                self.partition.begin([host, other]);
             }
-            Action::Restore(one, other) if is_host(one) && is_host(other) => {
-                if self.cut.remove(&(one.min(other), one.max(other))) {
-                    std::fs::remove_file(self.folder.cut(one, other)).map_err(Error::failed)?;
-                }
+            Action::Reconnect(host) if is_host(host) => {
+                self.others(host).into_iter().try_for_each(|other| self.restore_link(host, other))?;
             }
-            Action::Stop(_) | Action::Start(_) | Action::Cut(..) | Action::Restore(..) => {
+            Action::Stop(_)
+            | Action::Start(_)
+            | Action::Cut(..)
+            | Action::Restore(..)
+            | Action::Isolate(_)
+            | Action::Reconnect(_) => {
                 return Err(Error::invalid("the demo has no such host or link"));
             }
+        }
+        Ok(())
+    }
+
+    fn others(&self, host: HostId) -> Vec<HostId> {
+        self.hosts.iter().map(|other| other.name).filter(|other| *other != host).collect()
+    }
+
+    fn cut_link(&mut self, one: HostId, other: HostId) -> Result<(), Error> {
+        std::fs::write(self.folder.cut(one, other), "").map_err(Error::failed)?;
+        self.cut.insert((one.min(other), one.max(other)));
+        Ok(())
+    }
+
+    fn restore_link(&mut self, one: HostId, other: HostId) -> Result<(), Error> {
+        if self.cut.remove(&(one.min(other), one.max(other))) {
+            std::fs::remove_file(self.folder.cut(one, other)).map_err(Error::failed)?;
+        }
+        if self.partition.isolated().is_some_and(|host| [one, other].contains(&host)) {
+            self.partition.heal();
         }
         Ok(())
     }
@@ -167,7 +213,16 @@ impl Faults {
                 "recovery_ms": last.recovery.map(|time| time.as_millis()),
             })
         });
-        json!({"stopped": self.stopped, "cut": self.cut, "posts": self.bots.tally(), "last": last})
+        // Behind a cut link, the page's own host cannot see these.
+        let processes: BTreeMap<_, _> = self.running().map(|host| (host.name.to_string(), &host.processes)).collect();
+        json!({
+            "stopped": self.stopped,
+            "cut": self.cut,
+            "posts": self.bots.tally(),
+            "last": last,
+            "processes": processes,
+            "partition": self.partition.state(),
+        })
     }
 }
 

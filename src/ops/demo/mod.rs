@@ -4,6 +4,7 @@
 
 mod bots;
 mod faults;
+mod partition;
 
 use std::time::Duration;
 
@@ -80,6 +81,7 @@ impl Demo {
             observers.push((host.id, Client::connect(options.clone().identity(identity.clone()).via(host.id)).await?));
         }
         let bots = Bots::start(&options, &file.topology).await?;
+        let partition = partition::Partition::prepare(&options, &file.topology).await?;
         let guest = Client::connect(options.identity(Identity::generate().map_err(Error::failed)?)).await?;
         guest.login(GUEST).ack(AckLevel::All).await?;
         for (name, _) in bots::TALKERS {
@@ -91,7 +93,7 @@ impl Demo {
         guest.write(offer).ack(AckLevel::All).await?;
         guest.close().await;
         operator.close().await;
-        Ok(Self { listener, observers, faults: Faults::new(folder, bots, status.hosts) })
+        Ok(Self { listener, observers, faults: Faults::new(folder, bots, partition, status.hosts) })
     }
 
     async fn serve(mut self, cluster: &mut Cluster) -> Result<(), Error> {

@@ -1,0 +1,81 @@
+//! The network links between hosts, as far as one status shows them.
+//!
+//! Each host reports which others it hears. So a host that is silent here but heard elsewhere is known to be running. One
+//! that nobody hears may be down or isolated, and nothing can tell which.
+
+use serde::Serialize;
+
+use gaggle_client::{HostId, HostStatus};
+
+/// How the responding host reaches another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Reach {
+    /// It hears that host, or is that host.
+    Direct,
+    /// Only other hosts hear it.
+    Indirect,
+    /// No reachable host hears it.
+    None,
+}
+
+/// Whether a link carries packets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LinkState {
+    Up,
+    /// Both hosts run, and at least one does not hear the other.
+    Cut,
+    /// One of its hosts may be down, or neither reports on it.
+    Unknown,
+}
+
+/// The link between two hosts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Link {
+    pub hosts: [HostId; 2],
+    pub state: LinkState,
+    /// If it is cut, the hosts that reach both ends, and so forward their entries.
+    pub via: Vec<HostId>,
+}
+
+/// `None` if `by` has no current report about `of`.
+fn hears(by: &HostStatus, of: &HostStatus) -> Option<bool> {
+    let heard = &by.report.as_ref().filter(|_| by.up)?.health.heard;
+    heard.iter().find(|heard| heard.host == of.name).map(|heard| !heard.is_silent())
+}
+
+/// How `host`, which is one of `all`, is reached.
+pub fn reach(host: &HostStatus, all: &[HostStatus]) -> Reach {
+    let is_reported = |verdict| all.iter().any(|other| hears(other, host) == Some(verdict));
+    if host.up {
+        Reach::Direct
+    // Just after a death, all reports are still those from before it.
+    } else if is_reported(true) && is_reported(false) {
+        Reach::Indirect
+    } else {
+        Reach::None
+    }
+}
+
+fn state(one: &HostStatus, other: &HostStatus, all: &[HostStatus]) -> LinkState {
+    let reports = [hears(one, other), hears(other, one)];
+    if reports == [None, None] || [one, other].iter().any(|host| reach(host, all) == Reach::None) {
+        LinkState::Unknown
+    } else if reports.contains(&Some(false)) {
+        LinkState::Cut
+    } else {
+        LinkState::Up
+    }
+}
+
+/// The link of each pair of hosts.
+pub fn links(all: &[HostStatus]) -> Vec<Link> {
+    let link = |one: &HostStatus, other: &HostStatus| {
+        let own = state(one, other, all);
+        let reaches_both = |third: &&HostStatus| [one, other].iter().all(|end| state(end, third, all) == LinkState::Up);
+        let via = all.iter().filter(|_| own == LinkState::Cut).filter(reaches_both).map(|third| third.name).collect();
+        Link { hosts: [one.name, other.name], state: own, via }
+    };
+    all.iter().enumerate().flat_map(|(at, one)| all[at + 1..].iter().map(move |other| link(one, other))).collect()
+}
