@@ -6,6 +6,7 @@ import { isAdmin } from "./site/site.js";
 import { Demo, FaultButton } from "./status/demo.js";
 import { Events } from "./status/events.js";
 import { Figures } from "./status/figures.js";
+import { CutLinks, forwards, hostsOf, joins, linksOf } from "./status/links.js";
 import { DUTIES, serverText, usePolled } from "./status/parts.js";
 import { Top } from "./top.js";
 
@@ -15,7 +16,7 @@ const ROW_HEIGHT = 28;
 /** So many hosts stand in a circle; more stand in rows. */
 const CIRCLE_MAX = 5;
 
-const LIVES = { dead: t("dead"), stopped: t("stopped"), left: t("shut down") };
+const LIVES = { dead: t("dead"), stopped: t("stopped"), left: t("shut down"), unknown: t("unknown") };
 
 const isUp = ({ life }) => life === "up";
 /** Heartbeats arrive at different times, so a busy host always seems to lag a little. */
@@ -31,7 +32,7 @@ const cardOf = (hosts) => ({
 function places(count, width, card) {
   const columns = Math.max(1, Math.floor(width / (card.width + 24)));
   if (count <= CIRCLE_MAX && columns > 1) {
-    const height = count > 2 ? card.height * 2 + 50 : card.height + 20;
+    const height = count > 2 ? card.height * 2 + 70 : card.height + 20;
     const [across, up] = [(width - card.width) / 2, (height - card.height) / 2];
     const start = count > 2 ? -Math.PI / 2 : Math.PI;
     const angle = (at) => start + (at * 2 * Math.PI) / count;
@@ -66,13 +67,19 @@ function way([x1, y1], [x2, y2], isColumn, card) {
   return bend ? `M${from}C${x1 + bend + 30} ${y1 + along} ${x2 + bend + 30} ${y2 + along} ${to}` : `M${from}L${to}`;
 }
 
-function Ways({ hosts, spots, width, height, card }) {
+function Ways({ hosts, links, spots, width, height, card }) {
   const isColumn = spots.every(([x]) => x === spots[0][0]);
   const ways = hosts.flatMap((from, a) => hosts.map((to, b) => ({ from, to, a, b })).filter(({ a, b }) => a !== b));
   return html`<svg class="ways" width=${width} height=${height} aria-hidden="true">
     ${ways.map(({ from, to, a, b }) => {
-      const state = !from.relaying || !to.serving || !from.up || !to.up || to.unheard?.includes(from.name) ? "cut" : isLate(to) ? "late" : "";
-      return html`<path key=${`${from.name} ${to.name}`} class=${state} d=${way(spots[a], spots[b], isColumn, card)} />`;
+      const isCut = links.some((link) => link.state === "cut" && joins(link.hosts, from.name, to.name));
+      const flows = (from.relaying || from.unreachable) && (to.serving || to.unreachable);
+      const state = isCut ? "cut" : !flows ? "idle" : forwards(links, from.name, to.name) ? "forwards" : to.up && isLate(to) ? "late" : "";
+      const d = way(spots[a], spots[b], isColumn, card);
+      return html`<g key=${`${from.name} ${to.name}`}>
+        ${!(isCut && a > b) && html`<path class=${state} d=${d} />`}
+        ${isCut && a < b && html`<path class="cross" d="M-7-7 7 7M7-7-7 7" style=${{ offsetPath: `path("${d}")` }} />`}
+      </g>`;
     })}
   </svg>`;
 }
@@ -80,7 +87,7 @@ function Ways({ hosts, spots, width, height, card }) {
 function Process({ process, demo }) {
   const duties = Object.keys(DUTIES).filter((duty) => process.duties.includes(duty));
   const does = isUp(process) ? duties.map((duty) => DUTIES[duty]).join(", ") || t("standby") : LIVES[process.life];
-  return html`<li class=${isUp(process) ? (duties[0] ?? "") : "down"} title=${process.role}>
+  return html`<li class=${isUp(process) ? (duties[0] ?? "") : process.life === "unknown" ? "" : "down"} title=${process.role}>
     <b>${process.id}</b> <span title=${does}>${does}</span>
     ${demo && html`<${FaultButton} action="kill" target=${process.id} disabled=${!isUp(process)} />`}
   </li>`;
@@ -94,8 +101,8 @@ function Host({ host, demo, spot: [x, y], card }) {
     height: `${card.height}px`,
   };
   const isServing = host.up && host.serving;
-  const state = host.up ? t("lag {count}", { count: host.lag }) : t("down");
-  return html`<section class="host ${isServing ? "" : "down"}" style=${style} aria-label=${host.name}>
+  const state = host.up ? t("lag {count}", { count: host.lag }) : host.unreachable ? t("unreachable from here") : t("down");
+  return html`<section class="host ${isServing ? "" : host.unreachable ? "unreachable" : "down"}" style=${style} aria-label=${host.name}>
     <h2>${host.name} <span class=${isLate(host) || !host.up ? "late" : ""}>${state}</span></h2>
     <ul>
       ${host.processes.map((process) => html`<${Process} key=${process.id} process=${process} demo=${demo} />`)}
@@ -106,7 +113,7 @@ function Host({ host, demo, spot: [x, y], card }) {
 /** What is known of a silent host is old, and its disk may be gone. */
 function copiesOf(hosts) {
   const [first, ...others] = hosts.filter((host) => host.up);
-  if (!first) return "";
+  if (!first || hosts.some((host) => host.unreachable)) return "";
   if ([first, ...others].some(isLate)) return t("Replicas are catching up.");
   if ([first, ...others].some((host) => host.lag > 0)) return t("New entries are being replicated.");
   if (others.some((host) => host.digest !== first.digest)) return t("Replicas currently differ.");
@@ -122,27 +129,29 @@ export function Mesh() {
     observer.observe(board.current);
     return () => observer.disconnect();
   }, []);
-  const hosts = status?.hosts ?? [];
+  const hosts = status ? hostsOf(status) : [];
+  const links = status ? linksOf(status) : [];
   const card = cardOf(hosts);
   const { height, spots } = places(hosts.length, width, card);
   // In the demo, alarms go below the buttons, which they would move.
   const alarms = status?.alarms.map((alarm) => html`<p class="alarm" key=${alarm}>${serverText(alarm)}</p>`);
-  const up = hosts.filter((host) => host.up && host.serving).length;
+  const up = hosts.filter((host) => (host.up && host.serving) || host.unreachable).length;
   return html`
     <${Top} title=${t("Cluster status")} />
     <div class="mesh">
-      <p class="summary">${status && html`<b role="status">${t("Hosts up: {up} of {all}.", { up, all: hosts.length })}</b> ${copiesOf(hosts)}`}</p>
+      <p class="summary">${status && html`<b role="status">${t("Hosts up: {up} of {all}.", { up, all: hosts.length })}</b> ${status.served_by && t("This page is served by {name}.", { name: status.served_by })} ${copiesOf(hosts)}`}</p>
       ${status?.demo ? html`<${Demo} hosts=${hosts.map((host) => host.name)} ...${status.demo} />` : alarms}
       <div class="board" ref=${board} style=${{ height: `${height}px` }}>
         ${
           width > 0 &&
           status &&
-          html`<${Ways} hosts=${hosts} spots=${spots} width=${width} height=${height} card=${card} /> ${hosts.map(
+          html`<${Ways} hosts=${hosts} links=${links} spots=${spots} width=${width} height=${height} card=${card} /> ${hosts.map(
               (host, at) =>
                 html`<${Host} key=${host.name} host=${host} demo=${status.demo} spot=${spots[at]} card=${card} />`,
             )}`
         }
       </div>
+      <${CutLinks} links=${links} />
       ${status?.demo && alarms}
       ${status && html`<${Events} events=${status.events} />${isAdmin() && html`<${Figures} />`}`}
     </div>

@@ -26,6 +26,8 @@ async fn an_admin_changes_settings_and_sees_why_a_test_e_mail_fails() {
         ann.click("[data-action=test-email]");
         ann.wait_for_text("The e-mail was not sent");
         ann.wait_for_text("not a public address");
+        ann.click("[data-action=test-alerts]");
+        ann.wait_for_text("e-mail: not delivered");
         ann.check_accessibility("admin-config");
     });
     assert_eq!(

@@ -57,6 +57,31 @@ fn check_failed_load(page: &Page, gateway: &str) {
     assert_ne!(page.ask("return location.host"), gateway);
 }
 
+/// Both ends of a cut link stay up, and the third host forwards.
+fn check_cut_link(page: &Page) {
+    press(page, "cut lenss1,lenss3");
+    shows(page, ".mesh", "lenss1 and lenss3 cannot reach each other");
+    shows(page, "[data-link='lenss1,lenss3']", "is cut.*lenss4 forwards");
+    shows(page, ".summary", "3 of 3");
+    page.wait_until(
+        "document.querySelectorAll('.ways .forwards').length === 4 && !document.querySelector('.host.down')",
+    );
+    press(page, "restore lenss1,lenss3");
+}
+
+/// Each side has only its own posts, and then both have all.
+fn check_partition(page: &Page) {
+    press(page, "isolate lenss1");
+    for host in ["lenss1", "lenss4"] {
+        shows(page, &format!("[data-side={host}] ol"), &format!("^(Post [0-9]+ via {host}){{3,}}$"));
+    }
+    shows(page, ".host.unreachable", "unreachable from here.*primary");
+    page.wait_until("document.querySelectorAll('.ways .cross').length === 2 && !document.querySelector('.forwards')");
+    page.check_accessibility("partition");
+    press(page, "reconnect lenss1");
+    shows(page, ".partition", "^Merged.*Posts on lenss1: (.+)Posts on lenss4: \\1$");
+}
+
 #[test]
 #[ignore = "needs Chromium"]
 fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
@@ -74,6 +99,7 @@ fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     page.wait_until("navigator.serviceWorker.controller");
     go(&page, "/mesh");
 
+    shows(&page, ".summary", "served by lenss1");
     shows(&page, "[aria-label=lenss3] .serve b", "W");
     let primary = text(&page.ask("return document.querySelector('[aria-label=lenss3] .serve b').textContent"));
     press(&page, &format!("kill {primary}"));
@@ -82,6 +108,8 @@ fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     // The page came from this host.
     press(&page, "stop lenss1");
     shows(&page, ".events", "lenss1 is down");
+    shows(&page, ".summary", "2 of 3.*served by lenss[34]");
+    shows(&page, ".host.down h2", "lenss1 down");
     go(&page, "/admin");
     page.wait_until("document.querySelector('main a[href=\"/admin/log\"]')");
     go(&page, "/");
@@ -97,9 +125,8 @@ fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     page.set_size(390, 844);
     press(&page, "start lenss1");
     shows(&page, "[data-outcome]", "caught up.*[1-9][0-9,]* missed.*elected primary on lenss1");
-    press(&page, "cut lenss3,lenss4");
-    shows(&page, ".mesh", "lenss3 and lenss4 cannot reach each other");
-    press(&page, "restore lenss3,lenss4");
+    check_cut_link(&page);
+    check_partition(&page);
     shows(&page, "[data-outcome]", "caught up");
     let checked = "Number(document.querySelector('[data-count=checked]').textContent.replaceAll(',', ''))";
     page.wait_until(&format!("{checked} > {} + 30", page.ask(&format!("return {checked}"))));

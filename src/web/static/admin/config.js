@@ -1,4 +1,4 @@
-// The cluster's everyday settings, and the test e-mail.
+// The cluster's everyday settings, and the tests of e-mail and alerts.
 
 import { html, useState } from "../vendor/preact-htm.js";
 import { useLoaded } from "./parts.js";
@@ -46,7 +46,7 @@ const GROUPS = [
     title: t("Outgoing e-mail"),
     fields: [
       { name: "email.from", label: t("Sender"), placeholder: "social@example.org" },
-      { name: "email.smtp", label: t("SMTP server"), placeholder: "smtps://mail.example.org" },
+      { name: "email.smtp", label: t("SMTP server"), placeholder: "smtp://mail.example.org:587" },
       { name: "email.username", label: t("SMTP user name") },
       { name: "email.password", label: t("SMTP password"), type: "password" },
     ],
@@ -133,6 +133,23 @@ function TestEmail() {
   </form>`;
 }
 
+/** Tries each saved channel, and lists the results. */
+function TestAlerts() {
+  const [results, setResults] = useState(null);
+  const { onSubmit, isBusy, error } = useForm(async () => {
+    setResults(null);
+    setResults(await requestOnce(`${CONFIG}/test_alerts`, {}));
+  });
+  /** @param {{ channel: string, error: string | null }} result */
+  const row = ({ channel, error: reason }) =>
+    html`<p><b><bdi lang="en">${channel}</bdi></b>: ${reason ? t("not delivered ({reason})", { reason }) : t("delivered")}</p>`;
+  return html`<form class="form admin-form" onSubmit=${onSubmit}>
+    <button class="quiet-button" data-action="test-alerts" disabled=${isBusy}>${t("Send a test alert")}</button>
+    ${error && html`<p role="alert">${error}</p>`}
+    <div role="status">${results?.length === 0 ? t("Save a webhook, a monitor or an SMTP server first.") : results?.map(row)}</div>
+  </form>`;
+}
+
 /** The page. */
 export default function Config() {
   const [loaded, , error] = useLoaded(CONFIG);
@@ -143,6 +160,7 @@ export default function Config() {
       <h2>${title}</h2>
       <${Group} id=${id} fields=${fields} loaded=${loaded} />
       ${id === "email" && html`<${TestEmail} />`}
+      ${id === "alerts" && html`<${TestAlerts} />`}
     </section>`,
   );
 }

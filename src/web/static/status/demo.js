@@ -4,12 +4,13 @@ import { html } from "../vendor/preact-htm.js";
 import { post } from "../api.js";
 import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
+import { Partition } from "./partition.js";
 import { DUTIES, amount } from "./parts.js";
 
 /**
  * @typedef {{ action: string, target: string | string[] }} Fault
  * @typedef {{ fault: Fault, elections: string[][], pause_ms: number, missed: number, recovery_ms: number | null }} Outcome
- * @typedef {{ stopped: string[], cut: string[][], posts: Record<string, number>, last: Outcome | null }} State
+ * @typedef {{ stopped: string[], cut: string[][], posts: Record<string, number>, last: Outcome | null, partition: object | null }} State
  */
 
 /** @param {Fault} fault */
@@ -21,6 +22,8 @@ function label({ action, target }) {
     start: t("Start {name}", { name }),
     cut: t("Cut {name}", { name }),
     restore: t("Restore {name}", { name }),
+    isolate: t("Isolate {name}", { name }),
+    reconnect: t("Reconnect {name}", { name }),
   }[action];
 }
 
@@ -30,14 +33,14 @@ export function FaultButton({ action, target, disabled }) {
     const [id] = crypto.getRandomValues(new Uint32Array(1));
     post("/api/gaggle/demo", { id, action, target }).catch((error) => notice.set(error.message));
   };
-  const isUndo = action === "start" || action === "restore";
+  const isUndo = ["start", "restore", "reconnect"].includes(action);
   return html`<button class=${isUndo ? "undo" : ""} data-fault="${action} ${String(target)}" disabled=${disabled} onClick=${send}>${label({ action, target })}</button>`;
 }
 
 /** @param {Outcome} props */
 function Measured({ fault, elections, pause_ms: pause, missed, recovery_ms: recovery }) {
   const sentences = [t("The slowest post waited {time}.", { time: amount(pause, "millisecond") })];
-  if (fault.action !== "stop" && fault.action !== "cut") {
+  if (!["stop", "cut", "isolate"].includes(fault.action)) {
     sentences.push(recovery === null ? t("Replicas are catching up.") : t("Running and caught up after {time}.", { time: amount(recovery / 1_000, "second") }));
     if (recovery !== null && fault.action !== "kill") sentences.push(t("Fetched {count} missed entry.|Fetched {count} missed entries.", { count: missed }));
   }
@@ -46,7 +49,7 @@ function Measured({ fault, elections, pause_ms: pause, missed, recovery_ms: reco
 }
 
 /** @param {State & { hosts: string[] }} props */
-export function Demo({ hosts, stopped, cut, posts, last }) {
+export function Demo({ hosts, stopped, cut, posts, last, partition }) {
   const links = hosts.flatMap((one, at) => hosts.slice(at + 1).map((other) => [one, other].sort()));
   const counts = { checked: t("Posts read back"), lost: t("Lost"), doubled: t("Doubled") };
   /** @type {(host: string) => unknown} */
@@ -54,12 +57,20 @@ export function Demo({ hosts, stopped, cut, posts, last }) {
     const isStopped = stopped.includes(host);
     return html`<${FaultButton} action=${isStopped ? "start" : "stop"} target=${host} disabled=${!isStopped && stopped.length === hosts.length - 1} />`;
   };
+  /** @type {(host: string) => unknown} */
+  const isolateButton = (host) => {
+    const isIsolated = cut.filter((link) => link.includes(host)).length === hosts.length - 1;
+    const isPossible = !stopped.includes(host) && stopped.length < hosts.length - 1;
+    return html`<${FaultButton} action=${isIsolated ? "reconnect" : "isolate"} target=${host} disabled=${!isIsolated && !isPossible} />`;
+  };
   return html`<section class="demo" aria-labelledby="demo">
     <h2 id="demo">${t("This is a demo. Try to take it down")}</h2>
     <div class="faults">
       ${hosts.map(hostButton)}
+      ${hosts.length > 1 && hosts.map(isolateButton)}
       ${links.map((link) => html`<${FaultButton} action=${cut.map(String).includes(String(link)) ? "restore" : "cut"} target=${link} />`)}
     </div>
+    ${partition && html`<${Partition} ...${partition} />`}
     <dl class="facts">${Object.entries(counts).map(([key, name]) => html`<div><dt>${name}</dt><dd data-count=${key}>${amount(posts[key])}</dd></div>`)}</dl>
     <p class="outcome" role="status">
       ${last ? html`<${Measured} ...${last} />` : t("Bots post on every host, and read their posts back. Stop a host, cut a link or kill a process below.")}

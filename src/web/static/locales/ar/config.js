@@ -35,4 +35,8 @@ export default {
   "Federate only with allowed domains": "الاتحاد مع النطاقات المسموح بها فقط",
   "Reject remote posts with these words (separated by commas)": "رفض منشورات الخوادم الأخرى التي تحوي هذه الكلمات (افصل بينها بالرمز ,)",
   "Delete untouched remote posts after (such as 30d)": "حذف منشورات الخوادم الأخرى التي لم يتفاعل معها أحد بعد (مثل 30d)",
+  "Send a test alert": "إرسال تنبيه تجريبي",
+  "delivered": "تم التسليم",
+  "not delivered ({reason})": "لم يُسلَّم ({reason})",
+  "Save a webhook, a monitor or an SMTP server first.": "احفظ أولًا خطاف ويب أو مراقبًا أو خادم SMTP.",
 };

@@ -35,4 +35,8 @@ export default {
   "Federate only with allowed domains": "Nur mit erlaubten Domains föderieren",
   "Reject remote posts with these words (separated by commas)": "Beiträge anderer Server mit diesen Wörtern ablehnen (durch Kommas getrennt)",
   "Delete untouched remote posts after (such as 30d)": "Beiträge anderer Server ohne Interaktion löschen nach (etwa 30d)",
+  "Send a test alert": "Testalarm senden",
+  "delivered": "zugestellt",
+  "not delivered ({reason})": "nicht zugestellt ({reason})",
+  "Save a webhook, a monitor or an SMTP server first.": "Speichere zuerst einen Webhook, einen Monitor oder einen SMTP-Server.",
 };

@@ -35,4 +35,8 @@ export default {
   "Federate only with allowed domains": "Federar solo con los dominios permitidos",
   "Reject remote posts with these words (separated by commas)": "Rechazar publicaciones remotas con estas palabras (separadas por comas)",
   "Delete untouched remote posts after (such as 30d)": "Eliminar las publicaciones remotas sin interacción tras (p. ej., 30d)",
+  "Send a test alert": "Enviar una alerta de prueba",
+  "delivered": "entregada",
+  "not delivered ({reason})": "no entregada ({reason})",
+  "Save a webhook, a monitor or an SMTP server first.": "Guarda primero un webhook, un monitor o un servidor SMTP.",
 };

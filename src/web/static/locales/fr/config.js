@@ -35,4 +35,8 @@ export default {
   "Federate only with allowed domains": "Fédérer uniquement avec les domaines autorisés",
   "Reject remote posts with these words (separated by commas)": "Refuser les publications distantes contenant ces mots (séparés par des virgules)",
   "Delete untouched remote posts after (such as 30d)": "Supprimer les publications distantes sans interaction après (par exemple 30d)",
+  "Send a test alert": "Envoyer une alerte de test",
+  "delivered": "remise",
+  "not delivered ({reason})": "non remise ({reason})",
+  "Save a webhook, a monitor or an SMTP server first.": "Enregistrez d’abord un webhook, un moniteur ou un serveur SMTP.",
 };

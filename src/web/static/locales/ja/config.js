@@ -35,4 +35,8 @@ export default {
   "Federate only with allowed domains": "許可したドメインとのみ連合する",
   "Reject remote posts with these words (separated by commas)": "次の語を含む他サーバーの投稿を拒否（カンマ区切り）",
   "Delete untouched remote posts after (such as 30d)": "反応のない他サーバーの投稿を削除するまでの期間（例: 30d）",
+  "Send a test alert": "テスト通知を送信",
+  "delivered": "送信済み",
+  "not delivered ({reason})": "送信失敗 ({reason})",
+  "Save a webhook, a monitor or an SMTP server first.": "先に Webhook、監視 URL、または SMTP サーバーを保存してください。",
 };
