@@ -2,6 +2,7 @@
 
 mod backups;
 mod restarts;
+mod services;
 mod settings;
 
 use std::fs;

@@ -40,7 +40,7 @@ impl Machine {
     }
 
     /// Repeats a command until it prints a text.
-    async fn wait_for(&self, command: &str, wanted: &str) {
+    pub(super) async fn wait_for(&self, command: &str, wanted: &str) {
         let deadline = Instant::now() + PATIENCE * 2;
         loop {
             let ended = self.gaggle(command).await;
