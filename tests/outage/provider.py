@@ -183,7 +183,8 @@ class Site:
         return run(machine, *self.command(machine, *arguments))
 
     def status(self, machine):
-        return json.loads(run(machine, "sh", "-c", '"$@" || [ $? = 8 ]', "-", *self.command(machine, "status", "--json")))
+        also_degraded = ["sh", "-c", '"$@" || [ $? = 8 ]', "-"]
+        return json.loads(run(machine, *also_degraded, *self.command(machine, "status", "--json")))
 
     def set_up(self, first, join=lambda machine: ["--address", MACHINES[machine]], others="bc"):
         self.invite = json.loads(self.gaggle("a", "init", *first, "--json"))["invite"]
@@ -216,7 +217,8 @@ class Site:
 
     def register(self, address):
         form = {"username": "ann", "password": "correct horse", "invite_code": self.invite}
-        self.cookie = wait_for("a user", lambda: self.request(address, "/signup", form)).headers["Set-Cookie"].split(";")[0]
+        response = wait_for("a user", lambda: self.request(address, "/signup", form))
+        self.cookie = response.headers["Set-Cookie"].split(";")[0]
 
     def post(self, address):
         """Posts as an app that tries a new connection every second, and returns the seconds that it took."""
@@ -276,8 +278,8 @@ def check_failover(site, name):
 
 
 def check_balancer(site):
-    lines = manual("load-balancer.md", "Set up the machines")
-    inits = {at: line.replace("10.9.0.", "10.46.1.").split(" && ")[0].split()[2:] for at, line in lines if "init" in line}
+    lines = [(at, line) for at, line in manual("load-balancer.md", "Set up the machines") if "init" in line]
+    inits = {at: line.replace("10.9.0.", "10.46.1.").split(" && ")[0].split()[2:] for at, line in lines}
     site.set_up(inits["a"], lambda machine: inits[machine][2:])
     page = (SCRIPTS.parents[1] / "docs/how-to/load-balancer.md").read_text()
     config, text = site.network.folder / "haproxy.cfg", re.search(r"```haproxy\n(.*?)```", page, re.DOTALL)[1]

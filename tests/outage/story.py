@@ -119,7 +119,7 @@ class Story:
 
     def _install(self, machine: str) -> None:
         self.cluster.boot(machine)
-        self._follow([(machine, line) for where, line in manual("three-machines.md", "Install the package") if where])
+        self._follow([(machine, line) for where, line in manual("install.md", "Install the package") if where])
 
     def _follow(self, commands: list[tuple[str, str]]) -> None:
         """Types commands, and fills in what earlier ones have printed."""
