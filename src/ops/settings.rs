@@ -143,7 +143,7 @@ impl<'a> Proposal<'a> {
         }))
     }
 
-    /// What the end of a drill sets off, including the activities that its tests have queued.
+    /// What the end of a practice restore sets off, including the activities that its tests have queued.
     async fn ended_drill(&self) -> Result<String, Error> {
         let effect = format!("this would {}, which must not run any more", Loss::Drill.effect());
         let Some(client) = self.client else {
@@ -157,7 +157,7 @@ impl<'a> Proposal<'a> {
         };
         let queued = status.outbox + status.delayed;
         Ok(format!(
-            "{effect}; {queued} activities are queued for other servers, including any posts and deletions of the drill, \
+            "{effect}; {queued} activities are queued for other servers, including any posts and deletions of the practice restore, \
              and are sent {when}"
         ))
     }

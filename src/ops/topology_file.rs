@@ -67,7 +67,7 @@ impl TopologyFile {
     pub fn backup(&self) -> Result<&BackupConfig, Error> {
         let hint = match self.settings.is_drill {
             true => {
-                "this cluster is a drill, which makes none; `backup list` and `backup check` take the original's folder or URL"
+                "this cluster is a practice restore, which makes none; `backup list` and `backup check` take the original's folder or URL"
             }
             false => "turn them on: gaggle config set backup.to FOLDER-OR-URL",
         };

@@ -28,7 +28,7 @@ use gaggle_web::delegation;
 
 /// The first UDP port of a new cluster's hosts.
 const PORT: u16 = 6101;
-/// The URL of a drill that names none. With the original's, it would claim the floating address and order certificates.
+/// The URL of a practice restore that names none. With the original's, it would claim the floating address and order certificates.
 const DRILL_URL: &str = "http://localhost:6080";
 /// The standard port of DNS.
 const DNS_PORT: u16 = 53;

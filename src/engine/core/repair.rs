@@ -5,6 +5,15 @@
 //! has gained rows therefore sends all others a hint, and every pair also compares daily.
 //!
 //! Nothing here outlives an epoch: a new primary sees the mismatch again. See `docs/design/repair.md`.
+//!
+//! A repair starts when
+//!
+//! - two hosts hold the same entries and have different digests, or the digests of a block of their logs differ,
+//! - a peer opens a replication stream, and one of its last common entries is missing here,
+//! - a peer has just gained rows in a repair, or a running host notices its own rollback,
+//! - an hour has passed since the primary's election, or a day since the last repair.
+//!
+//! Repairs that gain nothing are repeated after a pause that doubles up to ten minutes.
 
 pub(crate) mod fork_check;
 mod round;

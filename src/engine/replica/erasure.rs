@@ -6,6 +6,11 @@
 //!
 //! A set replaces those that it covers, and stands beside all others, so merges still commute (P5). The payload says which
 //! requests [may be erased](Payload::is_erasable). A local index finds them by their entries.
+//!
+//! A set covers a block of 4,096 entries of one origin, and only up to its newest timestamp, because a fork can reuse a
+//! sequence number. A new entry with an erased request's id counts. A set cannot name an entry that the merge had
+//! dropped before, so an old replica can bring back the edit of a deleted post. No read shows that, and the next pass
+//! erases it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

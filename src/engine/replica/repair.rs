@@ -6,6 +6,13 @@
 //!
 //! Both replicas keep committing meanwhile. A request with an entry that only one of them holds is left to the log.
 //! Each read is bounded and keeps no state; `core/repair.rs` decides their order.
+//!
+//! Ranges of 256 requests are compared first, and those that differ again in ranges of 8. Hashes are computed on
+//! demand, 4,096 requests per read: a stored Merkle tree would make the rare repair faster, and every commit slower. A
+//! read that meets a bad checksum sends nothing. Every chunk carries its sender's trim.
+//!
+//! A log holds one branch of a fork, so a repair truncates it past the fork, and its readers use the tables. If both
+//! branches gave one account's writes the same timestamp, they move a few ticks apart.
 
 use minicbor::{Decode, Encode};
 

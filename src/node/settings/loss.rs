@@ -1,4 +1,4 @@
-//! The changes of settings that delete data, put it out of reach, or let a drill act as the real site.
+//! The changes of settings that delete data, put it out of reach, or let a practice restore act as the real site.
 //!
 //! An operator confirms each: `gaggle config set` asks, and an edit of a topology file waits for `gaggle restart`.
 
@@ -20,7 +20,7 @@ pub enum Loss {
     ForeignFiles,
     /// The store is full under its new limit.
     Writes,
-    /// A drill ends, and sends in the original's name.
+    /// A practice restore ends, and sends in the original's name.
     Drill,
 }
 
@@ -72,7 +72,9 @@ impl Loss {
             Self::Bucket => "make the files in the present media bucket unavailable",
             Self::ForeignFiles => "delete the bucket's files that this cluster does not use, even if another does",
             Self::Writes => "leave the store no space for new posts",
-            Self::Drill => "let this drill send e-mail, push messages, alerts and posts as the original site",
+            Self::Drill => {
+                "let this practice restore send e-mail, push messages, alerts and posts as the original site"
+            }
         }
     }
 }

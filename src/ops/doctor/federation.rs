@@ -22,7 +22,7 @@ const SERVER_ACTOR: &str = "gaggle.site";
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 
-/// Finds nothing if federation is off. A drill is not checked either, because its pinned URL is the original's.
+/// Finds nothing if federation is off. A practice restore is not checked either, because its pinned URL is the original's.
 pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
     let Some(config) = file.settings.federation.as_ref().filter(|_| !file.settings.is_drill) else { return Vec::new() };
     let mut findings = Vec::new();

@@ -3,7 +3,7 @@
 //! The whole backup is verified before anything is installed, and the topology file is written last. The machine gets new
 //! keys and becomes a new founder, so the backup's members do not count, and the old cluster's backups are never pruned.
 //! It also gets a new prefix in the media bucket: the old cluster may still run, and each would collect the other's files.
-//! A drill gets `backup.drill`, so that it neither sends messages nor makes backups that a real restore could choose.
+//! A practice restore gets `backup.drill`, so that it neither sends messages nor makes backups that a real restore could choose.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::Write;
@@ -38,9 +38,9 @@ const SITE_KEYS: [&str; 5] = ["url", "cert", "key", "behind_proxy", "floating_ad
 const SCRATCH: &str = ".restore-";
 /// The setting with the URL of the media bucket.
 const MEDIA_BUCKET: &str = "media.s3";
-/// What a drill tells the operator.
+/// What a practice restore tells the operator.
 const DRILL_NOTICE: &str =
-    "this is a drill: it sends no e-mail, push messages or alerts, does not federate, and makes no backups";
+    "this is a practice restore: it sends no e-mail, push messages or alerts, does not federate, and makes no backups";
 
 /// What the operator's flags change in the backup's settings.
 #[derive(Debug, Default)]

@@ -354,13 +354,13 @@ async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose
     drill.restore(&ports, &format!("{from} --url http://{gateway}")).await.json();
     let up = drill.up();
     assert!(!has_mail());
-    assert_fails(&drill.gaggle("backup now").await, 2, "this cluster is a drill");
+    assert_fails(&drill.gaggle("backup now").await, 2, "this cluster is a practice restore");
     drop(up);
     ports.wait_until_free();
     assert_eq!(files(&to, ""), stored);
 
     assert_eq!(flagged.restore(&ports, &format!("{from} --drill")).await.json()["url"], "http://localhost:6080");
-    assert_fails(&flagged.gaggle("backup now").await, 2, "this cluster is a drill");
+    assert_fails(&flagged.gaggle("backup now").await, 2, "this cluster is a practice restore");
     real.restore(&ports, &from).await.json();
     let _up = real.up();
     assert!(has_mail());

@@ -3,6 +3,22 @@
 //! A host that cannot confirm its position retires its origin and draws a new one. A stored confirmation would not do,
 //! because it is rolled back with the disk. An origin costs nothing until its first entry, and then stays in every vector.
 //! So a host with many returns to a retired one, if all peers confirm its end before that entry.
+//!
+//! An origin cannot be dropped: released clients keep every origin that they have seen, and decode at most 1,024.
+//!
+//! | origins | what a host does |
+//! |---|---|
+//! | 8 of its own | returns to the one that it left, if all peers confirm its end before the host's first write |
+//! | 128 in the cluster | returns to any of its own that all peers confirm in that time, unless it refills after damage |
+//! | 192 in the cluster | continues a retired one at random, even without confirmation, and also after a refill |
+//! | 984 in the cluster | without an origin of its own, serves reads and sends writers elsewhere |
+//!
+//! The third can reuse a sequence number, if a lost state had drawn the same origin. Anti-entropy then merges both
+//! branches. An isolated host cannot tell a restart from a rollback, so it must either risk that or reject writes.
+//!
+//! Beyond 192, a host adds an origin only if it knows none of its own: it is new, has changed its lane, or takes a
+//! write on an empty disk before it has reached a peer. Nobody continues the origins of a removed host. An entry with
+//! over 256 dependencies is preceded by empty entries that carry the rest.
 
 use std::collections::BTreeSet;
 

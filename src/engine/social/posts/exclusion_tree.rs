@@ -2,6 +2,21 @@
 //!
 //! The tree is a function of the exclusions. So a post writes only the nodes that have changed, and hosts that write
 //! the same node write the same request.
+//!
+//! It is a hash tree keyed by account, whose root the post holds. A leaf has 16 exclusions and splits into up to eight.
+//! Public posts, and authors without exclusions, need no tree. A direct message adds one only for a new set of blocked
+//! recipients. Nodes are permanent records, because the other side of a partition may name an old one without writing
+//! it again. Each change adds at most one path, and only if a restricted post follows it.
+//!
+//! A host that lacks a node hides the post from all readers below it. The rows alone decide, so no failover or timeout
+//! ends that early. The author always sees the post, and a recipient needs only the path that would have a block of
+//! them. No cursor loses a post that is hidden for a while:
+//!
+//! | why it is hidden | what streams and pages after a cursor do |
+//! |---|---|
+//! | an unfinished snapshot has brought an edit before its exclusions | fail with `behind` at that post |
+//! | it has overtaken a node or an exclusion | get a repair notice when that arrives, if it is among its author's newest 500 |
+//! | every copy of a node is lost | get a repair notice when compaction has rebuilt the node |
 
 use std::collections::BTreeSet;
 
