@@ -5,6 +5,7 @@
 
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 pub mod certificate;
+pub mod demo;
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 pub mod files;
 pub mod runtime;

@@ -19,7 +19,7 @@ use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::Topology;
 use gaggle_client::{Client, ClientOptions, ClusterStatus, HostStatus, Life, Standby};
-use gaggle_node::runtime::demo::DemoFolder;
+use gaggle_node::demo::DemoFolder;
 use gaggle_node::runtime::supervise::{ChildEvent, Supervisor, UpOptions};
 
 /// Below the kernel's ephemeral range, so that no client takes the port of a process that was just killed.

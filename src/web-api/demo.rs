@@ -9,7 +9,7 @@ use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
-use gaggle_node::runtime::demo::DemoFolder;
+use gaggle_node::demo::DemoFolder;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};

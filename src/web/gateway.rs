@@ -41,9 +41,9 @@ use gaggle_client::{
     ServerAddr, Standby,
 };
 use gaggle_node::certificate::Certificate;
+use gaggle_node::demo::DemoFolder;
 use gaggle_node::files::Files;
 use gaggle_node::runtime::cores;
-use gaggle_node::runtime::demo::DemoFolder;
 use gaggle_node::settings::live;
 
 /// The pause between attempts to bind the address and to load the certificate.

@@ -16,6 +16,7 @@ use super::error::FileError;
 use super::peers::Peers;
 use super::storage::Storage;
 use super::transfer::{Fetches, blocking, on_transfer_thread};
+use crate::demo::DemoFolder;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::topology::{MediaConfig, Role, Settings, Topology};
@@ -65,7 +66,7 @@ impl Files {
             hosts: topology.hosts.iter().map(|host| host.id).collect(),
             role: own.role,
             storage: Storage::new(topology, base, own.host, settings.bucket.as_ref()),
-            peers: Peers::new(others, certs.clone(), key.clone()),
+            peers: Peers::new(others, certs.clone(), key.clone()).in_demo(DemoFolder::find(topology, base), own.host),
             connectors: Peers::new(here, certs, key),
             copies: topology.ack.copies(u32::try_from(topology.hosts.len()).unwrap_or(u32::MAX)),
             pushes: Semaphore::new(limits::FILE_TRANSFERS_MAX),

@@ -17,6 +17,7 @@ use tokio::sync::OnceCell;
 
 use super::error::FileError;
 use super::transfer::{self, blocking};
+use crate::demo::DemoFolder;
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_base::topology::{HostSpec, Role};
@@ -96,15 +97,25 @@ pub struct Peers {
     identity: OnceLock<Identity>,
     /// It runs on the runtime that first uses it.
     endpoint: OnceCell<ClientEndpoint>,
+    /// In the demo, its folder and this host.
+    demo: Option<(DemoFolder, HostId)>,
 }
 
 impl Peers {
     /// Opens nothing yet.
     pub fn new(hosts: Vec<HostSpec>, certs: PathBuf, key: PathBuf) -> Self {
-        Self { hosts, certs, key, identity: OnceLock::new(), endpoint: OnceCell::new() }
+        Self { hosts, certs, key, identity: OnceLock::new(), endpoint: OnceCell::new(), demo: None }
+    }
+
+    /// Respects the demo's cut links. Otherwise an isolated host would hand its writes over on a file connection.
+    pub(super) fn in_demo(self, folder: Option<DemoFolder>, own: HostId) -> Self {
+        Self { demo: folder.map(|folder| (folder, own)), ..self }
     }
 
     async fn dial(&self, host: &HostSpec) -> io::Result<Peer> {
+        if self.demo.as_ref().is_some_and(|(folder, own)| folder.cut(*own, host.id).exists()) {
+            return Err(io::ErrorKind::HostUnreachable.into());
+        }
         let (certs, key, known) = (self.certs.clone(), self.key.clone(), self.identity.get().cloned());
         // The public keys are read each time, because an operator may replace one.
         let (keyring, identity) = blocking(move || {

@@ -18,8 +18,6 @@ mod clients;
 mod clock;
 #[doc(hidden)]
 pub mod cores;
-#[doc(hidden)]
-pub mod demo;
 mod driver;
 pub mod embedded;
 mod event;

@@ -17,7 +17,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::clock::Clock;
-use super::demo::DemoFolder;
 use super::event::Event;
 use super::monitoring;
 use super::outcome::Outcome;
@@ -33,6 +32,7 @@ use super::settings::SettingsSync;
 use super::supervise::{ChildMessage, PARENT};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
+use crate::demo::DemoFolder;
 use crate::files::{FileServer, Files};
 use crate::settings::live;
 use crate::settings::report::compare_gateways;

@@ -13,7 +13,7 @@ use crate::clock::now;
 use crate::error::Error;
 use crate::temporary_cluster::Cluster;
 use gaggle_client::{Duty, HostId, HostStatus, ProcessId, VersionVector};
-use gaggle_node::runtime::demo::DemoFolder;
+use gaggle_node::demo::DemoFolder;
 
 /// The requests whose ids are remembered.
 const IDS_MAX: usize = 64;

@@ -23,7 +23,7 @@ use faults::Faults;
 use gaggle_base::topology::Topology;
 use gaggle_client::v2::{Client, Operation, Role};
 use gaggle_client::{AckLevel, HostId, HostStatus, Identity};
-use gaggle_node::runtime::demo::DemoFolder;
+use gaggle_node::demo::DemoFolder;
 
 /// The name of the visitor's account, which is an admin.
 pub const GUEST: &str = "guest";

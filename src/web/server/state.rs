@@ -33,8 +33,8 @@ use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
 use gaggle_client::{ClientError, ErrorCode, Refusal};
 use gaggle_net::places::Places;
 use gaggle_net::tasks::Tracker;
+use gaggle_node::demo::DemoFolder;
 use gaggle_node::files::Files;
-use gaggle_node::runtime::demo::DemoFolder;
 
 /// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
 /// every request made on the user's behalf.

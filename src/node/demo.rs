@@ -47,7 +47,7 @@ impl DemoFolder {
     }
 
     /// The addresses that a host must not reach, which a new task in `tasks` keeps current.
-    pub(super) fn watch_cuts(
+    pub(crate) fn watch_cuts(
         self,
         topology: Topology,
         host: HostId,
