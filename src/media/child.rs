@@ -60,6 +60,8 @@ fn restrict(Task { limits, cpu_seconds, .. }: &Task) -> std::io::Result<()> {
     rustix::thread::set_no_new_privs(true)?;
     // It fails if the process is nicer already.
     let _ = rustix::process::setpriority_process(None, NICENESS);
+    // If memory runs out, the kernel should end one upload, and not the gateway. A sandbox may forbid this.
+    let _ = fs::write("/proc/self/oom_score_adj", "1000");
     let file_bytes = limits.picture_bytes.max(limits.video_bytes);
     let memory = limits.picture_pixels.saturating_mul(MEMORY_BYTES_PER_PIXEL).saturating_add(file_bytes);
     for (resource, limit) in [

@@ -20,6 +20,8 @@ const UPLOADS_MAX: usize = 64;
 const USER_UPLOADS_MAX: usize = 6;
 /// The most child processes for pictures, and for videos. They are separate, because a conversion can take minutes.
 const DECODERS_MAX: usize = 2;
+/// A decoder can take hundreds of megabytes, so a machine with less memory than this runs one of each kind.
+const SMALL_MACHINE_BYTES: u64 = 1_500_000_000;
 /// The most streamed downloads, in total and per address. Each holds a file descriptor and a few chunks.
 const DOWNLOADS_MAX: usize = 1_024;
 const ADDRESS_DOWNLOADS_MAX: usize = 64;
@@ -68,14 +70,23 @@ impl Drop for UploadPermit {
     }
 }
 
+/// The memory of this machine or container, unless `GAGGLE_MEMORY_MB` says less.
+fn memory_bytes() -> u64 {
+    let (info, number) = (rustix::system::sysinfo(), |text: String| text.trim().parse::<u64>().ok());
+    let given = std::env::var("GAGGLE_MEMORY_MB").ok().and_then(number).map(|size| size.saturating_mul(1_000_000));
+    let container = std::fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(number);
+    given.into_iter().chain(container).fold(info.totalram.saturating_mul(info.mem_unit.into()), u64::min)
+}
+
 impl UploadSlots {
     pub(crate) fn new(config: &MediaConfig) -> Self {
         let hourly = (config.quota_bytes / QUOTA_SHARE).max(2 * config.video_bytes.max(config.picture_bytes));
+        let decoders = if memory_bytes() < SMALL_MACHINE_BYTES { 1 } else { DECODERS_MAX };
         Self {
             uploads: Places::new(UPLOADS_MAX, USER_UPLOADS_MAX),
             reserved: Arc::default(),
-            pictures: Semaphore::new(DECODERS_MAX),
-            videos: Semaphore::new(DECODERS_MAX),
+            pictures: Semaphore::new(decoders),
+            videos: Semaphore::new(decoders),
             start: Instant::now(),
             stored: Mutex::new(Budget::new(hourly, Duration::from_secs(3_600))),
             link_images: Semaphore::new(LINK_IMAGES_MAX),
