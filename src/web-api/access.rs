@@ -9,7 +9,7 @@ use serde_json::json;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::access::Security;
-use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{AckLevel, password_spellings};
 use gaggle_web::entities::dates::time;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -48,7 +48,7 @@ async fn read(caller: Caller) -> ApiResult {
         let (id, added) = (device.key.to_string(), time(device.added));
         json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
     });
-    let Security { recovery_codes, email } = caller.client.security().await?;
+    let Security { recovery_codes, email } = caller.client.read(reads::auth::security()).await?;
     json(&json!({
         "password": has_password,
         "devices": devices.collect::<Vec<_>>(),

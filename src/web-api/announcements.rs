@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::extract::Path;
 
 use crate::common::writes::toggle;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::text::graphemes;
-use gaggle_client::v2::admin_model::{AdminQuery, Announcement, SiteInfo, Text};
-use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Value, if_upgraded};
+use gaggle_client::v2::admin_model::{Announcement, Text};
+use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Value, reads};
 use gaggle_web::entities::site;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -31,8 +30,7 @@ pub(super) fn routes() -> ApiRoutes {
 
 /// The announcements, bypassing the cache: the user may have reacted through another gateway just now.
 async fn all(caller: &Caller) -> ApiResult<Vec<Announcement>> {
-    let info = caller.gateway.client().admin_query::<SiteInfo>(AdminQuery::Site).await;
-    let of_site = if_upgraded(info)?.unwrap_or_default().announcements;
+    let of_site = caller.gateway.client().read(reads::admin::site().or_empty()).await?.announcements;
     Ok(of_site.into_iter().chain(new_name(caller.me()?)).collect())
 }
 
@@ -89,10 +87,6 @@ async fn react(User(caller): User, Path((id, name)): Path<(String, String)>) -> 
     let is_new = !known.reactions.contains_key(&name);
     if is_new && !is_emoji(&name) && !caller.gateway.site().await.emoji.contains_key(&name) {
         return Err(ApiError::invalid("Name is not a recognized emoji"));
-    }
-    if is_new && known.reactions.len() >= limits::ANNOUNCEMENT_REACTIONS_MAX {
-        let max = limits::ANNOUNCEMENT_REACTIONS_MAX;
-        return Err(ApiError::invalid(format!("An announcement can have at most {max} different reactions")));
     }
     let key = RecordKey::Id(Announcement::reaction_key(known.id, &name));
     // The user's write comes first, so that the user's quota bounds the operators' records too.

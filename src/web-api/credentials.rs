@@ -9,7 +9,7 @@ use crate::profile_extras::ExtraParams;
 use gaggle_base::convert;
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::QuotePolicy;
-use gaggle_client::v2::{Collection, Operation, ProfileUpdate, QueryResponse, Value, Visibility};
+use gaggle_client::v2::{Collection, Operation, ProfileUpdate, Value, Visibility, reads};
 use gaggle_media::Purpose;
 use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, PREFERENCE_FIELDS_MAX, own_account};
 use gaggle_web::error::{ApiError, ApiResult};
@@ -168,9 +168,8 @@ async fn remove_picture(User(caller): User, collection: Collection) -> ApiResult
 async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>) -> ApiResult {
     let outcome = caller.client.update_profile_with(update, extra_ops).await;
     caller.gateway.forget(&caller.me()?.name);
-    let take =
-        |response| if let QueryResponse::Profiles { mut profiles, .. } = response { profiles.pop() } else { None };
-    json(&own_account(&caller.client.result_of(outcome?, take).await?, &caller.base, &*caller.gateway.site().await))
+    let profile = caller.client.read_after(outcome?, reads::accounts::profile(None)).await?;
+    json(&own_account(&profile, &caller.base, &*caller.gateway.site().await))
 }
 
 /// The preferences that an update replaces, as JSON.

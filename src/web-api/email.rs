@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use crate::access::{Passwords, check_current, session_token};
 use gaggle_client::v2::access::EmailAddress;
-use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{AckLevel, ErrorCode, token_key};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::oauth::mail;
@@ -49,7 +49,7 @@ struct ConfirmParams {
 
 async fn confirm(caller: Caller, Params(ConfirmParams { code }): Params<ConfirmParams>) -> ApiResult {
     caller.gateway.rate_limits.new_password(session_token(&caller)?.key())?;
-    match caller.client.security().await?.email {
+    match caller.client.read(reads::auth::security()).await?.email {
         Some(EmailAddress { confirmation: None, .. }) => {}
         Some(EmailAddress { address, confirmation }) if confirmation.as_ref() == Some(&code) => {
             let value = Value::of(&EmailAddress { address, confirmation: None });

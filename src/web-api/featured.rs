@@ -13,8 +13,7 @@ use crate::common::users::{self, accounts_response, related};
 use gaggle_base::id::Hashtag;
 use gaggle_base::limits;
 use gaggle_client::PageOf;
-use gaggle_client::v2::personal::PersonalQuery;
-use gaggle_client::v2::{Collection, PostView, RecordKey, Related, Timeline, Value};
+use gaggle_client::v2::{Collection, PostView, RecordKey, Related, Timeline, Value, reads};
 use gaggle_web::entities::account::handle;
 use gaggle_web::entities::dates::day;
 use gaggle_web::entities::tag;
@@ -37,7 +36,7 @@ pub(super) fn routes() -> ApiRoutes {
 
 /// The hashtags that an account features.
 pub(super) async fn tag_names(caller: &Caller, name: &str) -> ApiResult<Vec<String>> {
-    Ok(caller.client.personal(PersonalQuery::FeaturedTags(name.to_owned())).await?)
+    Ok(caller.client.read(reads::tags::featured(name.to_owned())).await?)
 }
 
 /// Features a hashtag, or stops featuring it, in whichever spelling it is stored.

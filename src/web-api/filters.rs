@@ -8,7 +8,7 @@ use crate::common::expiry::after_seconds;
 use crate::common::posts;
 use gaggle_base::limits;
 use gaggle_client::v2::personal::{FilterAction, FilterContext, FilterRule, FilterSettings, key};
-use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::v2::{Action, Collection, FilterUpdate, Operation, Value};
 use gaggle_web::entities::dates::expiry;
 use gaggle_web::entities::filter::filter;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -69,20 +69,25 @@ fn rule_entity((id, rule): &Rule) -> Json {
 /// A filter with its rules.
 struct Filter {
     id: u64,
+    /// The settings as they were read; `None` for a new filter.
+    stored: Option<FilterSettings>,
     settings: FilterSettings,
     rules: Vec<Rule>,
 }
 
 impl Filter {
     fn new(caller: &Caller) -> Self {
-        Self { id: caller.client.new_number(), settings: FilterSettings::default(), rules: Vec::new() }
+        Self { id: caller.client.new_number(), stored: None, settings: FilterSettings::default(), rules: Vec::new() }
     }
 
     async fn all(caller: &Caller) -> ApiResult<Vec<Self>> {
         let filters = caller.client.numbered::<FilterSettings>(Collection::Filter).await?;
         let rules = caller.client.numbered::<FilterRule>(Collection::FilterRule).await?;
         let rules_of = |id: u64| rules.iter().filter(|one| one.0 == id).map(|one| (one.1, one.2.clone())).collect();
-        Ok(filters.into_iter().map(|(id, _, settings)| Self { id, settings, rules: rules_of(id) }).collect())
+        Ok(filters
+            .into_iter()
+            .map(|(id, _, settings)| Self { id, stored: Some(settings.clone()), settings, rules: rules_of(id) })
+            .collect())
     }
 
     async fn find(caller: &Caller, id: &str) -> ApiResult<Self> {
@@ -106,8 +111,14 @@ impl Filter {
 
     /// Stores the settings and these changes of rules. The settings come first, so that no rule lacks its filter.
     async fn save(&self, caller: &Caller, changes: &[(u64, Option<FilterRule>)]) -> ApiResult<()> {
-        let mut ops = vec![Operation::set(Collection::Filter, key(self.id, 0), Value::of(&self.settings))];
-        ops.extend(changes.iter().map(|(id, rule)| self.rule_op(*id, rule.as_ref())));
+        let mut ops = Vec::from_iter(changes.iter().map(|(id, rule)| self.rule_op(*id, rule.as_ref())));
+        if let Some(before) = self.stored.clone() {
+            let first = ops.drain(..ops.len().min(limits::COMMAND_ITEMS_MAX - 1)).collect();
+            let update = FilterUpdate { id: self.id, before, after: self.settings.clone() };
+            caller.client.perform(Action::UpdateFilter(update, first)).await?;
+        } else {
+            ops.insert(0, Operation::set(Collection::Filter, key(self.id, 0), Value::of(&self.settings)));
+        }
         Ok(caller.client.write_in_batches(ops).await?)
     }
 

@@ -7,7 +7,7 @@ use crate::common::domain;
 use gaggle_base::limits;
 use gaggle_base::topology::{Readers, Registration};
 use gaggle_client::v2::admin_model::SiteInfo;
-use gaggle_client::v2::{Query, QueryResponse, operator_id};
+use gaggle_client::v2::{Query, operator_id, reads};
 use gaggle_media as media;
 use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, account};
 use gaggle_web::entities::attachment::original_url;
@@ -133,10 +133,7 @@ fn description(info: &SiteInfo) -> &str {
 
 /// The number of users, and of posts.
 async fn totals(visitor: &Visitor) -> ApiResult<(u64, u64)> {
-    let take = |response| {
-        if let QueryResponse::Totals { accounts, posts, .. } = response { Some((accounts, posts)) } else { None }
-    };
-    Ok(visitor.gateway.client().query(Query::Totals, take).await?)
+    Ok(visitor.gateway.client().read(reads::site::totals()).await?)
 }
 
 /// The URL of the site's icon, and its description.

@@ -11,7 +11,7 @@ use crate::common::users::related_response;
 use crate::common::writes::toggle;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::{
-    Action, Collection, Operation, PersonalQuery, PostId, PostView, RecordKey, Related, Timeline, Value, Visibility,
+    Action, Collection, Operation, PostView, RecordKey, Related, Timeline, Value, Visibility, reads,
 };
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -46,7 +46,7 @@ async fn mark(User(caller): User, Path(id): Path<String>, collection: Collection
 async fn mute_thread(User(caller): User, Path(id): Path<String>, value: Value) -> ApiResult {
     let post = find(&caller.client, &id).await?;
     caller.check_read_scope(&post)?;
-    let mut chain: Vec<PostId> = caller.client.personal(PersonalQuery::Ancestors(post.post_id())).await?;
+    let mut chain = caller.client.read(reads::posts::ancestors(post.post_id())).await?;
     let set = |id| Operation::set_post(Collection::MutedThread, id, value.clone());
     if value == Value::Off {
         let muted = caller.client.own_records(Collection::MutedThread).await?;

@@ -14,8 +14,8 @@ use gaggle_base::limits::{INVITE_DAYS_MAX, INVITE_USES_MAX};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::{InviteTerms, SignUp};
-use gaggle_client::v2::admin_model::{AccountView, AdminQuery};
-use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value};
+use gaggle_client::v2::admin_model::AccountView;
+use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value, reads};
 use gaggle_web::entities::account::handle;
 use gaggle_web::entities::admin;
 use gaggle_web::entities::dates::time;
@@ -57,16 +57,17 @@ fn check_not_closed(staff: &Staff) -> ApiResult<()> {
 }
 
 async fn list(Moderator(staff): Moderator) -> ApiResult {
-    let invites = staff.operator().open_invites().await?.into_iter().map(|invite| {
-        json!({
-            "id": invite.id.to_string(),
-            "note": invite.terms.note,
-            "uses": invite.uses,
-            "max_uses": invite.terms.max_uses,
-            "created_at": time(invite.created),
-            "expires_at": time(Hlc::at(invite.until)),
-        })
-    });
+    let invites =
+        staff.operator().read(reads::auth::invites(staff.operator().cluster_time())).await?.into_iter().map(|invite| {
+            json!({
+                "id": invite.id.to_string(),
+                "note": invite.terms.note,
+                "uses": invite.uses,
+                "max_uses": invite.terms.max_uses,
+                "created_at": time(invite.created),
+                "expires_at": time(Hlc::at(invite.until)),
+            })
+        });
     json(
         &json!({"invites": invites.collect::<Vec<_>>(), "can_send_email": staff.caller.gateway.settings.email.is_some()}),
     )
@@ -112,7 +113,7 @@ async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams
 }
 
 async fn revoke(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
-    let open = staff.operator().open_invites().await?;
+    let open = staff.operator().read(reads::auth::invites(staff.operator().cluster_time())).await?;
     let invite = open.iter().find(|invite| invite.id.to_string() == id).ok_or_else(ApiError::not_found)?;
     staff
         .act(Event::new("revoke_invite"), Operation::set(Collection::Invite, RecordKey::Id(invite.id), Value::Off))
@@ -185,7 +186,7 @@ async fn reset_link(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
     let (caller, operator) = (&staff.caller, staff.operator());
     session_token(caller)?;
     // A stolen account is suspended first.
-    let AccountView { profile, .. } = operator.admin_query(AdminQuery::Account(users::user_ref(&id)?)).await?;
+    let AccountView { profile, .. } = operator.read(reads::admin::account(users::user_ref(&id)?)).await?;
     staff.check_outranks(&profile)?;
     let (code, until) = (code_of(caller.random()?)?, operator.time_in(RESET_LINK_LIFETIME));
     let lockout = Operation::lockout(profile.user).map_err(ApiError::internal)?;

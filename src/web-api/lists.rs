@@ -13,8 +13,8 @@ use crate::common::users::{self, accounts_response, user_ref};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
-use gaggle_client::v2::personal::{ListSettings, PersonalQuery, RepliesPolicy, key};
-use gaggle_client::v2::{Collection, Profile, Timeline, Value};
+use gaggle_client::v2::personal::{ListSettings, RepliesPolicy, key};
+use gaggle_client::v2::{Collection, Profile, Timeline, Value, reads};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
@@ -157,7 +157,7 @@ async fn set_members(
 
 async fn with_account(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let account = users::find(&caller, &id).await?.user;
-    let ids: Vec<u64> = caller.client.personal(PersonalQuery::ListsWith(account)).await?;
+    let ids = caller.client.read(reads::accounts::lists_with(account)).await?;
     json(&caller.client.lists().await?.iter().filter(|(id, _)| ids.contains(id)).map(entity).collect::<Vec<_>>())
 }
 

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use crate::common::inbox::{self, Window, stored_timestamp};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::Client;
-use gaggle_client::v2::{Action, Collection, QueryResponse};
+use gaggle_client::v2::{Action, Collection, RecordKey, reads};
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -76,9 +76,9 @@ async fn save(User(caller): User, Params(params): Params<SaveParams>) -> ApiResu
     }
     let outcome = caller.client.perform(Action::MarkRead { home, notifications }).await?;
     if let Some(read) = &mut notifications {
-        let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
-        *read =
-            caller.client.result_of(outcome, take).await?.and_then(|id| ids::timestamp(id.as_str())).unwrap_or(*read);
+        let marker = reads::records::value(Collection::NotificationsRead, RecordKey::Own);
+        let stored = caller.client.read_after(outcome, marker).await?.into_text();
+        *read = stored.and_then(|id| ids::timestamp(id.as_str())).unwrap_or(*read);
     }
     let mut saved = Map::new();
     for ((name, _), read) in MARKERS.into_iter().zip([home, notifications]) {

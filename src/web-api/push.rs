@@ -9,7 +9,7 @@ use url::Url;
 
 use gaggle_base::id::UserId;
 use gaggle_client::ErrorCode;
-use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, reads};
 use gaggle_engine::jobs::{PushPolicy, PushSubscription};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -116,9 +116,8 @@ fn check_endpoint(caller: &Caller, endpoint: &str) -> ApiResult<()> {
 
 /// The caller's subscription. One that was made for another key of the cluster is gone, so that the app subscribes again.
 async fn find(caller: &Caller) -> ApiResult<(PushSubscription, Keys)> {
-    let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
-    let query = Query::Record(Collection::PushSubscription, RecordKey::Id(device(caller)?));
-    let found = caller.client.query(query, take).await?.get::<PushSubscription>().ok_or_else(ApiError::not_found)?;
+    let read = reads::notifications::subscription(device(caller)?);
+    let found = caller.client.read(read).await?.ok_or_else(ApiError::not_found)?;
     let keys = Keys::load(&caller.gateway.client()).await?;
     keys.unseal(&found.sealed_token).ok_or_else(ApiError::not_found)?;
     Ok((found, keys))

@@ -5,7 +5,6 @@ use serde::Deserialize;
 
 use crate::common::{posts, users};
 use gaggle_base::{convert, limits};
-use gaggle_client::text::graphemes;
 use gaggle_client::v2::admin_model::{Category, Classification, Report, SiteInfo};
 use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
 use gaggle_web::entities::account::account;
@@ -66,10 +65,6 @@ async fn create(
     Params((params, classification)): Params<(ReportParams, ClassificationParams)>,
 ) -> ApiResult {
     let comment = convert::plain(params.comment.as_deref().unwrap_or_default()).trim().to_owned();
-    if graphemes(&comment) > limits::REPORT_COMMENT_CHARS_MAX {
-        let max = limits::REPORT_COMMENT_CHARS_MAX;
-        return Err(ApiError::invalid(format!("A comment can have at most {max} characters")));
-    }
     if params.status_ids.len() > limits::REPORT_POSTS_MAX {
         return Err(ApiError::invalid(format!("A report can have at most {} posts", limits::REPORT_POSTS_MAX)));
     }
@@ -86,10 +81,9 @@ async fn create(
             created.push(post.details.created);
         }
     }
+    // Admission checks this too, but a far longer report would not fit into a frame.
+    report.check_length().map_err(ApiError::invalid)?;
     let value = Value::of(&report);
-    if matches!(&value, Value::Typed(bytes) if bytes.len() > limits::RECORD_BYTES_MAX) {
-        return Err(ApiError::invalid("The report is too long. Shorten the comment, or attach fewer posts"));
-    }
     let given = headers.get("idempotency-key").filter(|key| !key.is_empty());
     let key = given.map_or_else(|| secret().map(key_of), |key| Ok(key_of(key.as_bytes())))?;
     let id = format!("report-{key}").parse().map_err(ApiError::internal)?;

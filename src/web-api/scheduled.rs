@@ -9,9 +9,7 @@ use crate::common::paging::{PageParams, PageSize, with_links};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::PageOf;
-use gaggle_client::v2::{
-    Attachment, Collection, Operation, PostView, Query, QueryResponse, RecordKey, Timeline, Value, key_of,
-};
+use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, Timeline, Value, key_of, reads};
 use gaggle_engine::jobs::ScheduledPost;
 use gaggle_web::entities::account::default_visibility;
 use gaggle_web::entities::attachment::attachment;
@@ -74,10 +72,9 @@ async fn find(caller: &Caller, id: &str) -> ApiResult<Stored> {
 async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiResult<Json> {
     let (post, mut attachments) = (&value.post, Vec::new());
     for id in &value.media {
-        let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
-        let found = caller.client.query(Query::Record(Collection::ScheduledMedia, id.key()), take).await?;
+        let found = caller.client.read(reads::posts::scheduled_media(*id)).await?;
         let owner = caller.me()?.user;
-        attachments.extend(found.get::<Attachment>().map(|found| attachment(&found, owner, &caller.base)));
+        attachments.extend(found.map(|found| attachment(&found, owner, &caller.base)));
     }
     let parent = match post.reply_to.clone() {
         Some(parent) => caller.client.page(Timeline::One(parent), PageOf::Newest { before: None }, 1).await?.pop(),

@@ -10,8 +10,9 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::Hashtag;
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::Object;
-use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Query, QueryResponse, Timeline, if_upgraded};
+use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Timeline, reads};
 use gaggle_client::{Part, parts};
+use gaggle_web::compat;
 use gaggle_web::entities::account::{Preferences, account};
 use gaggle_web::entities::status::{names, statuses};
 use gaggle_web::entities::tag::{self, tag};
@@ -126,8 +127,8 @@ async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offs
     let (DirectoryParams { order }, offset, page) = params;
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
     let (offset, limit) = (u32::try_from(window.skip).unwrap_or(u32::MAX), page.limit(PageSize::ACCOUNTS));
-    let query = Query::new_directory(order.unwrap_or_default(), offset, limit);
-    let found = match if_upgraded(caller.client.profiles(query).await)? {
+    let read = reads::accounts::directory(order.unwrap_or_default(), offset, limit);
+    let found = match compat::try_read(&caller.client, read).await? {
         Some(found) => found,
         None => scan_users(&caller, "", None, window, |profile| Preferences::of(profile).discoverable).await?,
     };
@@ -264,8 +265,7 @@ fn is_involved(me: &Profile, post: &PostView) -> bool {
 }
 
 async fn find_tags(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Value>> {
-    let take = |response| if let QueryResponse::Names { names, .. } = response { Some(names) } else { None };
-    let names = caller.client.query(Query::Hashtags(text.to_owned()), take).await?;
+    let names = caller.client.read(reads::tags::starting_with(text.to_owned())).await?;
     let followed = if caller.me().is_ok() { caller.client.followed_tags().await? } else { Vec::new() };
     let names = names.iter().skip(window.skip).take(window.limit);
     Ok(names.map(|name| tag(name, &caller.base, &followed)).collect())

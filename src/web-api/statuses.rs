@@ -17,9 +17,10 @@ use gaggle_base::{convert, limits};
 use gaggle_client::text::{compose, shorten_local_mentions};
 use gaggle_client::v2::{
     Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
-    Value, Visibility, if_upgraded,
+    Value, Visibility,
 };
 use gaggle_client::{PageOf, PostId, Presentation};
+use gaggle_web::compat;
 use gaggle_web::entities::account::{Preferences, default_visibility};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -267,10 +268,13 @@ async fn destroy(User(caller): User, Path(id): Path<String>, Params(params): Par
 /// Deletes a post. The attachments that are kept get their new ids, because the app's editor loads their URLs.
 async fn delete_post(caller: &Caller, post: &mut PostView, params: &DeleteParams) -> ApiResult<()> {
     if params.delete_media != Some(true) && !post.attachments().is_empty() {
-        let written = caller.client.write_all(vec![Operation::redraft(post.post_id(), uploads::id_for(caller)?)]).await;
-        // A cluster before version 9 cannot keep them. That is an error only if the app asked for it.
-        let written = if params.delete_media.is_none() { if_upgraded(written)? } else { Some(written?) };
-        if written.is_some() {
+        let redraft = Operation::redraft(post.post_id(), uploads::id_for(caller)?);
+        // If the cluster cannot keep them, that is an error only if the app asked for it.
+        let are_kept = match params.delete_media {
+            None => compat::try_redraft(&caller.client, redraft).await?,
+            Some(_) => caller.client.write_all(vec![redraft]).await.map(|()| true)?,
+        };
+        if are_kept {
             for attachment in post.details.attachments.iter_mut().flatten() {
                 if let Some(kept) = caller.client.upload(attachment.files.id).await? {
                     *attachment = kept;

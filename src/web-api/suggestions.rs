@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::users::{self, accounts_response};
 use crate::common::writes::toggle;
-use gaggle_client::v2::{Collection, Operation, PersonalQuery, Profile, Query, QueryResponse, Value, if_upgraded};
+use gaggle_client::v2::{Collection, Operation, Profile, Value, reads};
 use gaggle_web::entities::account::named;
 use gaggle_web::error::ApiResult;
 use gaggle_web::params::Params;
@@ -24,9 +24,7 @@ pub(super) fn routes() -> ApiRoutes {
 
 /// The accounts, each with the number of the caller's followees who follow it.
 async fn read(caller: &Caller, page: &PageParams) -> ApiResult<Vec<(u32, Profile)>> {
-    let take = |response| if let QueryResponse::Suggestions(found) = response { Some(found) } else { None };
-    let found = caller.client.query(Query::Suggestions(page.limit(PageSize::ACCOUNTS)), take).await;
-    Ok(if_upgraded(found)?.unwrap_or_default())
+    Ok(caller.client.read(reads::accounts::suggestions(page.limit(PageSize::ACCOUNTS))).await?)
 }
 
 async fn version_1(User(caller): User, Params(page): Params<PageParams>) -> ApiResult {
@@ -46,7 +44,7 @@ async fn version_2(User(caller): User, Params(page): Params<PageParams>) -> ApiR
 
 /// The account whose invite the caller registered with. An operator's invite has none.
 async fn inviter(User(caller): User) -> ApiResult {
-    let name: Option<String> = caller.client.personal(PersonalQuery::Inviter).await?;
+    let name = caller.client.read(reads::accounts::inviter()).await?;
     let accounts = caller.accounts(name.iter().cloned().collect()).await?;
     json(&json!({"account": name.as_deref().and_then(|name| named(&accounts, name)).map(|account| &account.json)}))
 }

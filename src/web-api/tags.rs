@@ -6,7 +6,8 @@ use axum::http::Uri;
 use crate::common::paging::{Links, PageParams, PageSize, with_links};
 use crate::featured;
 use gaggle_base::id::Hashtag;
-use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, RecordKey, Value, if_upgraded};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, reads};
+use gaggle_web::compat;
 use gaggle_web::entities::tag::{is_same, tag};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -27,9 +28,7 @@ pub(super) fn routes() -> ApiRoutes {
 /// The followed hashtags, the newest follow first. Before cluster version 6, all are on one page, in order of their names.
 async fn followed(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let page = params.page(PageSize::TAGS);
-    let take = |response| if let QueryResponse::DatedTags(found) = response { Some(found) } else { None };
-    let (links, followed) = match if_upgraded(caller.client.query(Query::FollowedTagsByTime(page.range()), take).await)?
-    {
+    let (links, followed) = match compat::try_read(&caller.client, reads::tags::followed(page.range())).await? {
         Some(found) => (page.links(&found), found.into_iter().map(|(_, name)| name).collect()),
         None => (Links::default(), caller.client.followed_tags().await?),
     };

@@ -8,9 +8,7 @@ use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts::{is_unlisted, statuses_response, timeline_response};
 use gaggle_base::build;
 use gaggle_base::time::{DAY, Wall, micros};
-use gaggle_client::v2::{
-    Activity, LinkPreview, PostView, Query, QueryResponse, Timeline, Trend, TrendKind, first_link, if_upgraded,
-};
+use gaggle_client::v2::{Activity, LinkPreview, PostView, Timeline, Trend, first_link, reads};
 use gaggle_web::entities::{dates, preview, tag};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -41,14 +39,15 @@ struct Offset {
     offset: Number,
 }
 
-fn query(kind: TrendKind, (Offset { offset }, page): (Offset, PageParams), size: PageSize) -> Query {
+/// Reads the page of trends that the parameters ask for.
+async fn read<T>(
+    caller: &Caller,
+    kind: fn(Wall, u32, u32) -> reads::Read<T>,
+    (Offset { offset }, page): (Offset, PageParams),
+    size: PageSize,
+) -> ApiResult<T> {
     let offset = u32::try_from(offset.0.unwrap_or(0)).unwrap_or(u32::MAX);
-    Query::new_trends(kind, dates::now(), offset, page.limit(size))
-}
-
-async fn trends(caller: &Caller, query: Query) -> ApiResult<Vec<Trend>> {
-    let take = |response| if let QueryResponse::Trends(found) = response { Some(found) } else { None };
-    Ok(if_upgraded(caller.client.query(query, take).await)?.unwrap_or_default())
+    Ok(caller.client.read(kind(dates::now(), offset, page.limit(size))).await?)
 }
 
 /// The API has these numbers as strings.
@@ -64,7 +63,7 @@ fn with_history(mut entity: Value, trend: &Trend) -> Value {
 }
 
 async fn tags(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> ApiResult {
-    let found = trends(&caller, query(TrendKind::Tags, params, NAMES)).await?;
+    let found = read(&caller, reads::trends::tags, params, NAMES).await?;
     let followed = if caller.me().is_ok() { caller.client.followed_tags().await? } else { Vec::new() };
     json(&Vec::from_iter(found.iter().map(|trend| with_history(tag::tag(&trend.name, &caller.base, &followed), trend))))
 }
@@ -82,13 +81,12 @@ async fn links(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> 
         }
         with_history(card, trend)
     };
-    json(&Vec::from_iter(trends(&caller, query(TrendKind::Links, params, NAMES)).await?.iter().map(card)))
+    json(&Vec::from_iter(read(&caller, reads::trends::links, params, NAMES).await?.iter().map(card)))
 }
 
 async fn statuses(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> ApiResult {
-    let take = |response| if let QueryResponse::Posts { posts, .. } = response { Some(posts) } else { None };
-    let posts = if_upgraded(caller.client.query(query(TrendKind::Posts, params, PageSize::POSTS), take).await)?;
-    statuses_response(&caller, &posts.unwrap_or_default()).await
+    let posts = read(&caller, reads::trends::posts, params, PageSize::POSTS).await?;
+    statuses_response(&caller, &posts).await
 }
 
 #[derive(Deserialize)]
@@ -99,7 +97,7 @@ struct Link {
 /// The public posts of the last week whose first link is this trending one.
 async fn link_timeline(caller: Caller, uri: Uri, Params((link, mut page)): Params<(Link, PageParams)>) -> ApiResult {
     let now = dates::now();
-    let trending = trends(&caller, Query::new_trends(TrendKind::Links, now, 0, LINKS_MAX)).await?;
+    let trending = caller.client.read(reads::trends::links(now, 0, LINKS_MAX)).await?;
     if trending.iter().all(|trend| trend.name != link.url) {
         return Err(ApiError::not_found());
     }
@@ -115,8 +113,7 @@ async fn link_timeline(caller: Caller, uri: Uri, Params((link, mut page)): Param
 
 /// Logins are not recorded, so `logins` counts the accounts that posted.
 async fn activity(caller: Caller) -> ApiResult {
-    let take = |response| if let QueryResponse::Activity(weeks) = response { Some(weeks) } else { None };
-    let weeks = if_upgraded(caller.client.query(Query::Activity(dates::now()), take).await)?.unwrap_or_default();
+    let weeks = caller.client.read(reads::trends::activity(dates::now())).await?;
     let week = |week: &Activity| {
         json!({
             "week": seconds(week.start),

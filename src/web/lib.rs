@@ -32,6 +32,8 @@
 
 mod acme;
 mod alerts;
+#[doc(hidden)]
+pub mod compat;
 mod dns;
 pub mod entities;
 pub mod error;

@@ -8,8 +8,8 @@ use crate::failure::Failure;
 use crate::runner::{Verb, as_operator};
 use crate::session::Session;
 use gaggle_base::build;
-use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
-use gaggle_client::v2::{Role, TimeRange};
+use gaggle_client::v2::admin_model::{AccountFilter, AccountView};
+use gaggle_client::v2::{Role, TimeRange, reads};
 
 /// Grant, revoke and list the admin and moderator roles (operators only)
 #[derive(Debug, Args)]
@@ -54,8 +54,7 @@ impl Verb for Admin {
 }
 
 async fn set(session: &Session, name: String, role: Option<Role>) -> Result<(), Failure> {
-    let AccountView { profile, .. } =
-        session.client().admin_query(AdminQuery::Account(session.local_name(&name))).await?;
+    let AccountView { profile, .. } = session.client().read(reads::admin::account(session.local_name(&name))).await?;
     // An unreachable host may hold a grant that this one lacks, so a revocation is always sent.
     if role.is_none() || profile.role != role {
         let (event, op) = Role::change(profile.user, role);
@@ -72,8 +71,8 @@ async fn list(session: &Session) -> Result<(), Failure> {
     let filter = build!(AccountFilter { roles: Some(vec![Role::Moderator, Role::Admin]), ..AccountFilter::default() });
     let (output, mut range) = (session.output(), build!(TimeRange { limit: u32::MAX, ..TimeRange::default() }));
     loop {
-        let query = AdminQuery::Accounts(filter.clone(), range);
-        let page: Listing<AccountView> = session.client().admin_query(query).await?;
+        let query = reads::admin::accounts(filter.clone(), range);
+        let page = session.client().read(query).await?;
         if page.found.is_empty() && range.before.is_none() {
             output.aside("nobody has a role yet; grant one with: gaggle admin grant NAME");
         }

@@ -8,8 +8,7 @@ use crate::options::RequestOptions;
 use crate::runner::PersonVerb;
 use crate::session::Session;
 use crate::short_id::short_id;
-use gaggle_base::{convert, limits};
-use gaggle_client::text::graphemes;
+use gaggle_base::convert;
 use gaggle_client::v2::admin_model::{self, Classification};
 use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
 
@@ -43,7 +42,6 @@ enum Category {
 impl PersonVerb for Report {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         let comment = convert::plain(self.comment.as_deref().unwrap_or_default()).trim().to_owned();
-        let is_long = graphemes(&comment) > limits::REPORT_COMMENT_CHARS_MAX;
         let category = match self.category {
             Category::Spam => admin_model::Category::Spam,
             Category::Legal => admin_model::Category::Legal,
@@ -52,18 +50,13 @@ impl PersonVerb for Report {
         };
         let (id, classification) = (self.request.id(session.client()), Classification { category, rules: Vec::new() });
         let post = session.post_for(&id, &self.post).await?;
-        let value = Value::of(&admin_model::Report {
-            account: post.author,
-            posts: vec![post.clone()],
-            comment,
-            classification,
-        });
-        if is_long || matches!(&value, Value::Typed(bytes) if bytes.len() > limits::RECORD_BYTES_MAX) {
+        let report = admin_model::Report { account: post.author, posts: vec![post.clone()], comment, classification };
+        if report.check_length().is_err() {
             return Err(Failure::usage("the comment is too long").hint("shorten it"));
         }
         // The key follows from the request id, so that a retry is the same report.
         let key = RecordKey::Id(key_of(id.as_str()));
-        let op = Operation::set(Collection::Report, key.clone(), value);
+        let op = Operation::set(Collection::Report, key.clone(), Value::of(&report));
         let written = if self.forward {
             if session.client().profile(Some(format!("~{}", post.author))).await?.remote.is_none() {
                 return Err(Failure::usage("this post is not from another server").hint("leave out --forward"));

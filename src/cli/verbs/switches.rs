@@ -12,9 +12,7 @@ use crate::session::Session;
 use crate::when::Reading;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::Event;
-use gaggle_client::v2::{
-    Action, Collection, Operation, PostId, PostView, Query, QueryResponse, Related, Timeline, Value,
-};
+use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, Timeline, Value, reads};
 
 /// Whether it is switched on or off.
 #[derive(Debug, Args)]
@@ -259,9 +257,7 @@ async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) 
 }
 
 async fn list_suspended(session: &Session) -> Result<(), Failure> {
-    let query = Query::related(Related::Of(None, Collection::Suspend), u32::MAX);
-    let take = |answer| if let QueryResponse::Names { names, .. } = answer { Some(names) } else { None };
-    let (output, names) = (session.output(), session.client().query(query, take).await?);
+    let (output, names) = (session.output(), session.client().read(reads::admin::suspended()).await?);
     if names.is_empty() {
         output.aside("no accounts are suspended");
     }

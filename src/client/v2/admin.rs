@@ -1,24 +1,13 @@
 //! Calls for administration. Only operators and processes of the cluster may use them.
 
-use minicbor::Decode;
-
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::admin::Event;
 use gaggle_protocol::model::command::Action;
 use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::query::{AdminQuery, Query};
-use gaggle_protocol::model::response::QueryResponse;
 
 impl Client {
-    /// Sends a query. `T` is the type of its response.
-    #[doc(hidden)]
-    pub async fn admin_query<T: for<'a> Decode<'a, ()>>(&self, query: AdminQuery) -> Result<T, ClientError> {
-        let take = |response| if let QueryResponse::Value(value) = response { value.get() } else { None };
-        self.query(Query::Admin(query), take).await
-    }
-
     /// Performs writes together with their entries in the audit log, and waits for every reachable host. Returns whether
     /// they changed anything.
     #[doc(hidden)]

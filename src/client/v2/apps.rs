@@ -3,12 +3,12 @@
 use super::handle::Client;
 use super::{Timestamp, if_upgraded};
 use crate::error::ClientError;
-use gaggle_base::time::Hlc;
 use gaggle_protocol::model::command::Action;
 use gaggle_protocol::model::inbox::InboxState;
 use gaggle_protocol::model::personal::PersonalQuery;
 use gaggle_protocol::model::query::{Query, ReadOnes};
-use gaggle_protocol::model::response::{Notification, PostView, QueryResponse};
+use gaggle_protocol::model::response::{Notification, PostView};
+use gaggle_protocol::reads;
 
 /// The most commands that move late items before one page. Any further ones move before the next.
 const CHECKPOINTS_MAX: usize = 16;
@@ -18,7 +18,7 @@ impl Client {
     #[doc(hidden)]
     pub async fn is_retry(&self) -> Result<bool, ClientError> {
         match self.act().and_then(|act| act.first_id()) {
-            Some(id) => self.personal(PersonalQuery::HasRequest(id)).await,
+            Some(id) => self.read(reads::records::has_request(id)).await,
             None => Ok(false),
         }
     }
@@ -27,17 +27,14 @@ impl Client {
     #[doc(hidden)]
     pub async fn deleted_by_earlier_attempt(&self) -> Result<Option<PostView>, ClientError> {
         let Some(id) = self.act().and_then(|act| act.first_id()) else { return Ok(None) };
-        let take =
-            |response| if let QueryResponse::Posts { mut posts, .. } = response { Some(posts.pop()) } else { None };
-        Ok(if_upgraded(self.query(Query::Personal(PersonalQuery::DeletedBy(id)), take).await)?.flatten())
+        self.read(reads::posts::deleted_by(id)).await
     }
 
     /// Prepares the caller's notifications and conversations for an app, which may poll from any position that it is shown:
     /// moves late items to the top, and stores a checkpoint if more may arrive. Pages must end at the state's `newest`.
     #[doc(hidden)]
     pub async fn open_inbox(&self) -> Result<Option<InboxState>, ClientError> {
-        let take = |response| if let QueryResponse::Value(value) = response { value.get::<InboxState>() } else { None };
-        let state = if_upgraded(self.query(Query::Personal(PersonalQuery::Inbox(Hlc::ZERO)), take).await)?;
+        let state = self.read(reads::notifications::inbox()).await?;
         let Some(mut state) = state.filter(|state| state.needs_checkpoint) else { return Ok(state) };
         let client = self.clone().acting(None);
         for _ in 0..CHECKPOINTS_MAX {

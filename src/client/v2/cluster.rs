@@ -7,9 +7,8 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::record::{OperatorRecord, RecordKey, Stored, Value};
-use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::reads;
 use gaggle_protocol::rejection::needs_upgrade;
 use gaggle_protocol::wire::client::{ClusterStatus, RequestBody, Response, Written};
 use gaggle_protocol::wire::health::ClusterHealth;
@@ -56,14 +55,7 @@ impl Client {
     pub async fn records<T: OperatorRecord>(&self) -> Result<Vec<Stored<T>>, ClientError> {
         let (mut all, mut after) = (Vec::new(), None);
         loop {
-            let take = |response| {
-                if let QueryResponse::ClusterRecords { found, next, .. } = response {
-                    Some((found, next))
-                } else {
-                    None
-                }
-            };
-            let (found, next) = match self.query(Query::ClusterRecords(T::COLLECTION, after), take).await {
+            let (found, next) = match self.read(reads::records::of_cluster(T::COLLECTION, after)).await {
                 // A version 4 server cannot decode the query.
                 Err(ClientError::Refused(error)) if error.code == ErrorCode::BadRequest => Err(needs_upgrade())?,
                 page => page?,

@@ -1,6 +1,6 @@
 //! Commands: compound requests that take one call and one transaction.
 
-use super::fallback;
+use super::compat;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
@@ -9,7 +9,8 @@ use gaggle_base::limits;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::command::{Action, Outcome};
 use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::model::response::{PostView, QueryResponse};
+use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::{RequestBody, Response, Written};
 
 impl Client {
@@ -33,10 +34,10 @@ impl Client {
         };
         match self.call(body, self.deadline(), take).await {
             Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => {
-                Box::pin(fallback::perform(self, id, action, ack)).await
+                Box::pin(compat::perform(self, id, action, ack)).await
             }
             Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::OverBudget | ErrorCode::DiskFull) => {
-                let unchanged = Box::pin(fallback::outcome_if_unchanged(self, &id, &action)).await;
+                let unchanged = Box::pin(compat::outcome_if_unchanged(self, &id, &action)).await;
                 Ok((None, unchanged.ok_or(error)?))
             }
             result => result,
@@ -59,9 +60,24 @@ impl Client {
         Ok(())
     }
 
-    /// What a command returns. Usually its outcome has that already.
+    /// The post that a command returns, unless the caller can no longer read it.
     #[doc(hidden)]
-    pub async fn result_of<T>(
+    pub async fn returned_post(&self, outcome: Outcome) -> Result<Option<PostView>, ClientError> {
+        let take = |response| if let QueryResponse::Posts { posts, .. } = response { Some(posts) } else { None };
+        Ok(self.result_of(outcome, take).await?.pop())
+    }
+
+    /// The result of a read after a command. If the command has returned that already, nothing is sent.
+    #[doc(hidden)]
+    pub async fn read_after<T>(&self, outcome: Outcome, read: reads::Read<T>) -> Result<T, ClientError> {
+        match outcome.rendered.and_then(read.decode) {
+            Some(result) => Ok(result),
+            None => self.read(read).await,
+        }
+    }
+
+    /// What a command returns. Usually its outcome has that already.
+    async fn result_of<T>(
         &self,
         outcome: Outcome,
         take: impl FnOnce(QueryResponse) -> Option<T>,

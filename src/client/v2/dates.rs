@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use super::fallback::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::calendar::Calendar;
-use gaggle_protocol::model::query::Query;
-use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::reads;
 
 /// How far a new timestamp may seem ahead because its response was delayed.
 const LEAD_IGNORED: Duration = Duration::from_secs(2);
@@ -17,14 +15,7 @@ impl Client {
     /// The cluster's calendar; `None` before cluster version 10.
     #[doc(hidden)]
     pub async fn try_calendar(&self) -> Result<Option<Calendar>, ClientError> {
-        let take = |response| if let QueryResponse::Value(value) = response { value.get() } else { None };
-        if_upgraded(self.query(Query::Calendar, take).await)
-    }
-
-    /// Whether the cluster version is at least 10, which introduced the calendar.
-    #[doc(hidden)]
-    pub async fn has_version_10(&self) -> Result<bool, ClientError> {
-        Ok(self.try_calendar().await?.is_some())
+        self.read(reads::site::calendar()).await
     }
 
     /// The cluster's calendar. That of an older cluster has no corrections.

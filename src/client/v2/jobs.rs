@@ -1,6 +1,6 @@
 //! The calls with which gateways find, store and finish background jobs.
 
-use super::fallback::if_upgraded;
+use super::compat::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
@@ -10,13 +10,8 @@ use gaggle_protocol::model::alert::Incident;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
 use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::record::{RecordKey, Value};
-use gaggle_protocol::model::response::QueryResponse;
-
-fn take_value(response: QueryResponse) -> Option<Value> {
-    if let QueryResponse::Value(value) = response { Some(value) } else { None }
-}
+use gaggle_protocol::reads;
 
 impl Client {
     /// The same session, for a job that writes as an account. It cannot read.
@@ -44,12 +39,7 @@ impl Client {
         collection: Collection,
         key: RecordKey,
     ) -> Result<Option<(Hlc, Value)>, ClientError> {
-        let take = |response| if let QueryResponse::Records { found, .. } = response { Some(found) } else { None };
-        Ok(self
-            .query(Query::AccountRecord(owner, collection, key), take)
-            .await?
-            .pop()
-            .map(|(_, at, value)| (at, value)))
+        self.read(reads::records::of_account(owner, collection, key)).await
     }
 
     /// The latest incident with each key; none before cluster version 10.
@@ -62,7 +52,7 @@ impl Client {
     /// The jobs that are due, and those of the entries after `scanned`.
     #[doc(hidden)]
     pub async fn jobs(&self, scanned: VersionVector) -> Result<JobPage, ClientError> {
-        self.query(Query::Jobs(scanned, self.cluster_time()), |response| take_value(response)?.get()).await
+        self.read(reads::site::jobs(scanned, self.cluster_time())).await
     }
 
     /// Stores a job that is due now, unless its task was ever stored.

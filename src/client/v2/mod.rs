@@ -28,13 +28,12 @@
 //! While a cluster is being upgraded, the client speaks version 1 to older processes. New kinds of reads are empty there,
 //! and new kinds of writes fail with [`ErrorCode::NeedsUpgrade`](super::ErrorCode::NeedsUpgrade).
 
-mod access_calls;
 mod admin;
 mod apps;
 mod cluster;
 mod commands;
+mod compat;
 mod dates;
-mod fallback;
 mod federation;
 mod handle;
 mod jobs;
@@ -48,7 +47,7 @@ mod uploads;
 pub(super) mod write;
 
 #[doc(hidden)]
-pub use fallback::if_upgraded;
+pub use compat::if_upgraded;
 pub use handle::Client;
 #[doc(hidden)]
 pub use read::first_of;
@@ -103,7 +102,9 @@ pub use gaggle_protocol::model::act::KEYED_PREFIX;
 #[doc(hidden)]
 pub use gaggle_protocol::model::admin::Role;
 #[doc(hidden)]
-pub use gaggle_protocol::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
+pub use gaggle_protocol::model::command::{
+    Action, Draft, FilterUpdate, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate,
+};
 #[doc(hidden)]
 pub use gaggle_protocol::model::inbox::InboxState;
 #[doc(hidden)]
@@ -114,6 +115,8 @@ pub use gaggle_protocol::model::record::{Stored, key_of, operator_id};
 pub use gaggle_protocol::model::site::{SitePictures, shortcode};
 #[doc(hidden)]
 pub use gaggle_protocol::model::{federation as federation_model, remote, tagged};
+#[doc(hidden)]
+pub use gaggle_protocol::reads;
 
 /// The types of administration, for the gateway and the command line.
 #[doc(hidden)]

@@ -4,7 +4,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use minicbor::Decode;
 
-use super::fallback::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
@@ -17,7 +16,7 @@ use gaggle_protocol::model::operation::Operation;
 pub use gaggle_protocol::model::personal::*;
 use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::record::{RecordKey, Value};
-use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::reads;
 
 /// A new id for a list, a filter or a rule: the time in milliseconds and 20 random bits. Those of one process increase.
 fn new_id() -> u64 {
@@ -32,17 +31,6 @@ impl Client {
     #[doc(hidden)]
     pub fn new_number(&self) -> u64 {
         self.act().and_then(|act| act.draw_number()).unwrap_or_else(new_id)
-    }
-
-    /// The value that a query returns. A server from before these settings has the default.
-    #[doc(hidden)]
-    pub async fn personal<T>(&self, query: PersonalQuery) -> Result<T, ClientError>
-    where
-        T: Default + for<'a> Decode<'a, ()>,
-    {
-        let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
-        let value = if_upgraded(self.query(Query::Personal(query), take).await)?;
-        Ok(value.and_then(|value| value.get()).unwrap_or_default())
     }
 
     /// The caller's records in a collection with numeric keys: the parent's id, the child's id and the value.
@@ -105,7 +93,7 @@ impl Client {
     /// The profiles of a list's members.
     #[doc(hidden)]
     pub async fn list_members(&self, list: u64) -> Result<Vec<Profile>, ClientError> {
-        let names: Vec<String> = self.personal(PersonalQuery::ListMembers(list)).await?;
+        let names = self.read(reads::accounts::list_members(list)).await?;
         let mut members = Vec::new();
         for names in names.chunks(gaggle_base::limits::ANSWER_PEOPLE_MAX) {
             members.extend(self.profiles(Query::Profiles(names.to_vec())).await?);

@@ -1,4 +1,4 @@
-//! Reads. A new kind of read is one method here, which sends a [`Query`] and picks the response.
+//! Reads. Those that take one query are declared in [`reads`].
 
 use std::pin::Pin;
 
@@ -20,6 +20,7 @@ use gaggle_protocol::model::query::{PostsQuery, Query, ReadOnes, Scope, Timeline
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::response::{Conversation, Notification, PostView, QueryResponse};
 use gaggle_protocol::order::Timestamp;
+use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::{RequestBody, Response};
 
 /// A page of a timeline.
@@ -233,10 +234,7 @@ impl Client {
 
     /// Reads an account's profile, or the caller's for `None`.
     pub async fn profile(&self, name: Option<String>) -> Result<Profile, ClientError> {
-        let take = |response| {
-            if let QueryResponse::Profiles { profiles, .. } = response { profiles.into_iter().next() } else { None }
-        };
-        self.query(Query::Profile(name), take).await
+        self.read(reads::accounts::profile(name)).await
     }
 
     /// The profiles that a query returns, such as [`Query::related`].
@@ -250,14 +248,12 @@ impl Client {
 
     /// The caller's relationships with these accounts. Unknown names are omitted.
     pub async fn relationships(&self, names: Vec<String>) -> Result<Vec<Relationship>, ClientError> {
-        let take = |response| if let QueryResponse::Relationships(found) = response { Some(found) } else { None };
-        self.query(Query::Relationships(names), take).await
+        self.read(reads::accounts::relationships(names)).await
     }
 
     /// The text of the caller's only record in a collection; empty if it has none.
     pub async fn own_text(&self, collection: Collection) -> Result<String, ClientError> {
-        let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
-        let value = self.query(Query::Record(collection, RecordKey::Own), take).await?;
+        let value = self.read(reads::records::value(collection, RecordKey::Own)).await?;
         Ok(value.into_text().map(String::from).unwrap_or_default())
     }
 
@@ -267,10 +263,7 @@ impl Client {
         text: String,
         after: String,
     ) -> Result<(Vec<Profile>, Option<String>), ClientError> {
-        let take = |response| {
-            if let QueryResponse::Profiles { profiles, next, .. } = response { Some((profiles, next)) } else { None }
-        };
-        self.query(Query::new_search_accounts(text, after), take).await
+        self.read(reads::accounts::search(text, after)).await
     }
 
     /// Up to [`limits::ANSWER_NOTIFICATIONS_MAX`] notifications before a timestamp, the newest first, and the cursor from
@@ -344,14 +337,16 @@ impl Client {
         after: ExportCursor,
         scope: Scope,
     ) -> Result<(Vec<ExportItem>, ExportCursor, bool), ClientError> {
-        let take = |response| {
-            if let QueryResponse::Exported { items, cursor, more, .. } = response {
-                Some((items, cursor, more))
-            } else {
-                None
-            }
-        };
-        self.query(Query::Export(after, scope), take).await
+        self.read(reads::site::export(after, scope)).await
+    }
+
+    /// Sends one of the [`reads`].
+    #[doc(hidden)]
+    pub async fn read<T>(&self, read: reads::Read<T>) -> Result<T, ClientError> {
+        match (self.query(read.query, read.decode).await, read.before_upgrade) {
+            (Err(ClientError::Refused(error)), Some(empty)) if error.code.may_need_upgrade() => Ok(empty()),
+            (result, _) => result,
+        }
     }
 
     /// Sends any query. `take` picks the result from the response, and returns `None` for one of another kind.

@@ -3,9 +3,8 @@
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::record::Item;
-use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::reads;
 
 impl Client {
     /// All the caller's records in a collection, by ascending key. A server that cannot list records has none.
@@ -13,10 +12,7 @@ impl Client {
     pub async fn own_records(&self, collection: Collection) -> Result<Vec<Item>, ClientError> {
         let (mut all, mut after) = (Vec::new(), None);
         loop {
-            let take = |response| {
-                if let QueryResponse::Records { found, next, .. } = response { Some((found, next)) } else { None }
-            };
-            let (found, next) = match self.query(Query::Records(collection, after), take).await {
+            let (found, next) = match self.read(reads::records::page(collection, after)).await {
                 Err(ClientError::Refused(error)) if error.code.may_need_upgrade() && all.is_empty() => {
                     return Ok(all);
                 }

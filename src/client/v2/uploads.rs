@@ -7,16 +7,14 @@ use gaggle_protocol::model::attachment::Attachment;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::files::MediaId;
 use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::record::Value;
-use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::reads;
 
 impl Client {
     /// One of the caller's uploads, as [`NewPost::attachments`](super::NewPost::attachments) takes it. `None` if it is unknown
     /// or has been ended. If a delete has kept an attachment with this id, the result is that upload, with its new id.
     pub async fn upload(&self, id: MediaId) -> Result<Option<Attachment>, ClientError> {
-        let take = |response| if let QueryResponse::Value(value) = response { Some(value.get()) } else { None };
-        self.query(Query::Record(Collection::Upload, id.key()), take).await
+        self.read(reads::posts::upload(id)).await
     }
 
     /// Ends an upload permanently. Its files then last only as long as a post or a profile uses them.

@@ -138,6 +138,20 @@ pub struct Report {
     pub classification: Classification,
 }
 
+impl Report {
+    /// Rejects a report whose comment, or whose record as a whole, is too long.
+    pub fn check_length(&self) -> Result<(), String> {
+        let max = limits::REPORT_COMMENT_CHARS_MAX;
+        if super::text::graphemes(&self.comment) > max {
+            return Err(format!("A comment can have at most {max} characters"));
+        }
+        if super::tagged::encode(self).len() > limits::RECORD_BYTES_MAX {
+            return Err("The report is too long. Shorten the comment, or attach fewer posts".to_owned());
+        }
+        Ok(())
+    }
+}
+
 /// What moderators have decided about a report.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]

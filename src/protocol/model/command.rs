@@ -8,6 +8,7 @@ use super::collection::Collection;
 use super::federation::Received;
 use super::files::MediaId;
 use super::operation::Operation;
+use super::personal::FilterSettings;
 use super::post::{NewPost, PostId, Revision, Visibility};
 use super::query::{PostsQuery, Query, Scope, Timeline};
 use super::quote::QuotePolicy;
@@ -79,6 +80,22 @@ pub enum Action {
     /// the inbox's state. Only for gateways, since cluster version 13.
     #[n(250)]
     CheckpointInbox(#[n(0)] Hlc),
+    /// Changes a filter, and then writes its rules. Since wire version 13.
+    #[n(11)]
+    UpdateFilter(#[n(0)] FilterUpdate, #[n(1)] Vec<Operation>),
+}
+
+/// A change of a filter's settings. Only the fields that differ are stored, so it undoes no concurrent change of another.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct FilterUpdate {
+    #[n(0)]
+    pub id: u64,
+    /// The settings that the caller has read.
+    #[n(1)]
+    pub before: FilterSettings,
+    #[n(2)]
+    pub after: FilterSettings,
 }
 
 /// The changes of a profile. Apps send every setting with each update, so only those that differ are stored.
@@ -225,7 +242,7 @@ impl Action {
             }
             Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
             Self::Write(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
-            Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount => Vec::new(),
+            Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount | Self::UpdateFilter(..) => Vec::new(),
             Self::Receive(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_) => Vec::new(),
         }
     }

@@ -29,6 +29,10 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
             write(facts, &mut plan, &update.ops)?;
             settings::update_profile(facts, &mut plan, update)?;
         }
+        Action::UpdateFilter(update, rules) => {
+            settings::update_filter(facts, &mut plan, update)?;
+            write(facts, &mut plan, rules)?;
+        }
         Action::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
         Action::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
         Action::Edit(revision, media, policy) => posts::edit(facts, &mut plan, revision, media, *policy)?,

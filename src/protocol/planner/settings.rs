@@ -2,15 +2,16 @@
 
 use super::plan::{Condition, Facts, Plan};
 use crate::model::collection::Collection;
-use crate::model::command::ProfileUpdate;
+use crate::model::command::{FilterUpdate, ProfileUpdate};
+use crate::model::numbered;
 use crate::model::operation::Operation;
-use crate::model::personal::PostingDefaults;
+use crate::model::personal::{FilterSettings, PostingDefaults};
 use crate::model::post::Visibility;
 use crate::model::preferences::Preferences;
 use crate::model::query::Query;
 use crate::model::record::{RecordKey, Value};
 use crate::rejection::bad_request;
-use gaggle_base::error::Refusal;
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::PostText;
 use gaggle_base::time::Hlc;
 
@@ -28,6 +29,24 @@ pub(super) fn update_profile(facts: &mut dyn Facts, plan: &mut Plan, update: &Pr
     let after = update.preferences.iter().try_fold(before.clone(), |now, patch| now.patched(patch)).map_err(invalid)?;
     change(plan, &before, &after, set_text(Collection::Preferences, serde_json::to_string(&after).map_err(invalid)?)?);
     plan.outcome.query = Some(Query::Profile(None));
+    Ok(())
+}
+
+pub(super) fn update_filter(facts: &mut dyn Facts, plan: &mut Plan, update: &FilterUpdate) -> Result<(), Refusal> {
+    fn merge<T: PartialEq + Clone>(stored: T, before: &T, after: &T) -> T {
+        if before == after { stored } else { after.clone() }
+    }
+    let (FilterUpdate { before, after, .. }, key) = (update, numbered::key(update.id, 0));
+    let stored = facts.record(Collection::Filter, key.clone())?.get::<FilterSettings>();
+    let stored = stored.ok_or_else(|| Refusal::new(ErrorCode::UnknownPost, "this filter was deleted"))?;
+    let merged = FilterSettings {
+        title: merge(stored.title, &before.title, &after.title),
+        contexts: merge(stored.contexts, &before.contexts, &after.contexts),
+        action: merge(stored.action, &before.action, &after.action),
+        expires: merge(stored.expires, &before.expires, &after.expires),
+    };
+    // A retry may merge into other settings, which only a derived id allows.
+    plan.push_derived(Operation::set(Collection::Filter, key, Value::of(&merged)), Condition::UnlessDone);
     Ok(())
 }
 

@@ -214,6 +214,7 @@ impl RequestBody {
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
         match self {
+            Self::Perform { command, .. } if matches!(*command.0, Action::UpdateFilter(..)) => limits::VERSION_13,
             Self::Perform { .. } => limits::VERSION_9,
             Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
             Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,

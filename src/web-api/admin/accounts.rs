@@ -9,7 +9,9 @@ use crate::common::paging::PageParams;
 use crate::invites;
 use gaggle_base::build;
 use gaggle_client::v2::Role;
-use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
+use gaggle_client::v2::admin_model::{AccountFilter, AccountView};
+use gaggle_client::v2::reads;
+use gaggle_web::compat;
 use gaggle_web::entities::{admin, role};
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
@@ -126,7 +128,7 @@ async fn list(
     Params((mut params, filter)): Params<(PageParams, Filter)>,
 ) -> ApiResult {
     if filter.is_empty()
-        || (filter.has(Status::Silenced, filter.silenced) && !staff.operator().has_version_10().await?)
+        || (filter.has(Status::Silenced, filter.silenced) && !compat::has_sanctions(&staff.operator()).await?)
     {
         return Ok(empty_list());
     }
@@ -140,8 +142,7 @@ async fn list(
         }
     }
     let range = listing::range(&params);
-    let page: Listing<AccountView> =
-        staff.operator().admin_query(AdminQuery::Accounts(filter.into_query(), range)).await?;
+    let page = staff.read(reads::admin::accounts(filter.into_query(), range)).await?;
     let (base, site) = (&staff.caller.base, staff.caller.gateway.site().await);
     let accounts: Vec<_> =
         page.found.iter().map(|(_, view)| admin::account(&view.profile, view.is_suspended, base, &site)).collect();

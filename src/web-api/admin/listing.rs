@@ -8,8 +8,8 @@ use serde::Serialize;
 use crate::common::paging::{Links, PageParams, PageSize, with_links};
 use crate::common::users::user_ref;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::admin_model::{AccountView, AdminQuery, Listing};
-use gaggle_client::v2::{PostView, TimeRange};
+use gaggle_client::v2::admin_model::{AccountView, Listing};
+use gaggle_client::v2::{PostView, TimeRange, reads};
 use gaggle_web::entities::account::{Account, Accounts, named};
 use gaggle_web::entities::{dates, status};
 use gaggle_web::error::{ApiError, ApiResult};
@@ -48,7 +48,7 @@ pub(super) fn now() -> Hlc {
 
 /// The account with this account id.
 pub(super) async fn find_account(staff: &Staff, id: &str) -> ApiResult<AccountView> {
-    Ok(staff.operator().admin_query(AdminQuery::Account(user_ref(id)?)).await?)
+    staff.read(reads::admin::account(user_ref(id)?)).await
 }
 
 /// The accounts that the statuses of these posts refer to, including suspended authors.
@@ -59,8 +59,8 @@ pub(super) async fn accounts_of(staff: &Staff, posts: &[&PostView]) -> ApiResult
         if named(&accounts, &post.author).is_some() {
             continue;
         }
-        let author = staff.operator().admin_query::<AccountView>(AdminQuery::Account(post.author.clone())).await;
-        match author.map_err(ApiError::from) {
+        let author = staff.read(reads::admin::account(post.author.clone())).await;
+        match author {
             Ok(author) => {
                 let author = Account::new(author.profile, &caller.base, Arc::clone(&site))?;
                 accounts.insert(post.author.to_lowercase(), Some(Arc::new(author)));

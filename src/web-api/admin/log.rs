@@ -4,7 +4,7 @@ use axum::http::Uri;
 
 use crate::admin::listing;
 use crate::common::paging::PageParams;
-use gaggle_client::v2::admin_model::{AdminQuery, EventView, Listing};
+use gaggle_client::v2::reads;
 use gaggle_web::entities::admin::event;
 use gaggle_web::error::ApiResult;
 use gaggle_web::params::Params;
@@ -17,7 +17,7 @@ pub(super) fn routes() -> ApiRoutes {
 
 async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let range = listing::range(&params);
-    let page: Listing<EventView> = staff.operator().admin_query(AdminQuery::Log(range)).await?;
+    let page = staff.read(reads::admin::log(range)).await?;
     let calendar = staff.operator().calendar().await?;
     let events: Vec<_> = page.found.iter().map(|(at, view)| event(*at, calendar.date(*at), view)).collect();
     listing::respond(&staff, &uri, (range, &page), &events)

@@ -5,8 +5,8 @@ use axum::http::{StatusCode, Uri};
 
 use crate::admin::listing;
 use crate::common::paging::PageParams;
-use gaggle_client::v2::admin_model::{AdminQuery, Listing, ModeratedPost};
-use gaggle_client::v2::{Collection, Operation, PostView, Value};
+use gaggle_client::v2::admin_model::ModeratedPost;
+use gaggle_client::v2::{Collection, Operation, PostView, Value, reads};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -23,7 +23,7 @@ pub(super) fn routes() -> ApiRoutes {
 
 async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let range = listing::range(&params);
-    let page: Listing<PostView> = staff.operator().admin_query(AdminQuery::Removed(staff.user, range)).await?;
+    let page = staff.read(reads::admin::removed(staff.user, range)).await?;
     let posts: Vec<&PostView> = page.found.iter().map(|(_, post)| post).collect();
     let accounts = listing::accounts_of(&staff, &posts).await?;
     let statuses: Vec<_> =
@@ -40,8 +40,8 @@ async fn restore(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResu
 }
 
 async fn set(staff: &Staff, id: &str, value: Value) -> ApiResult {
-    let query = AdminQuery::Post(staff.user, listing::timestamp(id)?);
-    let ModeratedPost { post, .. } = staff.operator().admin_query(query).await?;
+    let query = reads::admin::post(staff.user, listing::timestamp(id)?);
+    let ModeratedPost { post, .. } = staff.read(query).await?;
     if value == Value::Off && !staff.may_decide_about(post.details.user) {
         return Err(ApiError::new(StatusCode::FORBIDDEN, "You cannot restore your own post. Ask an admin"));
     }

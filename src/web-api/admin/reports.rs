@@ -9,8 +9,9 @@ use crate::common::paging::PageParams;
 use crate::reports::ClassificationParams;
 use gaggle_base::build;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::admin_model::{AdminQuery, Listing, ReportFilter, ReportView, Triage};
-use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value, if_upgraded};
+use gaggle_client::v2::admin_model::{Listing, ReportFilter, ReportView, Triage};
+use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value};
+use gaggle_web::compat;
 use gaggle_web::entities::admin::{self, Lookups};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -62,13 +63,9 @@ async fn list(
     listing::respond(&staff, &uri, (range, &page), &reports)
 }
 
-/// One page of reports. A primary before version 9 knows no evidence.
+/// One page of reports.
 async fn read(staff: &Staff, filter: ReportFilter, range: TimeRange) -> ApiResult<Listing<ReportView>> {
-    let query = AdminQuery::ReportsAt(filter.clone(), range, listing::now().wall());
-    match if_upgraded(staff.operator().admin_query(query).await)? {
-        Some(page) => Ok(page),
-        None => Ok(staff.operator().admin_query(AdminQuery::Reports(filter, range)).await?),
-    }
+    Ok(compat::reports(&staff.caller.client, filter, range, listing::now().wall()).await?)
 }
 
 async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec<serde_json::Value>> {

@@ -11,6 +11,7 @@ use gaggle_base::{convert, limits};
 use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
 use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of};
 use gaggle_engine::jobs::{Job, Task};
+use gaggle_web::compat;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::params::rules::{Only, Rule};
@@ -87,7 +88,7 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     let mut resolution = report.and_then(|(id, report)| reports::resolution(&staff, id, &report));
     // An older primary takes the steps one by one, and could log a resolution that it then rejects.
     if let Some((resolved, triage)) = resolution.clone()
-        && staff.operator().has_version_10().await?
+        && compat::has_sanctions(&staff.operator()).await?
     {
         match staff.act_all(vec![event.clone(), resolved], [&ops[..], &[triage]].concat()).await {
             Ok(true) => resolution = None,
@@ -118,7 +119,7 @@ async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiRe
     let mut account = find_account(&staff, &id).await?;
     let profile = &mut account.profile;
     // An older cluster has no silences.
-    if profile.silenced.take().is_some() || staff.operator().has_version_10().await? {
+    if profile.silenced.take().is_some() || compat::has_sanctions(&staff.operator()).await? {
         let event = Event::new("unsilence_account").account(profile.user);
         staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
         staff.caller.gateway.forget(&profile.name);
@@ -159,7 +160,7 @@ async fn check_possible(staff: &Staff, profile: &Profile) -> ApiResult<()> {
 /// would be logged before it fails.
 async fn check_version(staff: &Staff) -> ApiResult<()> {
     let error = || ClientError::Refused(Reason::OldCluster.into()).into();
-    if staff.operator().has_version_10().await? { Ok(()) } else { Err(error()) }
+    if compat::has_sanctions(&staff.operator()).await? { Ok(()) } else { Err(error()) }
 }
 
 fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {

@@ -10,8 +10,8 @@ use crate::common::users::local_name;
 use gaggle_base::time::Hlc;
 use gaggle_base::{convert, limits};
 use gaggle_client::text::graphemes;
-use gaggle_client::v2::admin_model::{AccountView, AdminQuery, Announcement, SiteInfo, Text};
-use gaggle_client::v2::{Attachment, Collection, Operation, RecordKey, Value, shortcode};
+use gaggle_client::v2::admin_model::{AccountView, Announcement, SiteInfo, Text};
+use gaggle_client::v2::{Attachment, Collection, Operation, RecordKey, Value, reads, shortcode};
 use gaggle_media::Purpose;
 use gaggle_web::entities::account::handle;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -53,7 +53,7 @@ pub(super) fn routes() -> ApiRoutes {
 }
 
 async fn current(staff: &Staff) -> ApiResult<SiteInfo> {
-    Ok(staff.operator().admin_query(AdminQuery::Site).await?)
+    staff.read(reads::admin::site()).await
 }
 
 /// Writes a record of the site, and makes this gateway show it at once.
@@ -67,7 +67,7 @@ async fn set(staff: &Staff, event: Event, (collection, key): Place, value: Value
 type Place = (Collection, RecordKey<String>);
 
 async fn find_account(staff: &Staff, name: String) -> ApiResult<Option<AccountView>> {
-    match staff.operator().admin_query(AdminQuery::Account(name)).await.map_err(ApiError::from) {
+    match staff.read(reads::admin::account(name)).await {
         Err(error) if error.is_not_found() => Ok(None),
         found => found.map(Some),
     }
@@ -189,10 +189,6 @@ async fn announce(Admin(staff): Admin, Params(params): Params<AnnouncementParams
     let (text, all) = (params.text()?, current(&staff).await?.announcements);
     if let Some(known) = all.iter().find(|known| known.text == text) {
         return json(&serde_json::json!({"id": ids::of_timestamp(known.id)}));
-    }
-    if all.len() >= limits::ANNOUNCEMENTS_MAX {
-        let max = limits::ANNOUNCEMENTS_MAX;
-        return Err(ApiError::invalid(format!("A site can have at most {max} announcements. Delete one first")));
     }
     let (id, event) = (listing::now(), Event::new("create_announcement").detail(&text));
     set(&staff, event, announcement_place(id), Value::of(&Text { text })).await?;

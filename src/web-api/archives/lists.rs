@@ -4,8 +4,8 @@ use crate::common::domain;
 use gaggle_archive::ListKind;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::personal::{AccountOptions, PersonalQuery};
-use gaggle_client::v2::{Collection, PageOf, PostId, PostView, Profile, Query, Related, Timeline};
+use gaggle_client::v2::personal::AccountOptions;
+use gaggle_client::v2::{Collection, PageOf, PostId, PostView, Profile, Query, Related, Timeline, reads};
 use gaggle_web::entities::account::handle;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::caller::Caller;
@@ -68,8 +68,8 @@ async fn accounts(caller: &Caller, collection: Collection) -> ApiResult<Vec<(Pro
         let Some(last) = page.last() else { return Ok(all) };
         before = Some(last.user);
         for part in page.chunks(limits::ANSWER_PEOPLE_MAX) {
-            let query = PersonalQuery::AccountOptions(part.iter().map(|account| account.user).collect());
-            let mut options: Vec<AccountOptions> = caller.client.personal(query).await?;
+            let query = reads::accounts::options(part.iter().map(|account| account.user).collect());
+            let mut options = caller.client.read(query).await?;
             options.resize(part.len(), AccountOptions::default());
             all.extend(part.iter().cloned().zip(options));
         }

@@ -4,7 +4,7 @@ use crate::common::posts::{RETRY_PAUSE, is_recent};
 use gaggle_base::error::Reason;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
-use gaggle_client::v2::{Action, Outcome, PostRef, PostView, QueryResponse, Scope};
+use gaggle_client::v2::{Action, Outcome, PostRef, PostView, Scope};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -60,6 +60,5 @@ pub(crate) async fn perform_as(caller: &Caller, id: &RequestId, mut action: Acti
 
 /// The post that a command returns.
 pub(crate) async fn returned_post(caller: &Caller, outcome: Outcome) -> ApiResult<PostView> {
-    let take = |response| if let QueryResponse::Posts { posts, .. } = response { Some(posts) } else { None };
-    caller.client.result_of(outcome, take).await?.pop().ok_or_else(ApiError::not_found)
+    caller.client.returned_post(outcome).await?.ok_or_else(ApiError::not_found)
 }

@@ -11,9 +11,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
 use gaggle_client::v2::personal::key;
-use gaggle_client::v2::{
-    Client, Collection, Notification, Operation, PersonalQuery, Query, QueryResponse, Value, first_of, if_upgraded,
-};
+use gaggle_client::v2::{Client, Collection, Notification, Operation, Value, first_of, reads};
 use gaggle_web::entities::notification::{KINDS, has_numeric_id, type_name};
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
@@ -140,9 +138,7 @@ pub(crate) async fn collect(
 
 /// The newest notifications that the user's policy has filtered.
 pub(crate) async fn filtered(caller: &Caller) -> ApiResult<Vec<Notification>> {
-    let take = |response| if let QueryResponse::Notifications { found, .. } = response { Some(found) } else { None };
-    let found = caller.client.query(Query::Personal(PersonalQuery::FilteredNotifications), take).await;
-    Ok(if_upgraded(found)?.unwrap_or_default())
+    Ok(caller.client.read(reads::notifications::filtered()).await?)
 }
 
 /// Hides these notifications permanently.

@@ -6,9 +6,10 @@ use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::personal::{AccountOptions, PersonalQuery};
-use gaggle_client::v2::{Collection, Profile, Query, QueryResponse, Related, Relationship, if_upgraded};
+use gaggle_client::v2::personal::AccountOptions;
+use gaggle_client::v2::{Collection, Profile, Query, Related, Relationship, reads};
 use gaggle_federation::discovery::Handle;
+use gaggle_web::compat;
 use gaggle_web::entities::account::account;
 use gaggle_web::entities::dates::expiry;
 use gaggle_web::entities::relationship::relationship;
@@ -57,8 +58,8 @@ pub(crate) async fn relationship_with(caller: &Caller, user: &str) -> ApiResult<
 
 /// The caller's settings for each of these accounts.
 pub(crate) async fn account_options(caller: &Caller, found: &[Relationship]) -> ApiResult<Vec<AccountOptions>> {
-    let query = PersonalQuery::AccountOptions(found.iter().map(|one| one.user).collect());
-    let mut options: Vec<AccountOptions> = caller.client.personal(query).await?;
+    let query = reads::accounts::options(found.iter().map(|one| one.user).collect());
+    let mut options = caller.client.read(query).await?;
     options.resize(found.len(), AccountOptions::default());
     Ok(options)
 }
@@ -82,8 +83,7 @@ pub(crate) async fn related(
     page: &Page,
     last: Option<String>,
 ) -> ApiResult<Option<Vec<(Hlc, Profile)>>> {
-    let take = |response| if let QueryResponse::DatedProfiles(found) = response { Some(found) } else { None };
-    Ok(if_upgraded(caller.client.query(Query::RelatedByTime(accounts.clone(), page.range(), last), take).await)?)
+    Ok(compat::try_read(&caller.client, reads::accounts::related(accounts.clone(), page.range(), last)).await?)
 }
 
 /// Responds with one page of the users who are related to a user or a post.
@@ -127,8 +127,8 @@ pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PagePa
 
 /// Responds with `MutedAccount` entities, which say when each mute ends.
 async fn muted_response(caller: &Caller, profiles: &[Profile]) -> ApiResult {
-    let query = PersonalQuery::AccountOptions(profiles.iter().map(|profile| profile.user).collect());
-    let options: Vec<AccountOptions> = caller.client.personal(query).await?;
+    let query = reads::accounts::options(profiles.iter().map(|profile| profile.user).collect());
+    let options = caller.client.read(query).await?;
     let site = caller.gateway.site().await;
     let entity = |(index, profile): (usize, &Profile)| {
         let mut entity = account(profile, &caller.base, &site);

@@ -24,7 +24,7 @@ use gaggle_base::time::Wall;
 use gaggle_base::topology::{Email, Settings, Topology};
 use gaggle_base::{build, limits};
 use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
-use gaggle_client::v2::{Client, Collection, RecordKey, Role, TimeRange, key_of, operator_id};
+use gaggle_client::v2::{Client, Collection, RecordKey, Role, TimeRange, key_of, operator_id, reads};
 use gaggle_client::{Alarm, ClientError};
 use gaggle_engine::jobs::{Channel, Stage};
 use gaggle_engine::wire::events::{Event, EventKind, Recorded};
@@ -94,8 +94,8 @@ impl<'a> Channels<'a> {
 
     pub(super) async fn admins(&self) -> Result<Vec<UserId>, ClientError> {
         let filter = build!(AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() });
-        let query = AdminQuery::Accounts(filter, build!(TimeRange { limit: ADMINS_MAX, ..TimeRange::default() }));
-        let admins = self.client.admin_query::<Listing<AccountView>>(query).await?;
+        let query = reads::admin::accounts(filter, build!(TimeRange { limit: ADMINS_MAX, ..TimeRange::default() }));
+        let admins = self.client.read(query).await?;
         Ok(admins.found.into_iter().map(|(_, admin)| admin.profile.user).collect())
     }
 
@@ -106,8 +106,12 @@ impl<'a> Channels<'a> {
         };
         let Some(config) = &self.settings.email else { return Ok(None) };
         let role = self.client.account_record(operator_id(), Collection::Role, RecordKey::Account(user)).await?;
-        let mailbox =
-            self.client.mailboxes(format!("~{user}")).await?.pop().filter(|_| role.get() == Some(Role::Admin));
+        let mailbox = self
+            .client
+            .read(reads::auth::mailboxes(format!("~{user}")))
+            .await?
+            .pop()
+            .filter(|_| role.get() == Some(Role::Admin));
         Ok(mailbox.map(|mailbox| Target::Mail {
             config,
             name: handle(&mailbox.name).to_string(),

@@ -24,9 +24,7 @@ use crate::token::Token;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_client::ErrorCode;
-use gaggle_client::v2::{
-    Collection, FollowState, Notification, Operation, Query, QueryResponse, ReadOnes, RecordKey, Value, first_of,
-};
+use gaggle_client::v2::{Collection, FollowState, Notification, Operation, RecordKey, Value, first_of, reads};
 use gaggle_engine::jobs::{PushPolicy, PushSubscription, StaffTopic};
 
 /// The most characters of a name, and of a post, in a message. Push services take 4 kB.
@@ -137,10 +135,8 @@ async fn payload(
 
 /// The content for the notification with this timestamp.
 async fn notification(caller: &Caller, to: &PushSubscription, at: Hlc) -> ApiResult<Option<Json>> {
-    let query = Query::new_notifications(ReadOnes::Included, first_of(Hlc(at.0.saturating_add(1))), 1);
-    let take = |response| if let QueryResponse::Notifications { found, .. } = response { Some(found) } else { None };
-    let found = caller.client.query(query, take).await?;
-    let Some(one) = found.into_iter().find(|one| one.timestamp.hlc == at) else { return Ok(None) };
+    let found = caller.client.read(reads::notifications::last_before(first_of(Hlc(at.0.saturating_add(1))))).await?;
+    let Some(one) = found.filter(|one| one.timestamp.hlc == at) else { return Ok(None) };
     if !is_wanted(caller, to, &one).await? {
         return Ok(None);
     }

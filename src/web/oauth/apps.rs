@@ -9,7 +9,7 @@ use crate::server::app_slots::Slots;
 use crate::server::app_tokens::Storage;
 use crate::server::state::Gateway;
 use gaggle_base::id::{PostText, PublicKey, UserId};
-use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, Value};
+use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal, token_key};
 
 /// The most characters in a registration, as in [`Collection::App`].
@@ -83,8 +83,7 @@ async fn store_permanently(gateway: &Gateway, key: PublicKey, text: PostText) ->
 pub async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
     let unknown = || oauth_error("invalid_client", "No app is registered with this client_id");
     let app: UserId = id.parse().map_err(|_| unknown())?;
-    let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
-    let text = gateway.client().query(Query::App(app), take).await;
+    let text = gateway.client().read(reads::auth::app(app)).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::UnknownUser, .. })) = text {
         let slot = Slots::APPS.get(gateway, app).await?.ok_or_else(unknown)?;
         return Ok(App { provisional: Some(slot.key), ..serde_json::from_str(&slot.text).map_err(|_| unknown())? });

@@ -22,7 +22,7 @@ use gaggle_base::id::{UserId, UserName};
 use gaggle_base::limits::REASON_CHARS_MAX;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::{Operation, Query, QueryResponse, if_upgraded};
+use gaggle_client::v2::{Operation, reads};
 use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
 
 /// The error code of a login that has the right password, and no valid two-factor code.
@@ -188,10 +188,8 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
 
 /// Whether staff have issued this invite, and it has not expired. The primary checks the rest.
 async fn is_unexpired_invite(gateway: &Gateway, code: &str) -> ApiResult<bool> {
-    let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
     let client = gateway.client();
-    let until = if_upgraded(client.query(Query::invite_expiry(code), take).await)?.flatten();
-    Ok(until.and_then(|until| until.as_str().parse().ok()).is_some_and(|until: u64| client.cluster_time().0 <= until))
+    Ok(client.read(reads::auth::invite_expiry(code)).await?.is_some_and(|until| client.cluster_time() <= until))
 }
 
 fn application(credentials: &Credentials, token: &Token, name: &UserName, device: &str) -> ApiResult<SignUp> {

@@ -20,7 +20,7 @@ use gaggle_base::convert::text;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::{Email, SmtpSecurity};
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
-use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, key_of, operator_id};
+use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
 use gaggle_client::{AckLevel, ClientError, ErrorCode, GRANT};
 use gaggle_engine::jobs::Task;
 
@@ -119,12 +119,14 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
             sent.map(drop)
         }
         Mail::Reset(user, _) => {
-            let Some(mailbox) = client.mailboxes(format!("~{user}")).await?.pop() else { return Ok(()) };
+            let Some(mailbox) = client.read(reads::auth::mailboxes(format!("~{user}"))).await?.pop() else {
+                return Ok(());
+            };
             let (code, name) = (new_code()?, handle(&mailbox.name));
             let op = Operation::invite_back(*user, &reset_code(&code), client.time_in(RESET_LIFETIME));
             client.write(op.map_err(Retry::of)?).ack(AckLevel::All).await?;
             // Only a change of address after that write ends the link.
-            if client.mailboxes(format!("~{user}")).await?.last() != Some(&mailbox) {
+            if client.read(reads::auth::mailboxes(format!("~{user}"))).await?.last() != Some(&mailbox) {
                 return Ok(());
             }
             let body = format!(

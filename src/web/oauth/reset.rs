@@ -24,7 +24,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::micros;
 use gaggle_client::v2::access::Mail;
-use gaggle_client::v2::{Action, Client, Operation};
+use gaggle_client::v2::{Action, Client, Operation, reads};
 use gaggle_client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_key};
 
 /// An account gets one e-mail in each such period, however often somebody asks.
@@ -86,7 +86,7 @@ async fn request(visitor: Visitor, Params(RequestParams { account }): Params<Req
 
 async fn send_links(gateway: &Gateway, base: &str, account: String) -> ApiResult<()> {
     let client = gateway.client();
-    for mailbox in client.mailboxes(account).await? {
+    for mailbox in client.read(reads::auth::mailboxes(account)).await? {
         mail::enqueue(gateway, base, Mail::Reset(mailbox.user, client.cluster_time().0 / micros(PERIOD))).await?;
     }
     Ok(())

@@ -13,7 +13,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Stored, Value};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Stored, Value, reads};
 use gaggle_client::{AckLevel, ClientError, ErrorCode};
 
 /// How long the invite is valid with which a gateway registers an approved account.
@@ -21,7 +21,8 @@ const INVITE_LIFETIME: Duration = Duration::from_secs(600);
 
 /// Whether a sign-up without an invite awaits approval.
 pub async fn is_approval_required(gateway: &Gateway) -> ApiResult<bool> {
-    Ok(gateway.topology.registration != Registration::Closed && gateway.client().is_approval_required().await?)
+    Ok(gateway.topology.registration != Registration::Closed
+        && gateway.client().read(reads::auth::is_approval_required()).await?)
 }
 
 /// All sign-ups that await approval, the oldest first.

@@ -9,14 +9,15 @@
 
 use axum::http::StatusCode;
 
+use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::token::secret;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::Hlc;
+use gaggle_client::token_key;
 use gaggle_client::v2::access::AppSlot;
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
-use gaggle_client::{AckLevel, token_key};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, reads};
 use gaggle_net::places::Place;
 
 /// The slots of each kind. Stored items cannot be found if this changes.
@@ -45,7 +46,7 @@ impl Slots {
 
     async fn read(self, gateway: &Gateway, id: UserId) -> ApiResult<Option<(Hlc, Value)>> {
         let (client, owner) = (gateway.client(), UserId::of(&self.owner(id)));
-        Ok(if_upgraded(client.dated_account_record(owner, Collection::AppSlot, RecordKey::Own).await)?.flatten())
+        Ok(client.read(reads::records::of_account(owner, Collection::AppSlot, RecordKey::Own).or_empty()).await?)
     }
 
     /// The item with this id, unless another has replaced it.
@@ -73,6 +74,6 @@ impl Slots {
     pub(crate) async fn put(self, gateway: &Gateway, key: PublicKey, text: &str) -> ApiResult<bool> {
         let op = Operation::set_own(Collection::AppSlot, Value::of(&AppSlot { key, text: text.to_owned() }));
         let client = gateway.client().on_behalf_of(self.owner(UserId::of(&key)));
-        Ok(if_upgraded(client.write(op).ack(AckLevel::All).await)?.is_some())
+        Ok(compat::try_write(&client, op).await?)
     }
 }

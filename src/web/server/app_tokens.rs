@@ -7,14 +7,15 @@ use std::net::IpAddr;
 
 use axum::http::StatusCode;
 
+use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::app_slots::Slots;
 use crate::server::rate_limits::Principal;
 use crate::server::state::Gateway;
 use crate::token::{app_of_secret, secret};
 use gaggle_base::id::UserId;
-use gaggle_client::v2::{Collection, Operation, Query, QueryResponse, Value, if_upgraded};
-use gaggle_client::{AckLevel, token_key};
+use gaggle_client::token_key;
+use gaggle_client::v2::{Collection, Operation, Value, reads};
 
 const VALID: &str = "valid";
 const REVOKED: &str = "revoked";
@@ -43,9 +44,8 @@ impl<'a> AppToken<'a> {
 
     /// Whether the token is valid or revoked; `None` if this host does not know it.
     async fn validity(&self, gateway: &Gateway) -> ApiResult<Option<bool>> {
-        let take = |response| if let QueryResponse::Value(value) = response { Some(value.into_text()) } else { None };
         let id = UserId::of(&token_key(self.text));
-        let state = match if_upgraded(gateway.client().query(Query::AppToken(id), take).await)?.flatten() {
+        let state = match gateway.client().read(reads::auth::app_token(id)).await? {
             Some(state) => Some(String::from(state)),
             None => Slots::TOKENS.get(gateway, id).await?.map(|slot| slot.text),
         };
@@ -91,5 +91,5 @@ async fn store(gateway: &Gateway, storage: Storage, token: &str, state: &str) ->
     }
     let op = Operation::set_own(Collection::AppToken, Value::Text(state.parse().map_err(ApiError::internal)?));
     let client = gateway.client().on_behalf_of(token_key(token));
-    Ok(if_upgraded(client.write(op).ack(AckLevel::All).await)?.is_some())
+    Ok(compat::try_write(&client, op).await?)
 }

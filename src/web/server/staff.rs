@@ -1,5 +1,5 @@
-//! Extractors for moderators and admins. The gateway checks the role for reads, and the primary checks it again in the
-//! transaction of each write.
+//! Extractors for moderators and admins. The gateway checks the role first, and the primary checks it again in the
+//! transaction of each write and of each [`Staff::read`].
 
 use std::sync::Arc;
 
@@ -7,12 +7,13 @@ use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 
+use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::caller::{Caller, User};
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 pub use gaggle_client::v2::admin_model::Event;
-use gaggle_client::v2::{Client, Collection, Operation, Profile, Query, QueryResponse, Role, Value};
+use gaggle_client::v2::{Client, Collection, Operation, Profile, Role, Value, reads};
 use gaggle_engine::social::model::record::operator_key;
 
 /// A user with a role.
@@ -55,6 +56,11 @@ impl Staff {
         }
     }
 
+    /// Sends one of [`reads::admin`] for the user.
+    pub async fn read<T>(&self, read: reads::Read<T>) -> ApiResult<T> {
+        Ok(compat::read_as_staff(&self.caller.client, read).await?)
+    }
+
     /// A client that acts as an operator.
     pub fn operator(&self) -> Client {
         self.caller.gateway.client()
@@ -92,8 +98,7 @@ impl Staff {
 
 /// Whether the site has no account yet.
 pub(crate) async fn is_new_site(gateway: &Gateway) -> bool {
-    let take = |response| if let QueryResponse::Totals { accounts, .. } = response { Some(accounts) } else { None };
-    gateway.client().query(Query::Totals, take).await.is_ok_and(|accounts| accounts == 0)
+    gateway.client().read(reads::site::totals()).await.is_ok_and(|(accounts, _)| accounts == 0)
 }
 
 /// Offers the admin role to the account that has just registered at a new site. If the cluster declines, operators can still

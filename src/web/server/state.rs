@@ -28,8 +28,8 @@ use crate::server::upload_slots::UploadSlots;
 use crate::token::Token;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::topology::{Settings, Topology};
-use gaggle_client::v2::admin_model::{AdminQuery, SiteInfo};
-use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures};
+use gaggle_client::v2::admin_model::SiteInfo;
+use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal};
 use gaggle_net::places::Places;
 use gaggle_net::tasks::Tracker;
@@ -132,7 +132,7 @@ impl Gateway {
 
     /// The site's settings and announcements, up to a few seconds old.
     pub async fn info(&self) -> Arc<SiteInfo> {
-        self.info.get(async { Box::pin(self.client.admin_query::<SiteInfo>(AdminQuery::Site)).await }).await
+        self.info.get(async { Box::pin(self.client.read(reads::admin::site())).await }).await
     }
 
     /// Drops the site's pictures and settings from the caches, after a change.

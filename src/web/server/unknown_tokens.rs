@@ -14,7 +14,7 @@ use super::state::Gateway;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::{PublicKey, UserId, VersionVector};
 use gaggle_client::HostStatus;
-use gaggle_client::v2::{Client, PersonalQuery};
+use gaggle_client::v2::{Client, reads};
 
 /// A host that still counts as up after this has reported what it held before.
 const REPORT_WAIT: Duration = Duration::from_secs(2);
@@ -29,7 +29,7 @@ pub(super) fn undecided() -> ApiError {
 
 /// Whether the host holds the revocation of a token's key. `client` may act with that key.
 pub(super) async fn is_revoked(client: &Client, key: PublicKey) -> bool {
-    client.as_process().personal(PersonalQuery::IsRevoked(UserId::of(&key))).await.unwrap_or(false)
+    client.as_process().read(reads::auth::is_revoked(UserId::of(&key))).await.unwrap_or(false)
 }
 
 impl Gateway {
@@ -46,7 +46,7 @@ impl Gateway {
             return Err(invalid);
         }
         if let Some(key) = key {
-            if let Ok(Some(_)) = client.pending_sign_up(UserId::of(&key)).await {
+            if let Ok(Some(_)) = client.read(reads::auth::sign_up(UserId::of(&key))).await {
                 let message = "Your sign-up is awaiting approval. You can log in once it is approved";
                 return Err(ApiError::new(StatusCode::FORBIDDEN, message));
             }

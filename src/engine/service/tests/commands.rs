@@ -1,6 +1,7 @@
 //! Commands: whole or not at all, and completed by a retry at a host that holds a part.
 
 mod acts;
+mod rules;
 
 use super::{Host, key, user};
 use crate::replica::digest::digest_of;

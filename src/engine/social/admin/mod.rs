@@ -1,4 +1,4 @@
-//! Reads for administration. Only operators and gateways may send them: a gateway checks the user's role first.
+//! Reads for administration. Only operators and gateways may send them, and a gateway only for itself or for staff.
 
 mod accounts;
 mod posts;
@@ -7,23 +7,24 @@ mod site;
 
 use crate::social::dates::annotate;
 use crate::social::federation::size::fit;
-use crate::social::model::admin::Event;
+use crate::social::model::admin::{Event, Role};
 use crate::social::model::admin_views::{EventView, Listing};
 use crate::social::model::collection::Collection;
 use crate::social::model::query::{AdminQuery, TimeRange};
 use crate::social::model::record::{Value, operator_id};
 use crate::social::model::response::QueryResponse;
+use crate::social::roles;
 use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
-use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_protocol::unknown_variant;
 
-/// Evaluates a query. `user` is the account that the request acts for, so a gateway cannot send it for a user.
+/// Evaluates a query. `user` is the account that the request acts for.
 pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<QueryResponse, Refusal> {
-    if user != operator_id() {
-        return Err(Refusal::new(ErrorCode::NotOperator, "only operators may read this"));
+    if user != operator_id() && roles::of(view, user).is_none() {
+        return Err(roles::needs(Role::Moderator));
     }
     Ok(QueryResponse::Value(match query {
         AdminQuery::Site => Value::of(&annotate(view.rows, site::read(view))),

@@ -1,15 +1,12 @@
 //! The site's settings and announcements.
 
-use std::collections::BTreeMap;
-
-use crate::social::counts::Counter;
+use crate::social::announcements::reactions;
 use crate::social::model::admin::Text;
 use crate::social::model::admin_views::{Announcement, SiteInfo};
 use crate::social::model::collection::Collection;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::records::list;
 use crate::social::tables::view::View;
-use gaggle_base::time::Hlc;
 
 /// All settings and announcements.
 pub(super) fn read(view: View<'_>) -> SiteInfo {
@@ -27,11 +24,4 @@ pub(super) fn read(view: View<'_>) -> SiteInfo {
         Some(Announcement { id, updated, text, reactions: reactions(view, id) })
     });
     SiteInfo { settings: settings.collect(), announcements: announcements.collect() }
-}
-
-/// Counts the reactions to an announcement.
-fn reactions(view: View<'_>, id: Hlc) -> BTreeMap<String, u32> {
-    let counts = Counter::new(view.rows).reactions(&id.0.to_be_bytes());
-    let name = |key| view.value(operator_id(), Collection::ReactionName, &RecordKey::Id(key)).get::<Text>();
-    counts.into_iter().filter_map(|(key, count)| Some((name(key)?.text, count))).collect()
 }

@@ -4,6 +4,7 @@ use crate::social::model::admin::Role;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::roles::needs;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::view::View;
@@ -55,10 +56,6 @@ fn check(view: View<'_>, user: UserId, role: Role, record: &Record) -> Result<()
         return Err(forbidden("You cannot change your own role. Ask another admin"));
     }
     Ok(())
-}
-
-fn needs(role: Role) -> Refusal {
-    forbidden(&format!("This action needs the {} role", role.name()))
 }
 
 fn forbidden(message: &str) -> Refusal {

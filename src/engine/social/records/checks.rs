@@ -2,7 +2,7 @@
 
 use minicbor::Decode;
 
-use crate::social::context::{Context, bad_request};
+use crate::social::context::{Context, Intent, bad_request};
 use crate::social::counts;
 use crate::social::model::record::{Record, Value};
 use gaggle_base::error::Refusal;
@@ -30,4 +30,13 @@ pub(crate) fn check_count(cx: Context<'_>, record: &Record, what: &str, max: usi
         return Err(bad_request(format!("you can have up to {max} {what}: remove one first")));
     }
     Ok(())
+}
+
+/// Applies a limit to the acts of apps, with the prefix that Mastodon gives such errors. Released messages keep what they
+/// accepted.
+pub(crate) fn limit_acts(cx: Context<'_>, check: impl FnOnce() -> Result<(), String>) -> Result<(), Refusal> {
+    if cx.intent != Intent::Act || cx.is_remote() {
+        return Ok(());
+    }
+    check().map_err(|problem| bad_request(format!("Validation failed: {problem}")))
 }

@@ -5,6 +5,7 @@ use crate::social::model::admin::Report;
 use crate::social::model::admin::{Event, Triage};
 use crate::social::model::evidence::Evidence;
 use crate::social::model::record::operator_id;
+use crate::social::records::checks::limit_acts;
 use crate::social::tables::{names, records};
 use crate::social::viewer::Viewer;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -38,6 +39,7 @@ fn check(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let Some(report) = record.value.get::<Report>().filter(|_| is_new) else {
         return Err(bad_request("a report cannot be changed or withdrawn"));
     };
+    limit_acts(cx, || report.check_length())?;
     if report.account == cx.user {
         return Err(Refusal::new(ErrorCode::Oneself, "you cannot report yourself"));
     }

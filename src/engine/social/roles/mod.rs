@@ -10,6 +10,7 @@ use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::moderation;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
+use gaggle_base::error::ErrorCode;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Role, Account, typed::<Role>(), Operators, Private)
@@ -54,4 +55,9 @@ fn check_grant(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 /// The other side of a partition may hold the grant.
 fn revocation_repeats(cx: Context<'_>, record: &Record) -> Option<bool> {
     (record.value == Value::Off).then(|| cx.is_import() || cx.rules.is_cut_off)
+}
+
+/// The error for an action that needs a higher role.
+pub(crate) fn needs(role: Role) -> Refusal {
+    Refusal::new(ErrorCode::NotAuthor, format!("This action needs the {} role", role.name()))
 }

@@ -20,13 +20,13 @@ use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 
-fn upgraded() -> Host {
+pub(super) fn upgraded() -> Host {
     let mut host = club();
     host.write(Write::RaiseVersion(limits::VERSION_13));
     host
 }
 
-fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Performed, Refusal> {
+pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Performed, Refusal> {
     let (command, rules) = (Action::Write(vec![op]).into(), host.rules.clone());
     let request = CommandRequest { key: key(ANN), id: id.parse().unwrap(), command, rules, terms: Some(terms) };
     let WriteOutcome::Command(result) = host.write(Write::Command(request)) else { panic!("not a result") };

@@ -17,12 +17,13 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::command::{Action, Outcome, PostRef, ProfileUpdate};
 use gaggle_protocol::model::operation::Operation;
 use gaggle_protocol::model::post::PostId;
-use gaggle_protocol::model::query::{Query, Timeline};
+use gaggle_protocol::model::query::Timeline;
 use gaggle_protocol::model::quote::QuotePolicy;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
-use gaggle_protocol::model::response::{PostView, QueryResponse};
+use gaggle_protocol::model::response::PostView;
 use gaggle_protocol::planner;
 use gaggle_protocol::planner::plan::{Facts, Plan, Step, Target};
+use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::Written;
 
 /// The result of a request that needs a newer cluster version, or `None` if the cluster is too old for it.
@@ -229,8 +230,7 @@ impl Fetched {
                 self.records.push(Record::from_parts(collection, RecordKey::Account(name), value));
             }
             Lookup::Record(collection, key) => {
-                let take = |response| if let QueryResponse::Value(value) = response { Some(value) } else { None };
-                let value = client.query(Query::Record(collection, key.clone()), take).await?;
+                let value = client.read(reads::records::value(collection, key.clone())).await?;
                 self.records.push(Record::from_parts(collection, key, value));
             }
             Lookup::OwnPosts => {

@@ -1,0 +1,57 @@
+//! Rules that the primary applies whatever a gateway has checked.
+
+use super::acts::{act, upgraded};
+use super::*;
+use crate::social::model::act::ActTerms;
+use crate::social::model::admin::{Classification, Report};
+use crate::social::model::command::FilterUpdate;
+use crate::social::model::numbered;
+use crate::social::model::personal::{FilterAction, FilterContext, FilterSettings};
+use crate::social::model::query::Scope;
+use crate::social::query::QueryRequest;
+use gaggle_base::topology::Readers;
+use gaggle_protocol::reads;
+
+#[test]
+fn a_long_report_is_rejected_as_an_act_and_accepted_in_a_released_message() {
+    let (mut host, comment) = (upgraded(), "x".repeat(limits::REPORT_COMMENT_CHARS_MAX + 1));
+    let report = Report { account: user(BOB), posts: Vec::new(), comment, classification: Classification::default() };
+    let op = Operation::set(Collection::Report, RecordKey::Id(user(CAT)), Value::of(&report));
+    let error = act(&mut host, "a", ActTerms::default(), op.clone()).unwrap_err();
+    assert!(error.message.contains("A comment can have at most"), "{error}");
+    perform(&mut host, key(ANN), "b", Action::Write(vec![op])).unwrap();
+}
+
+#[test]
+fn concurrent_updates_of_a_filter_keep_both_changes_and_do_not_undo_its_deletion() {
+    let mut host = upgraded();
+    let before = FilterSettings { title: "old".into(), contexts: vec![FilterContext::Home], ..Default::default() };
+    let set = |value| Action::Write(vec![Operation::set(Collection::Filter, numbered::key(7, 0), value)]);
+    let update = |after| Action::UpdateFilter(FilterUpdate { id: 7, before: before.clone(), after }, Vec::new());
+    let renamed = FilterSettings { title: "new".into(), ..before.clone() };
+    perform(&mut host, key(ANN), "create", set(Value::of(&before))).unwrap();
+    perform(&mut host, key(ANN), "rename", update(renamed.clone())).unwrap();
+    perform(&mut host, key(ANN), "hide", update(FilterSettings { action: FilterAction::Hide, ..before.clone() }))
+        .unwrap();
+    let stored = View::of_all(&host.rows).value(user(ANN), Collection::Filter, &numbered::key(7, 0));
+    assert_eq!(stored.get(), Some(FilterSettings { action: FilterAction::Hide, ..renamed.clone() }));
+
+    perform(&mut host, key(ANN), "delete", set(Value::Off)).unwrap();
+    assert_eq!(perform(&mut host, key(ANN), "late", update(renamed)).unwrap_err().code, ErrorCode::UnknownPost);
+}
+
+#[test]
+fn an_admin_read_needs_a_role() {
+    let mut host = upgraded();
+    for (id, role, expected) in [("grant", Some(Role::Moderator), None), ("revoke", None, Some(ErrorCode::NotAuthor))] {
+        perform(&mut host, operator_key(), id, Action::Write(vec![Role::change(user(ANN), role).1])).unwrap();
+        let request = QueryRequest {
+            key: user(ANN),
+            query: reads::admin::account("bob".into()).query,
+            scope: Scope::All,
+            readers: Readers::Everybody,
+            high_watermark: host.store_state().vector,
+        };
+        assert_eq!(request.evaluate(&host.rows).err().map(|error| error.code), expected);
+    }
+}

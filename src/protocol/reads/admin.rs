@@ -1,0 +1,55 @@
+//! Administration. The primary serves operators, and staff through a gateway.
+
+use super::read::{Read, decoder};
+use crate::model::admin::{AccountFilter, ReportFilter};
+use crate::model::admin_views::{AccountView, EventView, Listing, ModeratedPost, ReportView, SiteInfo};
+use crate::model::collection::Collection;
+use crate::model::query::{AdminQuery, Query, Related, TimeRange};
+use crate::model::response::PostView;
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Hlc, Wall};
+
+/// The site's settings and announcements.
+pub fn site() -> Read<SiteInfo> {
+    Read::tagged(Query::Admin(AdminQuery::Site))
+}
+
+/// The account with this name, even if it is suspended.
+pub fn account(name: String) -> Read<AccountView> {
+    Read::tagged(Query::Admin(AdminQuery::Account(name)))
+}
+
+/// One page of accounts, by the time of their registration.
+pub fn accounts(filter: AccountFilter, range: TimeRange) -> Read<Listing<AccountView>> {
+    Read::tagged(Query::Admin(AdminQuery::Accounts(filter, range)))
+}
+
+/// The names of the suspended accounts.
+pub fn suspended() -> Read<Vec<String>> {
+    Read::new(Query::related(Related::Of(None, Collection::Suspend), u32::MAX), decoder!(Names { names, .. } => names))
+}
+
+/// One page of reports, without their evidence.
+pub fn reports(filter: ReportFilter, range: TimeRange) -> Read<Listing<ReportView>> {
+    Read::tagged(Query::Admin(AdminQuery::Reports(filter, range)))
+}
+
+/// One page of reports, with the evidence that has not expired at a time.
+pub fn reports_at(filter: ReportFilter, range: TimeRange, now: Wall) -> Read<Listing<ReportView>> {
+    Read::tagged(Query::Admin(AdminQuery::ReportsAt(filter, range, now)))
+}
+
+/// One page of the audit log.
+pub fn log(range: TimeRange) -> Read<Listing<EventView>> {
+    Read::tagged(Query::Admin(AdminQuery::Log(range)))
+}
+
+/// One page of the removed posts that a moderator may see.
+pub fn removed(moderator: UserId, range: TimeRange) -> Read<Listing<PostView>> {
+    Read::tagged(Query::Admin(AdminQuery::Removed(moderator, range)))
+}
+
+/// The post with a timestamp, removed or not, if a moderator may see it.
+pub fn post(moderator: UserId, at: Hlc) -> Read<ModeratedPost> {
+    Read::tagged(Query::Admin(AdminQuery::Post(moderator, at)))
+}

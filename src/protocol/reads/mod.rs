@@ -1,0 +1,14 @@
+//! Typed reads, by feature. Each function builds a query and names the type of its result, so no caller decodes a response.
+
+pub mod accounts;
+pub mod admin;
+pub mod auth;
+pub mod notifications;
+pub mod posts;
+mod read;
+pub mod records;
+pub mod site;
+pub mod tags;
+pub mod trends;
+
+pub use read::Read;

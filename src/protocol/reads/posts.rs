@@ -1,0 +1,32 @@
+//! Posts and their attachments. The client pages through timelines itself.
+
+use super::read::{Read, decoder};
+use crate::model::attachment::Attachment;
+use crate::model::collection::Collection;
+use crate::model::files::MediaId;
+use crate::model::personal::PersonalQuery;
+use crate::model::post::PostId;
+use crate::model::query::Query;
+use crate::model::response::PostView;
+use gaggle_base::id::RequestId;
+
+/// The ids of a post and its ancestors.
+pub fn ancestors(post: PostId) -> Read<Vec<PostId>> {
+    Read::tagged(Query::Personal(PersonalQuery::Ancestors(post))).or_empty()
+}
+
+/// The caller's post that a request has deleted.
+pub fn deleted_by(id: RequestId) -> Read<Option<PostView>> {
+    Read::new(Query::Personal(PersonalQuery::DeletedBy(id)), decoder!(Posts { mut posts, .. } => posts.pop()))
+        .or_empty()
+}
+
+/// One of the caller's uploads.
+pub fn upload(id: MediaId) -> Read<Option<Attachment>> {
+    Read::new(Query::Record(Collection::Upload, id.key()), decoder!(Value(value) => value.get()))
+}
+
+/// An attachment of one of the caller's scheduled posts.
+pub fn scheduled_media(id: MediaId) -> Read<Option<Attachment>> {
+    Read::new(Query::Record(Collection::ScheduledMedia, id.key()), decoder!(Value(value) => value.get()))
+}

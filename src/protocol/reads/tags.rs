@@ -1,0 +1,21 @@
+//! Hashtags.
+
+use super::read::{Read, decoder};
+use crate::model::personal::PersonalQuery;
+use crate::model::query::{Query, TimeRange};
+use gaggle_base::time::Hlc;
+
+/// The hashtags of public posts that start with a text.
+pub fn starting_with(text: String) -> Read<Vec<String>> {
+    Read::new(Query::Hashtags(text), decoder!(Names { names, .. } => names))
+}
+
+/// One page of the hashtags that the caller follows, with the time of each follow.
+pub fn followed(range: TimeRange) -> Read<Vec<(Hlc, String)>> {
+    Read::new(Query::FollowedTagsByTime(range), decoder!(DatedTags(found) => found))
+}
+
+/// The hashtags on an account's profile.
+pub fn featured(name: String) -> Read<Vec<String>> {
+    Read::tagged(Query::Personal(PersonalQuery::FeaturedTags(name))).or_empty()
+}

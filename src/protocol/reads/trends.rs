@@ -1,0 +1,28 @@
+//! What is popular at a time.
+
+use super::read::{Read, decoder};
+use crate::model::query::Query;
+use crate::model::response::PostView;
+use crate::model::trend::{Activity, Trend, TrendKind};
+use gaggle_base::time::Wall;
+
+/// Hashtags, the most popular first.
+pub fn tags(now: Wall, offset: u32, limit: u32) -> Read<Vec<Trend>> {
+    Read::new(Query::Trends { kind: TrendKind::Tags, now, offset, limit }, decoder!(Trends(found) => found)).or_empty()
+}
+
+/// Links, the most popular first.
+pub fn links(now: Wall, offset: u32, limit: u32) -> Read<Vec<Trend>> {
+    Read::new(Query::Trends { kind: TrendKind::Links, now, offset, limit }, decoder!(Trends(found) => found)).or_empty()
+}
+
+/// Posts, the most popular first.
+pub fn posts(now: Wall, offset: u32, limit: u32) -> Read<Vec<PostView>> {
+    Read::new(Query::Trends { kind: TrendKind::Posts, now, offset, limit }, decoder!(Posts { posts, .. } => posts))
+        .or_empty()
+}
+
+/// The activity of twelve weeks, the current one first.
+pub fn activity(now: Wall) -> Read<Vec<Activity>> {
+    Read::new(Query::Activity(now), decoder!(Activity(weeks) => weeks)).or_empty()
+}
