@@ -12,7 +12,7 @@ pub mod salvage;
 mod write;
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use compat::*;
 pub(crate) use read::step_from_v1;

@@ -12,7 +12,7 @@ mod merge;
 mod operators;
 mod people;
 mod posts;
-mod privacy;
+pub(crate) mod privacy;
 mod reading;
 mod scale;
 mod search;
@@ -77,7 +77,7 @@ pub(super) fn key(number: u8) -> PublicKey {
     PublicKey([number; 32])
 }
 
-pub(super) fn user(number: u8) -> UserId {
+pub(crate) fn user(number: u8) -> UserId {
     UserId::of(&key(number))
 }
 
@@ -160,7 +160,7 @@ pub(super) fn answer(rows: &dyn Rows, shown: &VersionVector, query: &Query) -> Q
 }
 
 /// One host: rows, its epoch, and a clock that rises by a microsecond at each commit.
-pub(super) struct Host {
+pub(crate) struct Host {
     pub(super) rows: Tables,
     pub(super) epoch: Epoch,
     pub(super) origin: Origin,
@@ -192,7 +192,7 @@ impl Host {
         commit(&mut self.rows, self.epoch, self.wall, &writes).unwrap()
     }
 
-    pub(super) fn write(&mut self, write: Write) -> WriteOutcome {
+    pub(crate) fn write(&mut self, write: Write) -> WriteOutcome {
         self.commit(vec![write]).outcomes.pop().unwrap().1
     }
 
@@ -229,12 +229,12 @@ impl Host {
         self.ask(who, say(text))
     }
 
-    pub(super) fn store_state(&self) -> StoreState {
+    pub(crate) fn store_state(&self) -> StoreState {
         crate::service::commit::store_state(&self.rows)
     }
 
     /// Takes all that another host has and this one lacks.
-    pub(super) fn pull(&mut self, other: &Self) {
+    pub(crate) fn pull(&mut self, other: &Self) {
         let held = self.store_state().vector;
         let after: Vec<_> = other.store_state().vector.iter().map(|(origin, _)| (origin, held.get(origin))).collect();
         let chunk = crate::service::log::read_log(&other.rows, &after, usize::MAX);

@@ -3,7 +3,7 @@
 mod admittance;
 mod clocks;
 mod conversations;
-mod federation;
+pub(crate) mod federation;
 mod follows;
 mod hiding;
 mod imported;
@@ -36,9 +36,9 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, PostText, UserId, VersionVector};
 use gaggle_base::topology::Readers;
 
-const ANN: u8 = 1;
+pub(crate) const ANN: u8 = 1;
 /// Follows Ann.
-const BOB: u8 = 2;
+pub(crate) const BOB: u8 = 2;
 /// Follows nobody.
 const CAT: u8 = 3;
 /// Follows Bob.
@@ -50,7 +50,7 @@ fn text(text: &str) -> PostText {
     text.parse().unwrap()
 }
 
-fn new_post(visibility: Visibility, words: &str) -> NewPost {
+pub(crate) fn new_post(visibility: Visibility, words: &str) -> NewPost {
     build!(NewPost { visibility: Some(visibility), ..NewPost::new(text(words)) })
 }
 
@@ -122,13 +122,13 @@ impl Host {
         format!("{}-{}", self.origin, self.requests)
     }
 
-    fn try_run(&mut self, who: u8, op: Operation) -> AdmissionResult {
+    pub(crate) fn try_run(&mut self, who: u8, op: Operation) -> AdmissionResult {
         let id = self.fresh_id();
         self.request(who, &id, op)
     }
 
     #[track_caller]
-    fn run(&mut self, who: u8, op: Operation) {
+    pub(crate) fn run(&mut self, who: u8, op: Operation) {
         self.try_run(who, op).unwrap();
     }
 
@@ -142,7 +142,7 @@ impl Host {
     }
 
     #[track_caller]
-    fn publish(&mut self, who: u8, post: NewPost) -> PostId {
+    pub(crate) fn publish(&mut self, who: u8, post: NewPost) -> PostId {
         let id = self.fresh_id();
         self.request(who, &id, Operation::Post(post)).unwrap();
         PostId { author: user(who), request: id.parse().unwrap() }
@@ -160,7 +160,7 @@ impl Host {
 
     /// A timeline, which is empty if its post is unknown.
     #[track_caller]
-    fn views(&self, who: u8, of: Timeline) -> Vec<PostView> {
+    pub(crate) fn views(&self, who: u8, of: Timeline) -> Vec<PostView> {
         match self.evaluate(user(who), Scope::All, page(of)) {
             Ok(QueryResponse::Posts { posts, .. }) => posts,
             Err(refusal) if refusal.code == ErrorCode::UnknownPost => Vec::new(),
@@ -182,13 +182,13 @@ impl Host {
         [ANN, BOB, CAT, DAN, ANONYMOUS].into_iter().filter(|who| self.view(*who, post).is_some()).collect()
     }
 
-    fn notifiers(&self, who: u8) -> Vec<(NotificationKind, String)> {
+    pub(crate) fn notifiers(&self, who: u8) -> Vec<(NotificationKind, String)> {
         let QueryResponse::Notifications { found, .. } = self.response(who, Query::notifications(40)) else { panic!() };
         found.into_iter().map(|notification| (notification.kind, notification.by)).collect()
     }
 
     /// The events of a stream after a cursor.
-    fn events(&self, who: u8, scope: Scope, kind: StreamKind, since: &VersionVector) -> Vec<StreamEvent> {
+    pub(crate) fn events(&self, who: u8, scope: Scope, kind: StreamKind, since: &VersionVector) -> Vec<StreamEvent> {
         let stream = StreamSubscription {
             is_for_app: false,
             feed: FeedId(1),

@@ -36,15 +36,15 @@ const DAY: u64 = 24 * HOUR;
 
 /// A remote account, by its name. Each has a server of its own.
 #[derive(Debug, Clone, Copy)]
-struct Remote<'a>(&'a str);
+pub(crate) struct Remote<'a>(&'a str);
 
 /// Follows Ann.
-const EVE: Remote<'static> = Remote("eve");
+pub(crate) const EVE: Remote<'static> = Remote("eve");
 /// Follows nobody.
-const FAY: Remote<'static> = Remote("fay");
+pub(crate) const FAY: Remote<'static> = Remote("fay");
 
 impl Remote<'_> {
-    fn url(self, path: &str) -> String {
+    pub(crate) fn url(self, path: &str) -> String {
         format!("https://{}.example/{path}", self.0)
     }
 
@@ -52,11 +52,11 @@ impl Remote<'_> {
         remote_id(&self.url("actor"))
     }
 
-    fn key(self) -> PublicKey {
+    pub(crate) fn key(self) -> PublicKey {
         remote_key(&self.url("actor"))
     }
 
-    fn handle(self) -> String {
+    pub(crate) fn handle(self) -> String {
         format!("{0}@{0}.example", self.0)
     }
 
@@ -89,7 +89,7 @@ impl Remote<'_> {
 }
 
 /// A host at version 12 that holds what `first` does, if there is one, and has its derived rows.
-fn current(name: &str, first: Option<&Host>) -> Host {
+pub(crate) fn current(name: &str, first: Option<&Host>) -> Host {
     let mut host = Host::new(name, first.map_or(NOW, |first| first.wall.0));
     host.write(Write::RaiseVersion(limits::VERSION_12));
     first.into_iter().for_each(|first| host.pull(first));
@@ -116,7 +116,7 @@ fn site() -> Host {
 }
 
 /// [`site`] with Eve and Fay, and an empty outbox.
-fn connected() -> Host {
+pub(crate) fn connected() -> Host {
     let mut host = site();
     [EVE, FAY].into_iter().for_each(|remote| host.meet(remote));
     host.receive(EVE, Received::Toggle(EVE.url("follow"), Toggle::Follow(user(ANN))));
@@ -144,7 +144,7 @@ impl Host {
     }
 
     /// Sends a command as a gateway does.
-    fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
+    pub(crate) fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
         let (id, rules) =
             (self.fresh_id().parse().unwrap(), AdmissionRules { source: Source::Door, ..self.rules.clone() });
         let outcome =
@@ -183,7 +183,7 @@ impl Host {
     }
 
     #[track_caller]
-    fn store(&mut self, from: Remote<'_>, path: &str, change: impl FnOnce(&mut RemoteDraft)) -> PostId {
+    pub(crate) fn store(&mut self, from: Remote<'_>, path: &str, change: impl FnOnce(&mut RemoteDraft)) -> PostId {
         let mut draft = from.note(path, path);
         change(&mut draft);
         self.store_with(from, draft, &from.content(path, path))
@@ -209,7 +209,7 @@ impl Host {
     }
 
     /// Empties the outbox, and returns each activity with the inboxes that get it.
-    fn drain(&mut self) -> Vec<(Activity, Vec<String>)> {
+    pub(crate) fn drain(&mut self) -> Vec<(Activity, Vec<String>)> {
         let all = self.outbox();
         for (key, _) in &all {
             self.run_as_operator(Operation::set(Collection::Outbox, RecordKey::Id(*key), Value::Off));
