@@ -163,7 +163,7 @@ fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<S
         is_current
             && !moderation::is_suspended(rows, *user)
             && audience.as_ref().is_none_or(|(author, audience)| viewer.may_know(*author, audience.as_ref()))
-            && !(is_blockable && viewer.is_blocked_by(actor))
+            && !(is_blockable && crate::social::blocks::is_blocking(view.unbounded(), actor, *user))
     };
     let mut addressed = if after.is_none() { outgoing.to.clone() } else { Vec::new() };
     // A boost spreads a post beyond its author's followers, and a mark shows that a server has it.
