@@ -20,6 +20,7 @@ mod conversations;
 mod credentials;
 mod demo;
 mod discovery;
+mod domain_blocks;
 mod email;
 mod featured;
 mod filters;
@@ -77,6 +78,7 @@ pub fn resources() -> ApiRoutes {
         .merge(credentials::routes())
         .merge(demo::routes())
         .merge(discovery::routes())
+        .merge(domain_blocks::routes())
         .merge(email::routes())
         .merge(featured::routes())
         .merge(filters::routes())

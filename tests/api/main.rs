@@ -5,6 +5,7 @@
 mod access;
 mod archives;
 mod cli;
+mod domain_blocks;
 mod hardening;
 mod media;
 mod polls;

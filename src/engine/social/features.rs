@@ -11,6 +11,7 @@ const FEATURES: &[&[Declaration]] = &[
     crate::social::compaction::collections::COLLECTIONS,
     crate::social::conversations::COLLECTIONS,
     crate::social::dates::collections::COLLECTIONS,
+    crate::social::domain_blocks::COLLECTIONS,
     crate::social::federation::collections::COLLECTIONS,
     crate::social::filters::COLLECTIONS,
     crate::social::graph::collections::COLLECTIONS,

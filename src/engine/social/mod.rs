@@ -25,6 +25,7 @@ pub mod counts;
 mod dated;
 pub(crate) mod dates;
 pub(crate) mod declaration;
+mod domain_blocks;
 pub mod evidence;
 pub mod expiry;
 mod export;

@@ -297,6 +297,10 @@ collections! {
         /// Does the same for the conversation with this id.
         LateConversation = 116,
     }
+    since limits::VERSION_13 => {
+        /// A server that the owner blocks, by the hash of its domain.
+        DomainBlock = 128,
+    }
 }
 
 impl Serialize for Collection {

@@ -1,0 +1,70 @@
+//! Ann blocks the server of Eve, who follows her. Fay is at another server.
+
+use crate::service::commit::Write;
+use crate::service::tests::privacy::federation::{EVE, FAY, connected, current};
+use crate::service::tests::privacy::{ANN, BOB, new_post};
+use crate::service::tests::{Host, user};
+use crate::social::model::collection::Collection;
+use crate::social::model::command::Action;
+use crate::social::model::federation::{Received, Toggle};
+use crate::social::model::operation::Operation;
+use crate::social::model::post::Visibility;
+use crate::social::model::query::{Scope, StreamKind, Timeline};
+use crate::social::model::record::{RecordKey, Value, key_of};
+use gaggle_base::error::ErrorCode;
+use gaggle_base::limits;
+
+fn set(value: Value) -> Operation {
+    Operation::set(Collection::DomainBlock, RecordKey::Id(key_of("eve.example")), value)
+}
+
+fn blocked() -> Host {
+    let mut host = connected();
+    host.write(Write::RaiseVersion(limits::VERSION_13));
+    host.run(ANN, set(Value::of(&"eve.example")));
+    host
+}
+
+#[test]
+fn it_hides_posts_and_notifications_from_its_owner_until_it_is_lifted() {
+    let mut host = blocked();
+    let since = host.store_state().vector;
+    for remote in [EVE, FAY] {
+        host.store(remote, "hello", |draft| draft.mentions = vec![user(ANN)]);
+    }
+    let authors =
+        |host: &Host, who| Vec::from_iter(host.views(who, Timeline::Public).into_iter().map(|post| post.author));
+    assert_eq!(authors(&host, ANN), [FAY.handle()]);
+    assert_eq!(authors(&host, BOB), [EVE.handle(), FAY.handle()]);
+    assert_eq!(Vec::from_iter(host.notifiers(ANN).into_iter().map(|(_, by)| by)), [FAY.handle()]);
+    assert_eq!(host.events(ANN, Scope::All, StreamKind::Notifications, &since).len(), 1);
+
+    let mut replica = current("b", None);
+    replica.pull(&host);
+    assert_eq!(authors(&replica, ANN), [FAY.handle()]);
+
+    host.run(ANN, set(Value::Off));
+    assert_eq!(authors(&host, ANN), [EVE.handle(), FAY.handle()]);
+}
+
+#[test]
+fn it_prevents_follows_in_both_directions() {
+    let mut host = blocked();
+    host.run(ANN, Operation::RemoveFollower(EVE.handle()));
+    let follow = Action::Receive(Received::Toggle(EVE.url("again"), Toggle::Follow(user(ANN))));
+    assert_eq!(host.perform(EVE.key(), follow).unwrap_err().code, ErrorCode::Blocked);
+    assert_eq!(host.try_run(ANN, Operation::follow(EVE.handle())).unwrap_err().code, ErrorCode::Blocked);
+}
+
+#[test]
+fn a_follower_who_is_not_removed_yet_gets_no_private_post() {
+    let mut host = blocked();
+    host.publish(ANN, new_post(Visibility::Private, "secret"));
+    assert_eq!(Vec::from_iter(host.drain().into_iter().flat_map(|(_, inboxes)| inboxes)), [""; 0]);
+}
+
+#[test]
+fn it_needs_an_upgraded_cluster_and_a_domain_that_matches_its_key() {
+    assert_eq!(connected().try_run(ANN, set(Value::of(&"eve.example"))).unwrap_err().code, ErrorCode::NeedsUpgrade);
+    assert_eq!(blocked().try_run(ANN, set(Value::of(&"fay.example"))).unwrap_err().code, ErrorCode::BadRequest);
+}

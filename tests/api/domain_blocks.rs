@@ -1,0 +1,55 @@
+//! A user's own blocks of servers. The engine's tests cover what they hide.
+
+use serde_json::{Value, json};
+
+use crate::site::Site;
+use gaggle_client::v2::federation_model::{ActorDraft, Received, Toggle};
+use gaggle_client::v2::remote::RemoteActor;
+use gaggle_testkit::http::forms::send;
+use gaggle_testkit::processes::app::text;
+
+const BLOCKS: &str = "/api/v1/domain_blocks";
+
+#[test]
+fn blocks_are_normalised_listed_in_pages_and_private() {
+    let site = Site::start();
+    let [ann, bob] = site.users(["ann", "bob"]);
+    let change = |method, domain: &str| ann.ask(method, BLOCKS, &json!({"domain": domain}).to_string()).0;
+    for domain in ["a.example", "A.example", " Bücher.example ", "c.example."] {
+        assert_eq!(change("POST", domain), 200, "{domain}");
+    }
+    for domain in ["", "two words", "a.example/path"] {
+        assert_eq!(change("POST", domain), 422, "{domain}");
+    }
+    let first = format!("{BLOCKS}?limit=2");
+    assert_eq!(ann.get(&first), json!(["c.example", "xn--bcher-kva.example"]));
+    assert_eq!(ann.get(&send(&ann, "GET", &first, &[], "").link("next").unwrap()), json!(["a.example"]));
+    assert_eq!(bob.get(BLOCKS), json!([]));
+    assert_eq!([change("DELETE", "bücher.example"), change("DELETE", "never.example")], [200, 200]);
+    assert_eq!(ann.get(BLOCKS), json!(["c.example", "a.example"]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_removes_every_follower_at_that_server() {
+    let site = Site::start();
+    let ([ann], operator) = (site.users(["ann"]), site.operator().await);
+    let followee = operator.profile(Some("ann".into())).await.unwrap().user;
+    // More than one page of followers.
+    for (number, domain) in (0..120).map(|number| (number, "spam.example")).chain([(0, "notspam.example")]) {
+        let (uri, handle) = (format!("https://{domain}/{number}"), format!("u{number}@{domain}"));
+        let (remote, follow) = (operator.as_remote(&uri), format!("{uri}/follow"));
+        let actor = RemoteActor { inbox: format!("{uri}/inbox"), uri, handle, ..RemoteActor::default() };
+        let draft = ActorDraft { actor, display_name: None, about: None, indexable: true };
+        remote.receive(Received::Actor(Box::new(draft))).await.unwrap();
+        remote.receive(Received::Toggle(follow, Toggle::Follow(followee))).await.unwrap();
+    }
+    let id = |acct: &str| text(&ann.get(&format!("/api/v1/accounts/lookup?acct={acct}"))["id"]);
+    let spammer = id("u0@spam.example");
+    ann.call("POST", &format!("/api/v1/accounts/{spammer}/follow"), "", &Value::Null);
+
+    ann.call("POST", BLOCKS, "", &json!({"domain": "spam.example"}));
+    let followers = ann.get(&format!("/api/v1/accounts/{}/followers", id("ann")));
+    assert_eq!(Vec::from_iter(followers.as_array().unwrap().iter().map(|one| &one["acct"])), ["u0@notspam.example"]);
+    let relation = &ann.get(&format!("/api/v1/accounts/relationships?id[]={spammer}"))[0];
+    assert_eq!(["following", "requested", "followed_by"].map(|field| &relation[field]), [false; 3]);
+}
