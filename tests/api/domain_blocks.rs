@@ -52,4 +52,5 @@ async fn a_block_removes_every_follower_at_that_server() {
     assert_eq!(Vec::from_iter(followers.as_array().unwrap().iter().map(|one| &one["acct"])), ["u0@notspam.example"]);
     let relation = &ann.get(&format!("/api/v1/accounts/relationships?id[]={spammer}"))[0];
     assert_eq!(["following", "requested", "followed_by"].map(|field| &relation[field]), [false; 3]);
+    assert_eq!(relation["domain_blocking"], true);
 }

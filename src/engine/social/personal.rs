@@ -12,7 +12,7 @@ use crate::social::model::response::QueryResponse;
 use crate::social::posts::deleted;
 use crate::social::tables::names;
 use crate::social::viewer::{Viewer, mutes};
-use crate::social::{accounts, notifications};
+use crate::social::{accounts, domain_blocks, notifications};
 use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -71,7 +71,9 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryRe
 
 fn account_options(viewer: &Viewer<'_>, account: UserId) -> AccountOptions {
     let value = |collection| viewer.view.value(viewer.user, collection, &RecordKey::Account(account));
+    let blocks_domain = |key: &RecordKey| viewer.view.value(viewer.user, Collection::DomainBlock, key) != Value::Off;
     AccountOptions {
+        domain_blocked: domain_blocks::key_for(viewer.view.rows, account).filter(blocks_domain).map(|_| true),
         follow: value(Collection::FollowOptions).get().unwrap_or_default(),
         notifies: value(Collection::NotifyOfPosts) == Value::On,
         mute: mutes::options(viewer.view, viewer.user, account),

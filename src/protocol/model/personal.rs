@@ -189,6 +189,9 @@ pub struct AccountOptions {
     pub note: Note,
     #[n(4)]
     pub featured: bool,
+    /// Set if the caller blocks the account's server.
+    #[n(20)]
+    pub domain_blocked: Option<bool>,
 }
 
 /// What happens to a notification. Of several verdicts, the greatest applies.

@@ -26,7 +26,7 @@ pub fn relationship(relation: &Relationship, options: &AccountOptions) -> Value 
         "muting_expires_at": expiry(options.mute.expires.filter(|_| muted)),
         "requested": relation.outgoing == FollowState::Requested,
         "requested_by": relation.incoming == FollowState::Requested,
-        "domain_blocking": false,
+        "domain_blocking": options.domain_blocked.is_some(),
         "endorsed": follows && options.featured,
         "note": options.note.text,
     })
