@@ -5,7 +5,8 @@ use serde::Deserialize;
 
 use crate::common::paging::{PageParams, PageSize, with_links};
 use gaggle_base::convert::to_usize;
-use gaggle_client::v2::{Collection, Operation, Query, RecordKey, Related, Value, key_of, reads};
+use gaggle_base::limits;
+use gaggle_client::v2::{Client, Collection, Operation, Profile, Query, RecordKey, Related, Value, key_of, reads};
 use gaggle_federation::discovery::parse_domain;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -56,10 +57,11 @@ async fn block(User(caller): User, Params(params): Params<DomainParams>) -> ApiR
         // This was a late retry, and the user has lifted the block since.
         return Ok(empty_object());
     }
-    let followers = Related::To(format!("~{}", caller.me()?.user), Collection::Follow);
-    end_follows(&caller, &domain, followers, Operation::RemoveFollower).await?;
-    end_follows(&caller, &domain, Related::FollowRequests, Operation::RemoveFollower).await?;
-    end_follows(&caller, &domain, Related::Of(None, Collection::Follow), Operation::unfollow).await?;
+    // A retry finds other accounts, so these writes must not take their ids from the request's key.
+    let client = caller.client.clone().acting(None);
+    remove_followers(&client, &domain, Related::To(format!("~{}", caller.me()?.user), Collection::Follow)).await?;
+    remove_followers(&client, &domain, Related::FollowRequests).await?;
+    unfollow(&client, &domain).await?;
     Ok(empty_object())
 }
 
@@ -72,15 +74,28 @@ async fn set(caller: &Caller, domain: &str, value: Value) -> ApiResult<()> {
     Ok(caller.client.put(Collection::DomainBlock, RecordKey::Id(key_of(domain)), value).await?)
 }
 
-/// Applies `end` to each account of a server in a list.
-async fn end_follows(caller: &Caller, domain: &str, list: Related, end: fn(String) -> Operation) -> ApiResult<()> {
-    // A retry finds other accounts, so these writes must not take their ids from the request's key.
-    let (client, suffix, mut before) = (caller.client.clone().acting(None), format!("@{domain}"), None);
+async fn remove_followers(client: &Client, domain: &str, list: Related) -> ApiResult<()> {
+    let mut before = None;
     loop {
         let page = client.profiles(Query::new_related(list.clone(), before, u32::MAX)).await?;
         let Some(last) = page.last() else { return Ok(()) };
         before = Some(last.user);
-        let names = page.into_iter().map(|profile| profile.name).filter(|name| name.ends_with(&suffix));
-        client.write_in_batches(names.map(end).collect()).await?;
+        client.write_in_batches(handles_at(domain, page).map(Operation::RemoveFollower).collect()).await?;
     }
+}
+
+/// Reads the user's records, because the list of followed accounts lacks pending requests.
+async fn unfollow(client: &Client, domain: &str) -> ApiResult<()> {
+    let name = |(key, _, _)| if let RecordKey::Account(user) = key { Some(format!("~{user}")) } else { None };
+    let names = Vec::from_iter(client.own_records(Collection::Follow).await?.into_iter().filter_map(name));
+    for names in names.chunks(limits::ANSWER_PEOPLE_MAX) {
+        let page = client.profiles(Query::Profiles(names.to_vec())).await?;
+        client.write_in_batches(handles_at(domain, page).map(Operation::unfollow).collect()).await?;
+    }
+    Ok(())
+}
+
+fn handles_at(domain: &str, profiles: Vec<Profile>) -> impl Iterator<Item = String> {
+    let suffix = format!("@{domain}");
+    profiles.into_iter().map(|profile| profile.name).filter(move |name| name.ends_with(&suffix))
 }

@@ -23,7 +23,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Email, Settings, Topology};
 use gaggle_base::{build, limits};
-use gaggle_client::v2::admin_model::{AccountFilter, AccountView, AdminQuery, Listing};
+use gaggle_client::v2::admin_model::AccountFilter;
 use gaggle_client::v2::{Client, Collection, RecordKey, Role, TimeRange, key_of, operator_id, reads};
 use gaggle_client::{Alarm, ClientError};
 use gaggle_engine::jobs::{Channel, Stage};
