@@ -224,7 +224,9 @@ fn link_text(Link { hosts: [one, other], via, .. }: &Link) -> String {
 fn host_row(host: &HostStatus, all: &[HostStatus]) -> Value {
     let id = |id: Option<ProcessId>| json!(id.map(|id| id.to_string()));
     // Nothing is known of a host that was never heard of, or where nobody has served since it started.
-    let known = |value: Value| if host.serving.is_some() || host.entries > 0 { value } else { Value::Null };
+    // The last figures of an unreachable host are outdated, because it keeps replicating through the others.
+    let is_known = (host.serving.is_some() || host.entries > 0) && reach(host, all) != Reach::Indirect;
+    let known = |value: Value| if is_known { value } else { Value::Null };
     json!({
         "host": host.name.to_string(),
         "serves": match reach(host, all) {

@@ -230,8 +230,9 @@ class Site:
     def check_posts(self):
         self.settle()
         for host in MACHINES:
-            lines = self.gaggle(host, "timeline", "--all", "--json", "--via", host).splitlines()
-            expect(Counter(json.loads(line)["text"] for line in lines) == Counter(self.posted), f"each post on {host}")
+            lines = map(json.loads, self.gaggle(host, "export", "--via", host).splitlines())
+            texts = Counter(line["text"] for line in lines if line["kind"] == "post")
+            expect(texts == Counter(self.posted), f"each post on {host}")
 
 
 def check_failover(site, name):

@@ -63,6 +63,11 @@ fn check_cut_link(page: &Page) {
     shows(page, ".mesh", "lenss1 and lenss3 cannot reach each other");
     shows(page, "[data-link='lenss1,lenss3']", "is cut.*lenss4 forwards");
     shows(page, ".summary", "3 of 3");
+    // The hosts' own reports, which a real cluster draws, must say the same.
+    page.wait_until(
+        "fetch('/api/gaggle/status').then((response) => response.json()).then(({ links }) => (window.reported = links[0])) \
+         && window.reported?.state === 'cut' && window.reported.via[0] === 'lenss4'",
+    );
     page.wait_until(
         "document.querySelectorAll('.ways .forwards').length === 4 && !document.querySelector('.host.down')",
     );

@@ -105,6 +105,7 @@ export default {
   "storage": "تخزين",
   "settings": "إعدادات",
   "unknown": "غير معروف",
+  "cut off": "منقطع",
   "unreachable from here": "لا يمكن بلوغه من هنا",
   "This page is served by {name}.": "يقدّم {name} هذه الصفحة.",
   "The link between {one} and {other} is cut.": "الرابط بين {one} و{other} مقطوع.",

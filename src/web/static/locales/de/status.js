@@ -105,6 +105,7 @@ export default {
   "storage": "Speicher",
   "settings": "Einstellungen",
   "unknown": "unbekannt",
+  "cut off": "abgeschnitten",
   "unreachable from here": "von hier unerreichbar",
   "This page is served by {name}.": "Diese Seite kommt von {name}.",
   "The link between {one} and {other} is cut.": "Die Verbindung zwischen {one} und {other} ist getrennt.",

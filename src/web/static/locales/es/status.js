@@ -105,6 +105,7 @@ export default {
   "storage": "almacenamiento",
   "settings": "ajustes",
   "unknown": "desconocido",
+  "cut off": "incomunicado",
   "unreachable from here": "inaccesible desde aquí",
   "This page is served by {name}.": "{name} sirve esta página.",
   "The link between {one} and {other} is cut.": "El enlace entre {one} y {other} está cortado.",

@@ -105,6 +105,7 @@ export default {
   "storage": "stockage",
   "settings": "paramètres",
   "unknown": "inconnu",
+  "cut off": "coupé",
   "unreachable from here": "injoignable d’ici",
   "This page is served by {name}.": "Cette page est servie par {name}.",
   "The link between {one} and {other} is cut.": "La liaison entre {one} et {other} est coupée.",

@@ -105,6 +105,7 @@ export default {
   "storage": "ストレージ",
   "settings": "設定",
   "unknown": "不明",
+  "cut off": "切断中",
   "unreachable from here": "ここから到達不能",
   "This page is served by {name}.": "このページは {name} が配信しています。",
   "The link between {one} and {other} is cut.": "{one} と {other} の間のリンクが切れています。",
