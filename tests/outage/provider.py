@@ -6,6 +6,7 @@ scripts       the failover scripts and their errors, without Gaggle
 hetzner       machines die, and the address follows; digitalocean is the same with NAT to an anchor address
 balancer      the manual's commands behind a load balancer (needs haproxy)
 ipv6          an IPv6 client finds and reaches a site that was set up with IPv4 addresses
+slow          a backup of two videos of 5 MB over 1 Mbit/s (needs ffmpeg, garage and tc)
 
 It prints pauses, but never fails because of a time. No route leads out of its namespaces.
 """
@@ -26,6 +27,7 @@ from pathlib import Path
 
 from machine import manual
 from network import CLIENT, MACHINES, ROUTER, Failure, Network, run, run_scenario, wait_for
+from services import S3, start_garage
 
 SCRIPTS = Path(__file__).resolve().parents[2] / "packaging/failover"
 NAME, FLOATING, TOKEN = "social.example", "10.46.9.9", "sesame"
@@ -235,6 +237,14 @@ class Site:
             expect(texts == Counter(self.posted), f"each post on {host}")
 
 
+def has_ended(stream):
+    try:
+        stream.read()
+    except (OSError, http.client.HTTPException) as error:
+        return not isinstance(error, TimeoutError)
+    return True
+
+
 def check_failover(site, name):
     provider = Provider(site.network, name)
     for machine, address in MACHINES.items():
@@ -256,11 +266,13 @@ def check_failover(site, name):
 
     for _ in range(3):
         dead = holder()
+        stream = site.request(FLOATING, "/api/v1/streaming/user")
         # The others leave the address to a holder that has just restarted.
         time.sleep(5)
         site.post(FLOATING)
         cut(dead)
         print(f"{dead} died; posted after {site.post(FLOATING):.1f} s, with the provider's {DELAY:g} s", flush=True)
+        expect(name != "hetzner" or has_ended(stream), "the new holder to reset a stream")
         reconnect(dead)
     before, moves = holder(), len(provider.actions)
     site.gaggle(before, "restart")
@@ -312,9 +324,36 @@ def check_ipv6(site):
     site.register("2001:db8:a::2")
     for address in addresses:
         site.post(address)
+    for value, wanted in (("false", set(MACHINES.values())), ("true", addresses)):
+        site.gaggle("a", "config", "set", "web.ipv6", value)
+        wait_for(f"web.ipv6 = {value}", lambda wanted=wanted: resolved() == wanted)
+    site.post("2001:db8:b::2")
     site.check_posts()
     cut("b")
     wait_for("both records of b to go", lambda: resolved() == addresses - {"2001:db8:b::2", MACHINES["b"]})
+
+
+def check_slow_backup(site):
+    folder = site.network.folder
+    start_garage(site.network, ["backups"])
+    site.set_up(site.with_tls(), others="")
+    site.register(MACHINES["a"])
+    # One is below the size of an upload's part, and one above.
+    for seconds in (2, 2.4):
+        source = ["-f", "lavfi", "-i", f"testsrc=d={seconds}", "-pix_fmt", "yuv420p", "-x264-params", "filler=1"]
+        run(None, "ffmpeg", "-y", *source, "-b:v", "20M", "-maxrate", "20M", "-bufsize", "1M", f"{folder}/v.mp4")
+        curl = ["curl", "-sSf", "--cacert", site.cert, "--resolve", f"{NAME}:443:{MACHINES['a']}", "-b", site.cookie]
+        form = ["-H", f"Origin: https://{NAME}", "-F", f"file=@{folder}/v.mp4"]
+        media = json.loads(run(None, *curl, *form, f"https://{NAME}/api/v1/media"))
+        site.request(MACHINES["a"], "/api/v1/statuses", {"media_ids": [media["id"]]})
+    run("a", *"tc qdisc add dev eth0 root tbf rate 1mbit burst 16kb latency 200ms".split())
+    site.gaggle("a", "config", "set", "backup.to", f"{S3}/backups", "backup.s3_credentials", f"{folder}/s3.env")
+    began = time.monotonic()
+    # The link cannot be done sooner.
+    time.sleep(80)
+    listed = wait_for("the backup", lambda: site.gaggle("a", "backup", "list", "--json"))
+    expect("failed" not in site.gaggle("a", "events"), "no failed attempt")
+    print(f"after {time.monotonic() - began:.0f} s: {listed}")
 
 
 SCENARIOS = {
@@ -323,6 +362,7 @@ SCENARIOS = {
     "digitalocean": lambda site: check_failover(site, "digitalocean"),
     "balancer": check_balancer,
     "ipv6": check_ipv6,
+    "slow": check_slow_backup,
 }
 
 

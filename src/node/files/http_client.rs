@@ -31,6 +31,7 @@ const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
 const UNSENT_BYTES_MAX: u32 = 64 << 10;
 
 type Stream = TokioIo<tokio::net::TcpStream>;
+type TcpConnector = MapResponse<HttpConnector<Resolver>, fn(Stream) -> Stream>;
 
 fn limit_unsent(stream: Stream) -> Stream {
     // The connection works without it.
@@ -45,7 +46,7 @@ type Resolver = BoxCloneSyncService<Name, std::vec::IntoIter<SocketAddr>, io::Er
 ///
 /// It has no type parameters, so that hyper's client is compiled once, and not again in every crate that sends a request.
 #[derive(Debug, Clone)]
-pub struct HttpClient(Client<HttpsConnector<MapResponse<HttpConnector<Resolver>, fn(Stream) -> Stream>>, Body>);
+pub struct HttpClient(Client<HttpsConnector<TcpConnector>, Body>);
 
 impl HttpClient {
     /// Sends a request, and waits for the head of the response.

@@ -192,7 +192,10 @@ mod tests {
 
     impl World {
         fn new() -> Self {
-            let all = ["A", "B", "C"].map(|id| Claims::new(id.parse().unwrap(), Instant::default())).into();
+            let start = |(id, second): (&str, u64)| {
+                Claims::new(id.parse().unwrap(), Instant::default() + Duration::from_secs(second))
+            };
+            let all = [("A", 0), ("B", 1), ("C", 1)].map(start).into();
             let mut world = Self { all, ..Self::default() };
             assert_eq!(world.run(10), [0]);
             world
