@@ -10,6 +10,6 @@ fn main() -> ExitCode {
     // Where the kernel gives them unasked, an idle process would take five times the memory. Its children inherit this. A
     // kernel that knows no huge pages refuses, which is as good.
     let _ = rustix::thread::disable_transparent_huge_pages(true);
-    gaggle_base::version::set(env!("GAGGLE_VERSION"));
+    gaggle_net::version::set(env!("GAGGLE_VERSION"));
     gaggle::cli::run(std::env::args_os())
 }

@@ -10,4 +10,3 @@ pub mod limits;
 mod macros;
 pub mod time;
 pub mod topology;
-pub mod version;

@@ -52,7 +52,7 @@ use profile::Profiles;
 #[derive(Debug, Parser)]
 #[command(
     name = "gaggle",
-    version = gaggle_base::version::get(),
+    version = gaggle_net::version::get(),
     about = "A highly available microblog. With no command, opens an interactive prompt.",
     after_help = "Example: run `gaggle up`, then `gaggle login ann` and `gaggle post 'hello'` in another terminal.\n\nThe topology file defaults to the one that `gaggle init` wrote, then topology/lenss.toml, the profile's, /etc/gaggle/topology.toml, and the built-in reference cluster. Commands that act as a user go to the cluster of that user's profile.\n\nExit status: 0 success, 1 failure, 2 usage error, 3 unknown user or post, 4 nothing to change, 5 not authenticated or not allowed, 6 cluster unreachable, 7 outcome unknown, 8 degraded, 130 interrupted."
 )]

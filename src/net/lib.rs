@@ -33,6 +33,8 @@ pub mod tasks;
 mod tests;
 mod tls;
 mod transport;
+#[doc(hidden)]
+pub mod version;
 
 pub use certs::{CertError, Keyring};
 pub use close::{CloseCode, CloseReason};

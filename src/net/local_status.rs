@@ -141,7 +141,7 @@ impl Parts {
             alarms: self.alarms.values().flatten().cloned().collect(),
             gauges: self.gauges.iter().map(|(name, value)| Gauge::from_parts((*name).to_owned(), *value)).collect(),
             floating_clients: self.floating_clients.clone(),
-            version: Some(gaggle_base::version::get().to_owned()),
+            version: Some(crate::version::get().to_owned()),
             ipv6: self.ipv6,
             ..ProcessReport::from_parts(process)
         })

@@ -71,7 +71,7 @@ async fn figures(Admin(staff): Admin) -> ApiResult {
     };
     json(&json!({
         "hosts": status.hosts.iter().map(host).collect::<Vec<_>>(),
-        "version": gaggle_base::version::get(),
+        "version": gaggle_net::version::get(),
         "cluster_version": gauge("cluster_version"),
         "last_backup": gauge("backup_last_seconds"),
         "certificate_expires": health.gateways.iter().filter_map(|gateway| gateway.certificate_expires).min(),

@@ -260,7 +260,7 @@ async fn node_info(visitor: Visitor) -> ApiResult {
     let (users, posts) = totals(&visitor).await?;
     json(&json!({
         "version": "2.0",
-        "software": {"name": "gaggle", "version": gaggle_base::version::get()},
+        "software": {"name": "gaggle", "version": gaggle_net::version::get()},
         "protocols": Vec::from_iter(visitor.gateway.federation.as_ref().map(|_| "activitypub")),
         "services": {"inbound": [], "outbound": []},
         "openRegistrations": visitor.gateway.topology.registration == Registration::Open,
