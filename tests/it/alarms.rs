@@ -73,7 +73,7 @@ async fn where_the_clock_is_behind_people_write_and_let_others_in() {
     if clock::library().is_none() {
         return skip("no clock can be wrong, because libfaketime is not installed");
     }
-    let cluster = Cluster::start(Ups::One).await;
+    let cluster = Cluster::start_small(Ups::One).await;
     let file = cluster.path("clock");
     clock::set(&file, -1_500_000_000);
     let run = async |arguments: &[&str], home: &str| {
@@ -185,7 +185,7 @@ async fn a_host_that_cannot_replace_a_damaged_row_goes_on_and_every_host_tells_o
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_host_is_filled_from_one_whose_log_is_damaged() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     post_needle_in_hay(&cluster).await;
     cluster.kill_host("lenss4").await;
     cluster.kill_host("lenss1").await;

@@ -83,7 +83,7 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
 /// The timer would put it in the place of last week's.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_that_waits_for_its_data_makes_no_backup() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     let mut made = Vec::new();
     // On a busy machine, another host may seem down for a moment.
     while made.len() < 3 && !cluster.path("new").exists() {

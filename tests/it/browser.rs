@@ -407,7 +407,7 @@ async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
 #[ignore = "needs Chromium"]
 async fn a_page_that_was_kept_waits_for_a_door_and_knows_who_is_logged_in() {
     let Some(driver) = Driver::start() else { return };
-    let mut cluster = Cluster::start(Ups::One).await;
+    let mut cluster = Cluster::start_small(Ups::One).await;
     let [gateway, ..] = cluster.gateways();
     let ann = tokio::task::block_in_place(|| {
         let ann = Page::register(&driver, &gateway, "ann", PASSWORD);

@@ -52,7 +52,7 @@ async fn old_markers_and_a_removed_secret_leave_every_host_after_nine_days() {
     if clock::library().is_none() {
         return skip("libfaketime is missing");
     }
-    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let file = cluster.path("clock");
     clock::set(&file, 0);
     HOSTS.into_iter().for_each(|host| cluster.wrap(host, clock::wrapper(&file)));

@@ -97,7 +97,7 @@ pub(crate) fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mirror_tells_of_a_database_that_does_not_answer() {
-    let (cluster, silent) = (Cluster::start(Ups::One).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let (cluster, silent) = (Cluster::start_small(Ups::One).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let address = format!("postgres://gaggle@{}/gaggle?sslmode=disable", silent.local_addr().unwrap());
     let mut child = cluster.command(&["mirror", &address]).kill_on_drop(true).stderr(Stdio::piped()).spawn().unwrap();
     let mut told = BufReader::new(child.stderr.take().unwrap()).lines();
@@ -110,7 +110,7 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");
     };
-    let (cluster, database) = (Cluster::start(Ups::One).await, postgres.client().await);
+    let (cluster, database) = (Cluster::start_small(Ups::One).await, postgres.client().await);
     database.batch_execute("CREATE TABLE gaggle_cursor (other text)").await.unwrap();
     let ended = cluster.gaggle(&["mirror", &postgres.address()]).await;
     database.batch_execute("DROP TABLE gaggle_cursor").await.unwrap();
@@ -197,7 +197,7 @@ async fn a_database_has_everything_once_whoever_is_killed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
-    let mut cluster = Cluster::prepare(Ups::One);
+    let mut cluster = Cluster::prepare_small(Ups::One);
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 50\n").unwrap();
     cluster.start_again().await;
     let by = serde_json::json!({"key": "07".repeat(32)});
@@ -222,7 +222,7 @@ async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
 /// Who is told that all is there may give up the old cluster.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_import_at_a_host_that_is_alone_warns_of_that() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     let export = cluster.gaggle(&["export", "--via", "lenss3"]).await.out;
     cluster.kill_host("lenss1").await;
@@ -238,7 +238,7 @@ async fn an_import_at_a_host_that_is_alone_warns_of_that() {
 /// An import takes a UUID with hyphens and without for the same id.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_cannot_keep_an_export_from_being_imported() {
-    let (cluster, other) = (Cluster::start(Ups::One).await, Cluster::start(Ups::One).await);
+    let (cluster, other) = (Cluster::start_small(Ups::One).await, Cluster::start_small(Ups::One).await);
     cluster.gaggle(&["login", "mal", "--json"]).await.json();
     let id = uuid::Uuid::now_v7();
     cluster.gaggle(&["post", "one", "--id", &id.to_string(), "--json"]).await.json();
@@ -259,7 +259,7 @@ async fn a_member_cannot_keep_an_export_from_being_imported() {
 /// As after a split, in which two people took one name.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_name_may_stand_twice_in_a_file_but_is_not_taken_from_who_has_it() {
-    let (cluster, other) = (Cluster::start(Ups::One).await, Cluster::start(Ups::One).await);
+    let (cluster, other) = (Cluster::start_small(Ups::One).await, Cluster::start_small(Ups::One).await);
     for name in ["zoe", "twin"] {
         cluster.gaggle(&["login", name, "--json"]).await.json();
     }

@@ -284,7 +284,7 @@ async fn a_process_that_is_stopped_in_the_reader_lock_is_killed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_store_warns_before_its_configured_limit() {
-    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let configure = |cluster: &Cluster, size| {
         fs::write(cluster.topology(), format!("{}\n[store]\nmax_size = \"{size}\"\n", cluster.lenss())).unwrap();
     };

@@ -110,7 +110,7 @@ async fn everything_is_stopped_and_started_again() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_all_hosts_have_lost_is_told_once_and_forgotten() {
-    let mut cluster = Cluster::start(Ups::One).await;
+    let mut cluster = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.stop();
     let (data, old) = (cluster.path("data"), cluster.path("old"));
@@ -130,7 +130,7 @@ async fn what_all_hosts_have_lost_is_told_once_and_forgotten() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_up_that_follows_a_killed_one_at_once_starts() {
-    let mut cluster = Cluster::start(Ups::One).await;
+    let mut cluster = Cluster::start_small(Ups::One).await;
     cluster.kill_ups_and_start_again().await;
 }
 

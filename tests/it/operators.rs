@@ -7,7 +7,7 @@ use gaggle_testkit::processes::{Cluster, PATIENCE, Status, Ups, cli};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn verbs_that_print_no_copies_tell_when_there_is_only_one() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--via", "lenss3", "--json"]).await.json();
     for host in ["lenss1", "lenss4"] {
         cluster.kill_host(host).await;
@@ -25,7 +25,7 @@ async fn verbs_that_print_no_copies_tell_when_there_is_only_one() {
 /// Whoever is logged in there may add a device meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "jonas", "--json"]).await.json();
     cluster.invite_back("jonas").await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();

@@ -125,7 +125,7 @@ impl Accounts {
 
     /// Imports an export twice into a new cluster, and checks that every account sees there what it sees in `source`.
     async fn check_import(&self, source: &Cluster, export: &str) {
-        let target = Cluster::start(Ups::One).await;
+        let target = Cluster::start_small(Ups::One).await;
         std::fs::write(target.path("all.jsonl"), export).unwrap();
         let expected = self.seen(source).await;
         check_audiences(&expected);
@@ -163,7 +163,7 @@ fn lines(export: &str) -> Vec<Json> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_marks_restricted_posts_and_an_import_restores_their_audience() {
-    let (cluster, accounts) = (Cluster::start(Ups::One).await, Accounts::generate());
+    let (cluster, accounts) = (Cluster::start_small(Ups::One).await, Accounts::generate());
     accounts.populate(&cluster).await;
     let export = cluster.gaggle(&["export"]).await.out;
     for line in lines(&export) {
@@ -183,7 +183,7 @@ async fn an_export_marks_restricted_posts_and_an_import_restores_their_audience(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audiences_survive_an_export_after_the_log_was_truncated() {
-    let (mut cluster, accounts) = (Cluster::prepare(Ups::One), Accounts::generate());
+    let (mut cluster, accounts) = (Cluster::prepare_small(Ups::One), Accounts::generate());
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 50\n").unwrap();
     cluster.start_again().await;
     accounts.populate(&cluster).await;
@@ -211,7 +211,7 @@ async fn a_mirror_has_no_trace_of_restricted_posts() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");
     };
-    let (cluster, accounts) = (Cluster::start(Ups::One).await, Accounts::generate());
+    let (cluster, accounts) = (Cluster::start_small(Ups::One).await, Accounts::generate());
     let _mirror = crate::copies::mirror(&cluster, &postgres);
     accounts.populate(&cluster).await;
     let (database, deadline) = (postgres.client().await, Instant::now() + PATIENCE);

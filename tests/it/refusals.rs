@@ -91,7 +91,7 @@ async fn without_a_cluster_or_with_a_broken_file_commands_say_so() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_second_up_is_refused_and_harms_nobody() {
-    let cluster = Cluster::start(Ups::One).await;
+    let cluster = Cluster::start_small(Ups::One).await;
     let pids = |status: &Status| status.processes().map(|process| process.pid).collect::<Vec<_>>();
     let before = pids(&cluster.wait("healthy", |status| status.is_healthy()).await);
     refused(&cluster, &["up"], 1, "failed", "already running").await;
@@ -109,7 +109,7 @@ async fn a_second_up_is_refused_and_harms_nobody() {
 /// Somebody has prepared a folder with the cluster's name and its public keys, and ann has unpacked it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_topology_file_that_nobody_named_gets_no_code_and_is_not_remembered() {
-    let cluster = Cluster::start(Ups::One).await;
+    let cluster = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     std::fs::create_dir_all(cluster.path("gift/topology")).unwrap();
     std::os::unix::fs::symlink(cluster.path("certs"), cluster.path("gift/topology/certs")).unwrap();
@@ -222,7 +222,7 @@ async fn folders_and_keys_of_processes_that_cannot_be_used_are_named() {
 /// As with `| head -1`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_closed_pipe_loses_no_input_and_no_verdict() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.gaggle(&["post", "first", "--json"]).await.json();
     let unread = async |cluster: &Cluster, verb: &str, input: &str| {
@@ -239,7 +239,7 @@ async fn a_closed_pipe_loses_no_input_and_no_verdict() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn posting_from_a_pipe_stops_at_an_outage_and_a_retry_posts_the_rest() {
-    let mut cluster = Cluster::start(Ups::One).await;
+    let mut cluster = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     let arguments = ["post", "-", "--as", "ann", "--id", "b"];
     let mut command = cluster.command(&[&arguments[..], &["--timeout", "2"]].concat());

@@ -19,8 +19,11 @@ use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups
 const PASSWORD: &str = "correct horse battery";
 
 /// A cluster that is not started yet, with the files of a fixture in its folder.
-pub(crate) fn unpack(fixture: &str) -> Cluster {
-    let cluster = Cluster::prepare(Ups::One);
+fn unpack(fixture: &str) -> Cluster {
+    unpack_into(Cluster::prepare_small(Ups::One), fixture)
+}
+
+pub(crate) fn unpack_into(cluster: Cluster, fixture: &str) -> Cluster {
     let recorded = fs::read_to_string(format!("{}/tests/formats/{fixture}", env!("CARGO_MANIFEST_DIR"))).unwrap();
     let mut lines = recorded.lines().filter(|line| !line.starts_with('#')).peekable();
     while let Some(header) = lines.next() {
@@ -130,7 +133,7 @@ pub(crate) async fn check_early(cluster: &Cluster, posts: &[Value]) {
 /// Three processes of lenss3 find its early store at once. The backup of lenss4 lags, and lenss1 is empty.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_early_cluster_is_migrated_and_converges() {
-    let mut cluster = unpack("host-262ff237.txt");
+    let mut cluster = unpack_into(Cluster::prepare(Ups::One), "host-262ff237.txt");
     restore(&cluster).await;
     start(&mut cluster).await;
     check_early(&cluster, &early_posts()).await;
@@ -436,7 +439,7 @@ async fn check_federation(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_data_folder_of_4bb57866_keeps_its_federation_data() {
-    let mut cluster = unpack("host-4bb57866.txt");
+    let mut cluster = unpack_into(Cluster::prepare(Ups::One), "host-4bb57866.txt");
     cluster.gaggle(&["backup", "verify", "backup", "--json"]).await.json();
     start(&mut cluster).await;
     check_federation(&cluster).await;

@@ -90,7 +90,7 @@ async fn a_rolled_back_host_loses_no_post_and_a_restore_of_all_hosts_returns_to_
 /// The stores are of cluster version 1, as if an older release had left them diverged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replicas_that_have_diverged_converge_and_keep_both_branches() {
-    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let end = limits::LOG_BLOCK_ENTRIES;
     for host in HOSTS {
         let branch = if host == HOST { "ours" } else { "theirs" };

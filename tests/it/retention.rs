@@ -37,7 +37,7 @@ fn kept(ids: &[RequestId]) -> &[RequestId] {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
-    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let limits = format!("\n[log]\nkept = 5\nmax = 10\n[posts]\nmax_count = {KEPT}\n");
     std::fs::write(cluster.topology(), cluster.lenss() + &limits).unwrap();
     cluster.start_again().await;
@@ -81,7 +81,7 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lower_limit_is_an_alarm_until_it_is_confirmed_or_taken_back() {
-    let cluster = Cluster::start(Ups::One).await;
+    let cluster = Cluster::start_small(Ups::One).await;
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[posts]\nmax_count = 1\n").unwrap();
     cluster
         .wait("an alarm", |status| status.alarms.iter().any(|alarm| alarm.contains("would delete posts permanently")))

@@ -43,7 +43,7 @@ async fn without_a_terminal_up_prints_its_url_before_the_routine_log() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn chat_says_when_a_post_has_one_copy() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     cluster.kill_host("lenss1").await;
     cluster.kill_host("lenss4").await;
@@ -61,7 +61,7 @@ async fn chat_says_when_a_post_has_one_copy() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_line_that_was_never_stored_is_given_back() {
-    let mut cluster = Cluster::start(Ups::ForEachHost).await;
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.gaggle(&["post", "before", "--json"]).await.json();
     let [mut stays, mut leaves] = [(); 2].map(|()| Terminal::start(&cluster, &["chat"]));

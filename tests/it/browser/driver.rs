@@ -1,5 +1,6 @@
 //! One chromedriver and a pool of browsers, which all tests share.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::num::NonZero;
@@ -83,6 +84,8 @@ impl Server {
 /// A test's permit to use browsers.
 pub(super) struct Driver {
     server: &'static Server,
+    /// A test clears this if it needs a new profile.
+    pub(super) reuses_browsers: Cell<bool>,
     _core: SemaphorePermit<'static>,
 }
 
@@ -95,12 +98,12 @@ impl Driver {
         };
         // Not every test has a runtime.
         let core = block_in_place(|| Builder::new_current_thread().build().unwrap().block_on(CORES.acquire())).unwrap();
-        Some(Self { server, _core: core })
+        Some(Self { server, reuses_browsers: Cell::new(true), _core: core })
     }
 
     /// The URL of a session whose browser has one empty tab and no data.
     pub(super) fn take_browser(&self, agent: &Agent) -> String {
-        let idle = IDLE.lock().unwrap().pop();
+        let idle = IDLE.lock().unwrap().pop_if(|_| self.reuses_browsers.get());
         idle.unwrap_or_else(|| {
             let wanted = json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": BROWSER_ARGUMENTS}}}});
             let session = value(agent.post(&self.server.address).send_json(wanted)).unwrap();

@@ -75,6 +75,8 @@ fn check_push(ann: &Page, gateway: &str) {
 #[ignore = "needs Chromium"]
 async fn a_member_schedules_a_post_and_turns_push_notifications_on() {
     in_browser(|driver, gateway| {
+        // Only in a new profile is the service worker's registration number known.
+        driver.reuses_browsers.set(false);
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         // The key exists from cluster version 7 on.
         let read = "fetch('/api/v2/instance').then((got) => got.json()).then((got) => window.site = got)";

@@ -295,7 +295,7 @@ async fn whoever_was_logged_out_from_elsewhere_reads_as_a_stranger() {
 #[ignore = "needs Chromium"]
 async fn whoever_was_suspended_by_mistake_comes_back() {
     let Some(driver) = Driver::start() else { return };
-    let cluster = Cluster::start(Ups::One).await;
+    let cluster = Cluster::start_small(Ups::One).await;
     let [gateway, ..] = cluster.gateways();
     let ann = tokio::task::block_in_place(|| Page::register(&driver, &gateway, "ann", ""));
     cluster.gaggle(&["suspend", "ann", "--json"]).await.json();

@@ -185,7 +185,7 @@ async fn read_until(lines: &mut Lines<BufReader<ChildStdout>>, word: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the program of the release: run tests/release/mixed"]
 async fn the_first_release_imports_no_restricted_post() {
-    let cluster = released::unpack("host-version-4.txt");
+    let cluster = released::unpack_into(Cluster::prepare(Ups::One), "host-version-4.txt");
     std::fs::remove_dir_all(cluster.path("data")).unwrap();
     let nodes = start_nodes(&cluster, &PROCESSES);
     cluster.wait("healthy", Status::is_healthy).await;
@@ -202,7 +202,7 @@ async fn the_first_release_imports_no_restricted_post() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the program of the release: run tests/release/mixed"]
 async fn an_early_store_that_the_first_release_has_written_to_is_migrated() {
-    let mut cluster = released::unpack("host-262ff237.txt");
+    let mut cluster = released::unpack_into(Cluster::prepare(Ups::One), "host-262ff237.txt");
     let nodes = start_nodes(&cluster, &LENSS3);
     cluster.wait("serving", |status| status.host("lenss3").serving.is_some()).await;
     old_read(&cluster, "login cat --via lenss3", &[]).await;

@@ -6,6 +6,7 @@ use serde_json::Value;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 use ureq::http::{Request, Response};
+use url::Url;
 
 use crate::processes::app::text;
 use crate::processes::{App, Cluster, LOOK, PATIENCE};
@@ -56,6 +57,9 @@ pub fn fetch(url: &Value, headers: &[(&str, &str)]) -> Response<Vec<u8>> {
 
 pub fn download(url: &Value) -> Vec<u8> {
     let response = fetch(url, &[]);
+    if let Some(target) = response.headers().get("location") {
+        return download(&Url::parse(&text(url)).unwrap().join(target.to_str().unwrap()).unwrap().as_str().into());
+    }
     assert_eq!(response.status(), 200, "{url}");
     response.into_body()
 }

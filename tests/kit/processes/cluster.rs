@@ -52,6 +52,8 @@ pub struct Cluster {
     folder: TempDir,
     ports: Ports,
     how: Ups,
+    /// Whether each host has only its first process.
+    is_small: bool,
     /// The addresses of the hosts.
     addresses: [Ipv4Addr; 3],
     /// What each `up` is started through.
@@ -66,6 +68,21 @@ impl Cluster {
         cluster
     }
 
+    /// As [`Self::start`], with only M1, W5 and W8. Use it unless a test needs several processes on one host.
+    pub async fn start_small(how: Ups) -> Self {
+        let mut cluster = Self::prepare_small(how);
+        cluster.start_again().await;
+        cluster
+    }
+
+    /// As [`Self::prepare`], with only M1, W5 and W8. Each has a gateway.
+    pub fn prepare_small(how: Ups) -> Self {
+        let mut cluster = Self::prepare(how);
+        cluster.is_small = true;
+        std::fs::write(cluster.topology(), cluster.lenss()).unwrap();
+        cluster
+    }
+
     /// All but its processes.
     pub fn prepare(how: Ups) -> Self {
         Self::prepare_at(how, [Ipv4Addr::LOCALHOST; 3])
@@ -74,7 +91,8 @@ impl Cluster {
     /// As `prepare`, with an address for each host.
     pub fn prepare_at(how: Ups, addresses: [Ipv4Addr; 3]) -> Self {
         let (ports, folder) = (Ports::reserve(), TempDir::with_prefix("gaggle-it-").unwrap());
-        let cluster = Self { ups: BTreeMap::new(), folder, ports, how, addresses, wrappers: BTreeMap::new() };
+        let cluster =
+            Self { ups: BTreeMap::new(), folder, ports, how, is_small: false, addresses, wrappers: BTreeMap::new() };
         std::fs::write(cluster.topology(), cluster.lenss()).unwrap();
         cluster
     }
@@ -106,6 +124,15 @@ impl Cluster {
         // names only with an invite, and lets only people with a name read.
         let people = "[people]\nmegabytes_per_day = 1_000_000\nregistration = \"open\"\npublic = true\n\n[[host]]";
         text = text.replacen("[[host]]", people, 1);
+        if self.is_small {
+            text.truncate(text.find("[[host]]").unwrap());
+            let processes = [("M1", "master", 1), ("W5", "worker", 5), ("W8", "worker", 8)];
+            for ((host, http), (id, role, number)) in HOSTS.iter().zip(self.gateways()).zip(processes) {
+                text += &format!("[[host]]\nname = \"{host}\"\n\n[[host.process]]\nid = \"{id}\"\nrole = \"{role}\"\n");
+                text += &format!("addr = \"{}\"\nhttp = \"{http}\"\n\n", self.addr(number));
+            }
+            return text;
+        }
         for number in 1..=10 {
             text = text.replace(&format!("\"127.0.0.1:{}\"", 6_000 + number), &format!("\"{}\"", self.addr(number)));
         }
@@ -367,7 +394,8 @@ impl Cluster {
                 return status.clone();
             }
             assert!(Instant::now() < deadline, "not {what} in time: {status:#?}");
-            sleep(LOOK).await;
+            // Each attempt starts a process, which would otherwise take much of a core from the cluster.
+            sleep(4 * LOOK).await;
         }
     }
 
