@@ -119,7 +119,9 @@ async fn a_user_without_quota_can_still_stream_notifications() {
     }
     let mut too_much = cluster.command(&["post", "-", "--as", "ann", "--via", "lenss3"]);
     let refused = cli::run(&mut too_much, &format!("{}\n", "🪿".repeat(1_000)).repeat(600)).await;
-    assert_eq!(refused.status, Some(1));
+    // On a loaded machine some posts are sent twice, and their rejection is then reported as an unknown outcome.
+    assert!(matches!(refused.status, Some(1 | 7)), "{refused:?}");
+    assert_eq!(cluster.gaggle(&["post", &"🪿".repeat(1_000), "--as", "ann"]).await.status, Some(1));
 
     let mut command = cluster.command(&["notifications", "--follow", "--as", "ann", "--via", "lenss3"]);
     let mut child = command.kill_on_drop(true).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

@@ -31,9 +31,8 @@ pub use postgres::Postgres;
 pub use status::Status;
 pub use user::{User, Watcher};
 
-/// How long any condition is waited for. Only a test that fails waits so long, so that it may be far above what a loaded
-/// machine needs.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a test waits for a condition. It outlasts the alarm about a slow disk, which a loaded machine can cause.
+pub const PATIENCE: Duration = Duration::from_secs(gaggle_base::limits::COMMIT_MEMORY.as_secs() + 30);
 /// The pause between two looks at a condition.
 pub const LOOK: Duration = Duration::from_millis(50);
 
