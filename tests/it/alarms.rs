@@ -166,6 +166,7 @@ fn damage_needle(cluster: &Cluster, is_chosen: impl Fn(&[u8]) -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_host_that_cannot_replace_a_damaged_row_goes_on_and_every_host_tells_of_it() {
     let cluster = Cluster::start(Ups::One).await;
     let before = post_needle_in_hay(&cluster).await;
@@ -201,6 +202,7 @@ async fn an_empty_host_is_filled_from_one_whose_log_is_damaged() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn the_doctor_says_once_why_a_host_is_down() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     fs::create_dir_all(cluster.path("certs")).unwrap();

@@ -27,6 +27,7 @@ fn names(folder: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let load = Load::start(&cluster, PEOPLE).await;

@@ -7,6 +7,7 @@ use crate::drill::{command, left_in, running_in};
 use gaggle_testkit::processes::cli;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: writes much data"]
 async fn people_who_share_connections_are_all_served() {
     let folder = TempDir::with_prefix("gaggle-it-").unwrap();
     let few = ["--clients", "4", "--connections", "2", "--people", "30", "--seconds", "0.5"];

@@ -25,6 +25,7 @@ fn texts(lines: &[Value]) -> Vec<&str> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: writes much data"]
 async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_once() {
     let cluster = Cluster::start(Ups::One).await;
     for arguments in
@@ -96,6 +97,7 @@ pub(crate) fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn a_mirror_tells_of_a_database_that_does_not_answer() {
     let (cluster, silent) = (Cluster::start_small(Ups::One).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let address = format!("postgres://gaggle@{}/gaggle?sslmode=disable", silent.local_addr().unwrap());
@@ -196,6 +198,7 @@ async fn a_database_has_everything_once_whoever_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: writes much data"]
 async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
     let mut cluster = Cluster::prepare_small(Ups::One);
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 50\n").unwrap();

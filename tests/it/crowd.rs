@@ -67,6 +67,7 @@ async fn ten_people_post_at_once_and_all_timelines_are_complete_and_in_one_order
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+#[ignore = "slow: writes much data"]
 async fn two_hundred_people_chat_at_once() {
     const PEOPLE: usize = 200;
     const POSTS: usize = 5;

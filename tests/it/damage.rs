@@ -115,6 +115,7 @@ async fn two_hosts_with_different_damage_repair_each_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_running_host_replaces_a_flipped_a_truncated_and_an_overwritten_store() {
     let site = site().await;
     let before = texts(&site, "B1").await;
@@ -134,6 +135,7 @@ async fn a_running_host_replaces_a_flipped_a_truncated_and_an_overwritten_store(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_damaged_host_waits_for_a_peer_and_salvages_what_only_it_had() {
     let mut site = site().await;
     site.kill("B1");
@@ -161,6 +163,7 @@ async fn a_damaged_host_waits_for_a_peer_and_salvages_what_only_it_had() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_damaged_journal_is_rewritten_from_memory_or_replaced_from_a_peer() {
     let mut site = site().await;
     // A sibling that cannot read the journal could have the whole store replaced first.
@@ -183,6 +186,7 @@ async fn a_damaged_journal_is_rewritten_from_memory_or_replaced_from_a_peer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn under_the_supervisor_a_host_that_starts_with_an_overwritten_store_is_refilled() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
@@ -218,6 +222,7 @@ async fn a_store_that_crashes_its_readers_gets_clear_errors_on_a_single_host() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn the_history_outlives_the_host_that_recorded_it() {
     let mut site = site().await;
     let mut follow = command(&site, &["events", "--follow", "--json"]);
@@ -253,6 +258,7 @@ async fn the_history_outlives_the_host_that_recorded_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn the_probe_finds_a_hung_disk_while_nobody_writes() {
     let site = site().await;
     // Opening a pipe for writing blocks until it has a reader.
@@ -267,6 +273,7 @@ async fn the_probe_finds_a_hung_disk_while_nobody_writes() {
 
 #[cfg(target_env = "gnu")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn a_process_that_is_stopped_in_the_reader_lock_is_killed() {
     /// Where `lock.mdb` has the owner of the reader lock.
     const OWNER: u64 = 24;
@@ -283,6 +290,7 @@ async fn a_process_that_is_stopped_in_the_reader_lock_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn a_store_warns_before_its_configured_limit() {
     let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let configure = |cluster: &Cluster, size| {

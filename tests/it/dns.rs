@@ -55,6 +55,7 @@ async fn wait_until_listed(alive: &[Ipv4Addr], port: u16) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn the_name_resolves_to_the_gateways_of_live_hosts() {
     let ports = Ports::reserve();
     let (dns, http, quic) = (ports.get(1), ports.get(2), ports.get(3));

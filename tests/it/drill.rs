@@ -44,6 +44,7 @@ pub(crate) fn running_in(folder: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn each_fault_is_measured_and_leaves_nothing_behind() {
     let folder = TempDir::with_prefix("gaggle-it-").unwrap();
     for fault in ["kill", "stop", "host"] {
@@ -62,6 +63,7 @@ async fn each_fault_is_measured_and_leaves_nothing_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn an_interrupted_drill_ends_what_it_started() {
     let folder = TempDir::with_prefix("gaggle-it-").unwrap();
     let mut command = drill(folder.path(), &["stop", "--times", "10000", "--clients", "2"]);

@@ -9,6 +9,7 @@ use gaggle_testkit::processes::https::{get_tls, self_signed};
 use gaggle_testkit::processes::site::{NAME, Site, eventually, states};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn another_host_shows_why_a_gateway_does_not_serve() {
     let local = Some(Ipv4Addr::LOCALHOST);
     let processes = [("A1", local), ("A2", None), ("B1", local), ("B2", local)];

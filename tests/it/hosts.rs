@@ -36,6 +36,7 @@ async fn a_serving_host_is_lost_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn people_go_on_with_one_process_of_ten() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let load = Load::start(&cluster, PEOPLE).await;
@@ -57,17 +58,20 @@ async fn people_go_on_with_one_process_of_ten() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn the_host_of_all_masters_is_lost_and_comes_back() {
     lose("lenss1", async |_| {}).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_host_whose_data_was_emptied_fetches_it_from_the_others() {
     lose("lenss4", async |cluster| std::fs::remove_dir_all(cluster.path("data/lenss4")).unwrap()).await;
 }
 
 /// Who starts next would take the others for dead, and serve beside them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn processes_find_each_other_after_their_pid_files_were_taken_away() {
     let cluster = Cluster::start(Ups::One).await;
     let pid = cluster.wait("healthy", Status::is_healthy).await.process("W5").pid;
@@ -78,6 +82,7 @@ async fn processes_find_each_other_after_their_pid_files_were_taken_away() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_host_of_one_up_that_dies_as_a_whole_is_started_again_by_itself() {
     let mut cluster = Cluster::start(Ups::One).await;
     let load = Load::start(&cluster, PEOPLE).await;
@@ -94,6 +99,7 @@ async fn a_host_of_one_up_that_dies_as_a_whole_is_started_again_by_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn everything_is_stopped_and_started_again() {
     let mut cluster = Cluster::start(Ups::One).await;
     let load = Load::start(&cluster, PEOPLE).await;
@@ -109,6 +115,7 @@ async fn everything_is_stopped_and_started_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn what_all_hosts_have_lost_is_told_once_and_forgotten() {
     let mut cluster = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
@@ -185,6 +192,7 @@ async fn the_power_fails_everywhere_while_people_post_and_nothing_acknowledged_i
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let ann = User::login_at(&cluster, "ann", "lenss3").await;
@@ -228,6 +236,7 @@ async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were
 
 /// A command about the last post must not take an older one for it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn the_last_post_is_not_an_older_one_while_its_host_is_down() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();

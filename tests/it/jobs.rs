@@ -10,6 +10,7 @@ use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::site::Site;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn jobs_are_retried_and_taken_over_when_their_host_dies() {
     let settings = "behind_proxy = true\n[people]\nregistration = \"open\"\n[outbound]\nallow_private = true";
     // Without a third host, the survivor would count as isolated, and the scheduled post would wait.

@@ -11,6 +11,7 @@ const PEOPLE: usize = 16;
 const STOPPED: Duration = Duration::from_secs(3);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn each_process_is_killed_in_turn_and_nobody_notices_more_than_a_pause() {
     let cluster = Cluster::start(Ups::One).await;
     let load = Load::start(&cluster, PEOPLE).await;

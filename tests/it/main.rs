@@ -1,4 +1,5 @@
-//! Real processes on this machine: the real binary, real QUIC, real LMDB, real signals.
+//! Real processes on this machine: the real binary, real QUIC, real LMDB, real signals. Tests without faults are in
+//! `tests/api`. `.ci/run` also runs the ignored tests, which are slow or need other programs.
 //!
 //! Each test has a cluster of its own, on free ports and in a temporary folder, and leaves no process behind, even if it
 //! is killed (`tests/kit/processes/keeper.rs`). Nothing is timed: every condition is waited for, and pauses are printed, not judged.

@@ -24,6 +24,7 @@ async fn verbs_that_print_no_copies_tell_when_there_is_only_one() {
 
 /// Whoever is logged in there may add a device meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {
     let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "jonas", "--json"]).await.json();

@@ -14,6 +14,7 @@ use gaggle_testkit::processes::store::fill_origins;
 use gaggle_testkit::processes::{Cluster, HOSTS, Ups, User, new_request_id};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: writes much data"]
 async fn a_cluster_with_the_origins_of_many_former_hosts_serves_its_clients() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     // The other hosts start empty.

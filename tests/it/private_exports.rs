@@ -182,6 +182,7 @@ async fn an_export_marks_restricted_posts_and_an_import_restores_their_audience(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: writes much data"]
 async fn audiences_survive_an_export_after_the_log_was_truncated() {
     let (mut cluster, accounts) = (Cluster::prepare_small(Ups::One), Accounts::generate());
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 50\n").unwrap();

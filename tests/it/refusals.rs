@@ -32,6 +32,7 @@ async fn an_operator_drains_a_process_and_a_stranger_does_not() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn without_a_cluster_or_with_a_broken_file_commands_say_so() {
     let mut cluster = Cluster::prepare(Ups::One);
     // Nothing has ever run here.
@@ -174,6 +175,7 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn folders_and_keys_of_processes_that_cannot_be_used_are_named() {
     let mut cluster = Cluster::start(Ups::One).await;
     cluster.stop();

@@ -54,6 +54,7 @@ async fn wait_for_event(cluster: &Cluster, text: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_rolled_back_host_loses_no_post_and_a_restore_of_all_hosts_returns_to_the_backup() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let (data, image) = (cluster.path(&format!("data/{HOST}")), cluster.path("yesterday"));
@@ -89,6 +90,7 @@ async fn a_rolled_back_host_loses_no_post_and_a_restore_of_all_hosts_returns_to_
 
 /// The stores are of cluster version 1, as if an older release had left them diverged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn replicas_that_have_diverged_converge_and_keep_both_branches() {
     let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let end = limits::LOG_BLOCK_ENTRIES;
@@ -104,6 +106,7 @@ async fn replicas_that_have_diverged_converge_and_keep_both_branches() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone_and_hands_over_its_writes() {
     let (mut cluster, ports) = (Cluster::prepare(Ups::ForEachHost), Ports::reserve());
     // As after a copy with the memory, the clone has reused one sequence number, and gone beyond the original.

@@ -36,6 +36,7 @@ fn kept(ids: &[RequestId]) -> &[RequestId] {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
     let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let limits = format!("\n[log]\nkept = 5\nmax = 10\n[posts]\nmax_count = {KEPT}\n");

@@ -127,6 +127,7 @@ impl Drop for Stop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: a long series of faults"]
 async fn one_machine_grows_to_three_under_load_then_loses_and_replaces_hosts() {
     let (ports, [a, b, c, new_b]) = (Ports::reserve(), [1, 2, 3, 2].map(Machine::new));
     let invite = text(&a.found(&ports).await["invite"]);
@@ -175,6 +176,7 @@ async fn one_machine_grows_to_three_under_load_then_loses_and_replaces_hosts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
     let (ports, [a, b, c, other]) = (Ports::reserve(), [1, 2, 3, 1].map(Machine::new));
     a.found(&ports).await;
@@ -208,6 +210,7 @@ async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
 
 /// A copy of the first machine stands for the other side of a partition, and its roster for what arrives when that heals.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn a_token_that_was_used_on_both_sides_raises_an_alarm_until_the_host_is_replaced() {
     let (ports, [a, other_side, left, right]) = (Ports::reserve(), [1, 1, 2, 3].map(Machine::new));
     a.found(&ports).await;

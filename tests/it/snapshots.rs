@@ -37,6 +37,7 @@ async fn wait_beyond(store: &LmdbStore, before: &[u8]) -> Option<Vec<u8>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_snapshot_goes_on_where_it_broke_whoever_is_killed() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 10\nmax = 1_000_000\n").unwrap();

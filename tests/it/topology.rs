@@ -37,6 +37,7 @@ async fn change(cluster: &Cluster, text: &str, hosts: &[&str]) -> Status {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_host_is_added_moved_and_removed_and_nobody_sees_an_error() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     let all = cluster.lenss();
@@ -82,6 +83,7 @@ async fn a_host_is_added_moved_and_removed_and_nobody_sees_an_error() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn one_command_restarts_all_processes_of_a_machine_and_nobody_sees_an_error() {
     let cluster = Cluster::start(Ups::One).await;
     let posting = Posting::start(vec![User::login(&cluster, "ann").await]);
@@ -106,6 +108,7 @@ async fn one_command_restarts_all_processes_of_a_machine_and_nobody_sees_an_erro
 
 /// All processes of a host, and of the cluster, would end in the same way.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn processes_go_on_if_their_successors_could_not_start() {
     let cluster = Cluster::start(Ups::One).await;
     let pids = cluster.pids_of("lenss1").await;
@@ -139,6 +142,7 @@ async fn processes_go_on_if_their_successors_could_not_start() {
 
 /// Its data folder has its name. Under another one it would begin empty, and be healthy.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn renamed_hosts_are_an_alarm_and_do_not_start() {
     let mut cluster = Cluster::start(Ups::One).await;
     let renamed = cluster.lenss().replace("name = \"lenss", "name = \"new");

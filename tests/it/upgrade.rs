@@ -194,11 +194,13 @@ async fn refuse_the_old(cluster: &Cluster, mut nodes: BTreeMap<&str, Up>, old: &
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn every_process_is_replaced_masters_first_and_nobody_sees_an_error() {
     replace_all_in(PROCESSES.into_iter()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn every_process_is_replaced_masters_last_and_nobody_sees_an_error() {
     replace_all_in(PROCESSES.into_iter().rev()).await;
 }

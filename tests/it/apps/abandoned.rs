@@ -64,6 +64,7 @@ async fn check_later_block_wins(site: &Site, [ann, bob]: &[App; 2], returns: imp
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
 async fn a_request_that_waited_at_a_frozen_machine_does_not_overtake_later_acts() {
     let (site, users) = cluster(&ALL, ["ann", "bob"]).await;
     let [ann, bob] = &users;

@@ -17,6 +17,7 @@ fn id_in(payload: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn a_post_keeps_the_id_that_its_author_was_given_and_streams_delete_the_other() {
     let (mut site, [ann]) = cluster(&["A", "B"], ["ann"]).await;
     site.kill("B");
@@ -43,6 +44,7 @@ async fn a_post_keeps_the_id_that_its_author_was_given_and_streams_delete_the_ot
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn an_orderly_stop_gives_no_post_a_second_id() {
     let (mut site, [ann]) = cluster(&["A", "B"], ["ann"]).await;
     let ann = App { gateways: ["A", "B"].map(|id| site.gateway(id).to_string()).into(), ..ann };

@@ -9,6 +9,7 @@ use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::site::{NAME, Site, states};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn every_post_arrives_once_and_in_order_after_the_peer_and_the_delivering_host_die() {
     let ids = ["A1", "B1", "C1"];
     let mut here = Site::new(&ids.map(|id| (id, Some(Ipv4Addr::LOCALHOST))), FEDERATING);

@@ -112,6 +112,7 @@ async fn post_through_a_kill(cluster: &mut Cluster, app: &App) -> Vec<Posted> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn files_survive_a_kill_a_lost_disk_and_damage_and_go_after_their_delete() {
     let (mut cluster, app) = start().await;
     let posts = post_through_a_kill(&mut cluster, &app).await;
@@ -176,6 +177,7 @@ async fn files_survive_a_kill_a_lost_disk_and_damage_and_go_after_their_delete()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long series of faults"]
 async fn backups_and_exports_include_files() {
     let (mut cluster, app) = start().await;
     let post = block_in_place(|| Posted::new(&app, 1));

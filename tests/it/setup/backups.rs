@@ -95,6 +95,7 @@ fn picture(app: &App, post: &str) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
     let (ports, [a, new, partial]) = (Ports::reserve(), [1, 1, 1].map(Machine::new));
     let [to, key, wrong] = ["to", "key", "wrong"].map(|name| format!("{}/{name}", a.home.path().display()));
@@ -150,6 +151,7 @@ async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
     let (ports, [a, b]) = (Ports::reserve(), [1, 2].map(Machine::new));
     let (to, aside) = (a.home.path().join("to"), a.home.path().join("aside"));
@@ -193,6 +195,7 @@ async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn the_backup_of_a_host_that_has_not_caught_up_never_counts_for_the_day() {
     let mut site = Site::new(&[("A1", None), ("B1", None)], &format!("{OPEN}[backup]\nto = '../to'"));
     let gaggle = async |site: &Site, id, words: &str| {
@@ -318,6 +321,7 @@ async fn a_copy_from_a_single_file_deletes_nothing_in_the_bucket_of_the_original
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn a_typed_keep_prunes_only_after_it_is_confirmed() {
     let (ports, a) = (Ports::reserve(), Machine::new(1));
     a.found_with(&ports, "[backup]\nto = 'to'\nkeep = 3").await;
@@ -336,6 +340,7 @@ async fn a_typed_keep_prunes_only_after_it_is_confirmed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose() {
     let (ports, [a, drill, flagged, real]) = (Ports::reserve(), [1, 1, 1, 1].map(Machine::new));
     let (to, smtp) = (a.home.path().join("to"), TcpListener::bind("127.0.0.1:0").unwrap());

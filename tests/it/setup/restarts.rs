@@ -50,6 +50,7 @@ async fn settings_of_gateways_and_backups_apply_without_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: a long series of faults"]
 async fn hosts_restart_one_after_another() {
     let site = start().await;
     set(&site, &["people.registration", "open"]).await;

@@ -21,6 +21,7 @@ async fn serve(router: axum::Router) -> (String, JoinSet<std::io::Result<()>>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn a_failing_alert_channel_is_an_alarm_until_a_message_arrives() {
     let received = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&received);
@@ -90,6 +91,7 @@ impl Bucket {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn backup_credentials_are_tried_and_their_correction_starts_a_backup() {
     let bucket = Arc::new(Mutex::new(Bucket::default()));
     let respond = move |method: Method, uri: Uri, headers: HeaderMap, body: Bytes| {

@@ -120,6 +120,7 @@ async fn settings_reach_machines_that_are_down_new_or_restored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: a long series of faults"]
 async fn a_host_moves_with_its_data_while_it_runs_or_is_down() {
     let (ports, [a, b]) = (Ports::reserve(), [1, 2].map(Machine::new));
     let invite = text(&a.found(&ports).await["invite"]);
@@ -158,6 +159,7 @@ async fn a_host_moves_with_its_data_while_it_runs_or_is_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
 async fn hand_written_files_that_differ_raise_an_alarm_until_the_cluster_has_the_setting() {
     let local = Some(std::net::Ipv4Addr::LOCALHOST);
     let mut site = Site::new(&[("A1", local), ("B1", local)], "behind_proxy = true");
@@ -188,6 +190,7 @@ async fn a_mistyped_backup_key_is_rejected_and_keeping_fewer_of_no_backups_needs
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: a long series of faults"]
 async fn a_host_boots_after_another_machine_unsets_a_value_that_its_file_needs() {
     let mut site = Site::new(&[("A1", None), ("B1", None)], "");
     let (a, b) = (site.path("a/site.toml"), site.path("b/site.toml"));
