@@ -46,8 +46,23 @@ impl Streams {
         self.video.push(codec);
     }
 
-    pub(super) fn displayed_size(&self) -> (u32, u32) {
-        let ((width, height), (across, down)) = (self.size, self.aspect);
+    /// The displayed size. A decoded frame overrules the container, because the codec or a rotation may set the shape too.
+    pub(super) fn size_shaped_like(&self, frame: Option<(u32, u32)>) -> (u32, u32) {
+        let (width, height) = self.stretched_to(self.aspect);
+        // Scaling has rounded each side of the frame to a pixel.
+        let fits = |(across, down): (u32, u32), (width, height): (u32, u32)| {
+            let [across, down, width, height] = [across, down, width, height].map(u64::from);
+            (across * height).abs_diff(down * width) <= width + height
+        };
+        let Some(frame) = frame else { return (width, height) };
+        [(width, height), (height, width)]
+            .into_iter()
+            .find(|size| fits(frame, *size))
+            .unwrap_or_else(|| self.stretched_to(frame))
+    }
+
+    fn stretched_to(&self, (across, down): (u32, u32)) -> (u32, u32) {
+        let (width, height) = self.size;
         let stretched = height.checked_mul(across).and_then(|area| area.checked_div(down));
         (stretched.filter(|width| (1..=u32::from(u16::MAX)).contains(width)).unwrap_or(width), height)
     }
@@ -59,5 +74,20 @@ impl Streams {
 
     pub(super) fn format(&self) -> Format {
         if self.video.is_empty() { self.formats.1 } else { self.formats.0 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_video_has_the_shape_of_its_decoded_frame() {
+        let streams = Streams { size: (1_920, 1_080), ..Streams::new(Format::Mp4, Format::M4a) };
+        let frames = [None, Some((400, 226)), Some((225, 400)), Some((300, 400))];
+        assert_eq!(
+            frames.map(|frame| streams.size_shaped_like(frame)),
+            [(1_920, 1_080), (1_920, 1_080), (1_080, 1_920), (810, 1_080)]
+        );
     }
 }
