@@ -38,7 +38,17 @@ impl Source {
         for name in Vec::from_iter(archive.names().filter(|name| twitter::describes_tweets(name)).map(str::to_owned)) {
             tweets.add_file(&name, archive.read(&name)?.0)?;
         }
+        for name in &names {
+            tweets.add_versions(name, archive.read(name)?.0)?;
+        }
         Ok((Self::Twitter(tweets), names))
+    }
+
+    /// The time and the number by which a post is sorted.
+    pub(super) fn position(&self, post: &OldPost) -> (u64, u64) {
+        let number = post.uri.rsplit('/').next().and_then(|id| id.parse().ok()).unwrap_or(0);
+        let first = if let Self::Twitter(tweets) = self { tweets.first_version(number) } else { None };
+        first.unwrap_or((post.micros, number))
     }
 
     /// The post of an item in this file; `None` if it is imported from another file.

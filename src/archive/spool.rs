@@ -45,12 +45,14 @@ impl Spool {
                 Error::check_posts(report.total)?;
                 match converted {
                     Ok(mut post) => {
+                        let (micros, number) = source.position(&post);
+                        post.micros = micros;
                         post.visibility = post.visibility.max(widest.unwrap_or_default());
                         let bytes = gaggle_base::convert::encode(&post);
                         check_space(&file, bytes.len() as u64)?;
                         file.write_all(&bytes).map_err(Error::scratch)?;
-                        let number = post.uri.rsplit('/').next().and_then(|id| id.parse().ok()).unwrap_or(0);
-                        places.push(Place { micros: post.micros, number, offset, bytes: bytes.len() });
+
+                        places.push(Place { micros, number, offset, bytes: bytes.len() });
                         offset += bytes.len() as u64;
                     }
                     Err(Skipped { reason, uri }) => report.count(Outcome::Skipped(reason.to_owned()), &uri),

@@ -1,6 +1,6 @@
 //! The items of `tweets.js` in a Twitter or X archive.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
 use serde_json::Value;
@@ -58,6 +58,10 @@ fn versions(tweet: &Value) -> &[Value] {
 pub(super) struct Tweets {
     /// The ids of the tweets for a Circle or a Community.
     restricted: BTreeSet<u64>,
+    /// The id of the latest version of an edited tweet, by that of each earlier one.
+    latest: BTreeMap<u64, u64>,
+    /// The time and the id of the first version, by the id of the latest. With those, a tweet precedes its replies.
+    first: BTreeMap<u64, (u64, u64)>,
     pub(super) long: LongTweets,
 }
 
@@ -72,6 +76,30 @@ impl Tweets {
             self.restricted.insert(id.map_err(|_| Error::damaged(format!("{name}: a tweet has no id")))?);
             Error::check_posts(self.restricted.len() as u64)
         })
+    }
+
+    /// Notes the edited tweets of a file. Only their latest versions are imported, and a reply may name any.
+    pub(super) fn add_versions(&mut self, name: &str, input: impl Read) -> Result<(), Error> {
+        items::each(name, input, &mut |item| {
+            let (tweet, number) = (tweet_of(&item), |id: &Value| text(id).parse::<u64>().ok());
+            let [earlier @ .., latest] = &Vec::from_iter(versions(tweet).iter().filter_map(number))[..] else {
+                return Ok(());
+            };
+            self.latest.extend(earlier.iter().map(|id| (*id, *latest)));
+            let first = number(&tweet["id_str"]).filter(|id| earlier.first() == Some(id));
+            self.first.extend(micros(&tweet["created_at"]).zip(first).map(|first| (*latest, first)));
+            Error::check_posts(self.latest.len() as u64)
+        })
+    }
+
+    /// The time and the id of the first version of an edited tweet.
+    pub(super) fn first_version(&self, id: u64) -> Option<(u64, u64)> {
+        self.first.get(&id).copied()
+    }
+
+    fn latest_uri(&self, id: &str) -> String {
+        let latest = id.parse().ok().and_then(|id: u64| self.latest.get(&id));
+        latest.map_or_else(|| uri_of(id), |latest| uri_of(&latest.to_string()))
     }
 
     fn restricts(&self, id: &Value) -> bool {
@@ -117,7 +145,7 @@ impl Tweets {
         Ok(OldPost {
             uri: uri_of(id),
             micros,
-            parent: parent.as_str().map(uri_of),
+            parent: parent.as_str().map(|id| self.latest_uri(id)),
             text: with_domain(&words, DOMAIN),
             warning: String::new(),
             sensitive: tweet["possibly_sensitive"] == true,
@@ -159,4 +187,25 @@ fn attachment(id: &str, entity: &Value) -> OldMedia {
     };
     let paths = variants.chain([&entity["media_url_https"]]).map(path).collect();
     OldMedia { paths, description: text(&entity["ext_alt_text"]).to_owned(), focus: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_reply_to_an_earlier_version_follows_the_edited_tweet() {
+        let tweet = |id: &str, minute: u8| json!({"id_str": id, "full_text": "honk", "created_at": format!("Mon Jan 02 10:0{minute}:00 +0000 2023")});
+        let [mut first, mut reply, mut latest] = [tweet("1", 1), tweet("2", 2), tweet("3", 3)];
+        first["edit_info"] = json!({"initial": {"editTweetIds": ["1", "3"]}});
+        (latest["edit_info"], reply["in_reply_to_status_id_str"]) = (first["edit_info"].clone(), "1".into());
+        let (mut tweets, file) =
+            (Tweets::default(), format!("window.YTD.tweets.part0 = {}", json!([latest, reply, first])));
+        tweets.add_versions("tweets.js", file.as_bytes()).unwrap();
+        let [reply, latest] = [reply, latest].map(|item| tweets.post(&item).ok().unwrap());
+        assert_eq!(reply.parent, Some(latest.uri));
+        assert_eq!(tweets.first_version(3), Some((reply.micros - 60_000_000, 1)));
+    }
 }
