@@ -7,18 +7,13 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::options::{ListKind, Options};
 use super::report::Error;
+use gaggle_base::convert::spreadsheet::{DELIMITERS, title, truth};
 use gaggle_base::convert::text;
 use gaggle_base::id::{Language, UserName};
 use gaggle_base::limits;
 
-const DELIMITERS: [u8; 4] = *b",;\t|";
-/// How spreadsheets write truth values, in the languages that translate them.
-const TRUE: [&str; 11] =
-    ["true", "1", "yes", "wahr", "vrai", "verdadero", "vero", "verdadeiro", "waar", "sant", "prawda"];
-const FALSE: [&str; 9] = ["false", "0", "no", "falsch", "faux", "falso", "onwaar", "falskt", "fałsz"];
-
 /// One row of a list.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Row {
     /// The name of an account, with its domain if the row has one, or the URL of a bookmark.
     pub(super) target: String,
@@ -104,10 +99,9 @@ fn records(content: &str, delimiter: u8) -> impl Iterator<Item = (u64, Vec<Strin
 
 fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'static str> {
     let column = |name: &str| cells.get(header.iter().position(|title| title == name)?).map(String::as_str);
-    let flag = |name: &str| match column(name).map(str::to_lowercase).as_deref() {
+    let flag = |name: &str| match column(name) {
         None | Some("") => Ok(None),
-        Some(word) if TRUE.contains(&word) || FALSE.contains(&word) => Ok(Some(TRUE.contains(&word))),
-        Some(_) => Err("an option is neither true nor false"),
+        Some(word) => truth(word).map(Some).ok_or("an option is neither true nor false"),
     };
     let address = column("accountaddress").or_else(|| cells.iter().map(String::as_str).rfind(|cell| has_domain(cell)));
     let mut others = cells.iter().map(String::as_str).filter(|cell| !cell.is_empty() && Some(*cell) != address);
@@ -138,11 +132,6 @@ fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'sta
         hide_notifications: flag("hidenotifications")?,
         languages,
     })
-}
-
-/// A column's title without case, spaces and punctuation.
-fn title(cell: &str) -> String {
-    cell.chars().filter(char::is_ascii_alphabetic).map(|letter| letter.to_ascii_lowercase()).collect()
 }
 
 fn is_address_title(cell: &str) -> bool {

@@ -16,7 +16,9 @@ use super::report::{Error, Outcome, Report};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::personal::{FollowOptions, ListSettings, MuteOptions};
-use gaggle_client::v2::{Action, Client, Collection, FollowState, Operation, PostId, RecordKey, Relationship, Value};
+use gaggle_client::v2::{
+    Action, Client, Collection, FollowState, Operation, PostId, Query, RecordKey, Relationship, Value,
+};
 use gaggle_client::{ClientError, ErrorCode};
 
 /// The errors that concern one row. Any other ends the import.
@@ -111,6 +113,22 @@ impl Writer<'_> {
             Some(Err(error)) => return Ok(Outcome::Skipped(error.to_string())),
             None => vec![local_name(&row.target).to_owned(), row.target.clone()],
         };
+        let moved = self.client.profiles(Query::Profiles(names.clone())).await?.pop().and_then(|profile| profile.moved);
+        let Some(successor) = moved else { return self.apply(kind, row, names).await };
+        // The old account can still write, so it is hidden too.
+        if matches!(kind, ListKind::Blocks | ListKind::Mutes) {
+            self.apply(kind, row.clone(), names).await?;
+        }
+        Ok(match self.apply(kind, row, vec![format!("~{}", successor.user)]).await? {
+            Outcome::Imported => {
+                Outcome::Partial("an account has moved, so its row was applied to its new account".to_owned())
+            }
+            outcome @ (Outcome::Existing | Outcome::Partial(_) | Outcome::Skipped(_)) => outcome,
+        })
+    }
+
+    /// Applies a row to the last of these names that has an account.
+    async fn apply(&self, kind: ListKind, row: Row, names: Vec<String>) -> Result<Outcome, ClientError> {
         let found = self.client.relationships(names).await?.pop();
         let Some(other) = found.filter(|other| other.suspended != Some(true)) else {
             return Ok(Outcome::Skipped("no account here has this name".to_owned()));

@@ -6,6 +6,8 @@
 #[doc(hidden)]
 pub mod path;
 #[doc(hidden)]
+pub mod spreadsheet;
+#[doc(hidden)]
 pub mod text;
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -103,6 +105,15 @@ pub fn join<const N: usize>(parts: [&[u8]; N]) -> Vec<u8> {
         key.extend_from_slice(part);
     }
     key
+}
+
+/// `name@domain` as it is compared: in lowercase, and with an international domain in ASCII.
+#[doc(hidden)]
+pub fn folded_handle(handle: &str) -> String {
+    let international = handle.split_once('@').filter(|(_, domain)| !domain.is_ascii());
+    let ascii =
+        international.and_then(|(name, domain)| Some(format!("{name}@{}", idna::domain_to_ascii(domain).ok()?)));
+    ascii.as_deref().unwrap_or(handle).to_lowercase()
 }
 
 #[cfg(test)]

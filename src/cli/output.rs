@@ -349,6 +349,7 @@ impl Output {
             NotificationKind::Like => "liked your post",
             NotificationKind::Boost => "boosted your post",
             NotificationKind::Poll => "has a poll that ended",
+            NotificationKind::Update => "edited a post that you boosted",
             NotificationKind::Quote => "quoted your post",
             NotificationKind::Warning => &notification.warning.as_deref().map_or_else(String::new, |warning| {
                 let verb = if warning.sanction == Sanction::Silence { "silenced" } else { "warned" };

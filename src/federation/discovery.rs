@@ -40,6 +40,12 @@ impl Handle {
         // Some servers do not decode the query, so `:` and `@` stay as they are.
         http_url(&format!("{scheme}://{}/.well-known/webfinger?resource=acct:{self}", self.domain))
     }
+
+    /// The URL to query by the template in its domain's host-meta document.
+    pub fn url_by_host_meta(&self, document: &[u8]) -> Option<Url> {
+        let templates = crate::html::related(&String::from_utf8_lossy(document), "lrdd", "template");
+        http_url(&templates.first()?.replace("{uri}", &format!("acct:{self}")))
+    }
 }
 
 impl fmt::Display for Handle {
@@ -106,6 +112,18 @@ impl WebFinger {
     }
 }
 
+/// A local name as other servers get it. They reject `~`, and a hyphen at either end. No local name has a dot.
+pub fn published_name(name: &str) -> String {
+    let (start, end) = (if name.starts_with('-') { "_." } else { "" }, if name.ends_with('-') { "._" } else { "" });
+    format!("{start}{}{end}", name.to_ascii_lowercase().replace('~', "."))
+}
+
+/// The inverse of [`published_name`].
+pub fn local_name(published: &str) -> String {
+    let name = published.strip_prefix("_.").filter(|rest| rest.starts_with('-')).unwrap_or(published);
+    name.strip_suffix("._").filter(|rest| rest.ends_with('-')).unwrap_or(name).replace('.', "~")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -144,5 +162,12 @@ mod tests {
         let expected = WebFinger { subject: Handle::parse("bob@a.example"), actor: http_url("https://a.example/bob") };
         assert_eq!(WebFinger::parse(response), expected);
         assert_eq!(WebFinger::parse(b"<html>"), WebFinger { subject: None, actor: None });
+    }
+
+    #[test]
+    fn a_published_name_starts_and_ends_with_a_word_character() {
+        for (name, published) in [("a-b", "a-b"), ("kit-", "kit-._"), ("-", "_.-._"), ("_~3f2a", "_.3f2a")] {
+            assert_eq!([published_name(name), local_name(published)], [published, name]);
+        }
     }
 }

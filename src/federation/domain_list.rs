@@ -1,10 +1,12 @@
-//! Lists of blocked domains, in Mastodon's CSV format or with one domain per line.
+//! Lists of blocked domains, as Mastodon's CSV, GoToSocial's JSON, or one domain per line.
 
 use csv::{ReaderBuilder, StringRecord, Trim};
+use serde_json::Value;
 
 use crate::discovery::parse_domain;
 use crate::html;
 use crate::limits::DESCRIPTION_CHARS_MAX;
+use gaggle_base::convert::spreadsheet::{self, DELIMITERS, title};
 
 /// The columns, in the order of a file without a header.
 const COLUMNS: [&str; 6] = ["domain", "severity", "reject_media", "reject_reports", "public_comment", "obfuscate"];
@@ -61,6 +63,10 @@ pub enum SkipReason {
     /// The severity is not one of Mastodon's.
     #[error("the severity is not suspend, silence or noop")]
     InvalidSeverity,
+
+    /// The first row is one word, which as a rule would block a whole top-level domain.
+    #[error("this looks like a title; to block a top-level domain, give its severity too")]
+    Title,
 }
 
 /// A row that could not be used.
@@ -79,38 +85,94 @@ pub struct DomainList {
     pub blocks: Vec<DomainBlock>,
     /// The other rows.
     pub skipped: Vec<Skipped>,
+    /// The titles of the columns that were not understood.
+    pub ignored_columns: Vec<String>,
+}
+
+impl DomainList {
+    fn push(&mut self, row: Result<DomainBlock, Skipped>) {
+        match row {
+            Ok(block) => self.blocks.push(block),
+            Err(skipped) => self.skipped.push(skipped),
+        }
+    }
+
+    /// Why the list is of no use, if it has rows and none is usable. An export without rules is a valid list.
+    pub fn problem(&self) -> Option<String> {
+        let Skipped { domain, reason } = self.skipped.first().filter(|_| self.blocks.is_empty())?;
+        Some(format!("the list has no usable row. The first is \"{domain}\": {reason}"))
+    }
 }
 
 /// Parses a list. A header may reorder or omit columns; other lines that start with `#` are comments.
 pub fn parse(bytes: &[u8]) -> DomainList {
     let text = String::from_utf8_lossy(bytes);
-    let mut reader =
-        ReaderBuilder::new().has_headers(false).flexible(true).trim(Trim::All).from_reader(text.as_bytes());
-    let (mut list, mut columns) = (DomainList::default(), COLUMNS.map(String::from).to_vec());
+    let text = text.trim_start_matches('\u{feff}');
+    if let Ok(Value::Array(items)) = serde_json::from_str(text) {
+        return of_json(&items);
+    }
+    // Of equally good delimiters, the last one wins.
+    let lists = DELIMITERS.into_iter().rev().map(|delimiter| of_table(text, delimiter));
+    lists.max_by_key(|list| list.blocks.len()).unwrap_or_default()
+}
+
+fn of_json(items: &[Value]) -> DomainList {
+    let mut list = DomainList::default();
+    for item in items {
+        let cell = |name: &str| {
+            let value = match name {
+                "domain" if item.is_string() => item,
+                "public_comment" => item.get(name).unwrap_or(&item["comment"]),
+                _ => &item[name],
+            };
+            if value.is_null() { String::new() } else { value.as_str().map_or_else(|| value.to_string(), String::from) }
+        };
+        list.push(block(&StringRecord::from(COLUMNS.map(cell).to_vec()), &COLUMNS.map(title)));
+    }
+    list
+}
+
+fn of_table(text: &str, delimiter: u8) -> DomainList {
+    let mut reader = ReaderBuilder::new();
+    reader.has_headers(false).flexible(true).trim(Trim::All).delimiter(delimiter);
+    let known = COLUMNS.map(title);
+    let (mut list, mut header) = (DomainList::default(), None);
     // With valid UTF-8 in memory and rows of any length, the reader has no errors.
-    for row in reader.records().flatten() {
-        let names: Vec<String> = row.iter().map(|name| name.trim_start_matches('#').to_ascii_lowercase()).collect();
-        if list.blocks.is_empty() && names.iter().any(|name| name == "domain") && !names[0].contains('.') {
-            columns = names;
-        } else if !row.as_slice().is_empty() && !row.as_slice().starts_with('#') {
-            match block(&row, &columns) {
-                Ok(block) => list.blocks.push(block),
-                Err(skipped) => list.skipped.push(skipped),
-            }
+    for row in reader.from_reader(text.as_bytes()).records().flatten() {
+        let line = row.as_slice();
+        if row.iter().any(|cell| title(cell) == "domain") && !line.contains('.') {
+            let unknown = row.iter().filter(|cell| !cell.is_empty() && !known.contains(&title(cell)));
+            list.ignored_columns = unknown.map(|cell| html::line(cell, DESCRIPTION_CHARS_MAX)).collect();
+            header = Some(Vec::from_iter(row.iter().map(title)));
+        } else if header.is_none() && list.blocks.is_empty() && is_title(&row) {
+            list.push(Err(Skipped { domain: html::line(line, DESCRIPTION_CHARS_MAX), reason: SkipReason::Title }));
+        } else if !line.is_empty() && !line.starts_with('#') && !line.starts_with("sep=") {
+            list.push(block(&row, header.as_deref().unwrap_or(&known)));
         }
     }
     list
 }
 
+fn is_title(row: &StringRecord) -> bool {
+    let line = row.as_slice();
+    row.get(0) == Some(line) && !line.contains(['.', ':']) && parse_domain(line).is_some()
+}
+
 fn block(row: &StringRecord, columns: &[String]) -> Result<DomainBlock, Skipped> {
-    let cell = |name| columns.iter().zip(row).find(|(column, _)| *column == name).map_or("", |(_, cell)| cell);
-    let flag = |name| matches!(cell(name).to_ascii_lowercase().as_str(), "true" | "t" | "yes" | "1");
+    let cell = |name| {
+        let name = title(name);
+        columns.iter().zip(row).find(|(column, _)| **column == name).map_or("", |(_, cell)| cell)
+    };
     let skipped = |reason| Skipped { domain: html::line(cell("domain"), DESCRIPTION_CHARS_MAX), reason };
-    if cell("domain").contains('*') {
+    let flag = |name| spreadsheet::truth(cell(name)) == Some(true);
+    // A rule covers its subdomains in any case. `*.org` may be an obfuscated `x.org`, and must not block all of `.org`.
+    let parent = ["*.", "."].iter().find_map(|wildcard| cell("domain").strip_prefix(wildcard));
+    let domain = parent.filter(|parent| parent.contains('.')).unwrap_or(cell("domain"));
+    if domain.contains('*') {
         return Err(skipped(SkipReason::Obfuscated));
     }
     Ok(DomainBlock {
-        domain: parse_domain(cell("domain")).ok_or_else(|| skipped(SkipReason::InvalidDomain))?,
+        domain: parse_domain(domain).ok_or_else(|| skipped(SkipReason::InvalidDomain))?,
         severity: match cell("severity").to_ascii_lowercase().as_str() {
             "suspend" | "" => Severity::Suspend,
             "silence" | "limit" => Severity::Silence,
@@ -172,5 +234,22 @@ mod tests {
             ("c.example", SkipReason::InvalidSeverity),
         ];
         assert_eq!((reasons, list.blocks.len()), (expected.to_vec(), 1));
+    }
+
+    #[test]
+    fn a_list_is_the_same_however_it_was_saved() {
+        let expected = parse(b"ads.example,silence,true").blocks;
+        for text in [
+            "sep=;\n#domain;#severity;#reject_media\nads.example;silence;WAHR\n;;\n",
+            "Online\n\nDomain\tSeverity\tReject media\nads.example\tSilence\tyes\n",
+            "Online,,\n*.ads.example,limit,1",
+            r#"[{"domain": "ads.example", "severity": "silence", "reject_media": true, "comment": null}]"#,
+        ] {
+            assert_eq!(parse(text.as_bytes()).blocks, expected, "{text}");
+        }
+        assert_eq!(parse(b"domain,No pictures\na.example,true").ignored_columns, ["No pictures"]);
+        for useless in ["*.org", "{\"domains\": 3}", "[7]", "<html>"] {
+            assert!(parse(useless.as_bytes()).problem().is_some(), "{useless}");
+        }
     }
 }

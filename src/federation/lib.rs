@@ -21,7 +21,7 @@ mod vocabulary;
 
 pub use model::{
     Activity, Actor, Attachment, AttachmentKind, Audience, Collection, Document, Emoji, Field, Kind, Mention, Note,
-    Poll, PublicIn, PublicKey, Reference,
+    Policy, Poll, PublicIn, PublicKey, Reference, Rule, Stamp,
 };
 pub use origin::{authority, http_url, same_origin};
 pub use parse::{ParseError, parse};

@@ -30,7 +30,9 @@ pub const KEYS_MAX: usize = 4;
 pub const PEM_BYTES_MAX: usize = 4096;
 /// Further aliases of an actor are dropped. An account gains one with each move.
 pub const ALIASES_MAX: usize = 20;
-/// Further items of a collection page, or objects of a report, are dropped. Each can cost a fetch.
+/// Further items of a collection page are dropped. Some servers list all replies to a post on one page.
+pub const PAGE_ITEMS_MAX: usize = 500;
+/// Further objects of a report, or actors in a rule of an interaction policy, are dropped. Each costs a lookup.
 pub const ITEMS_MAX: usize = 100;
 /// Display names, titles, field names and poll options are cut at this length, because they are shown on one line.
 pub const NAME_CHARS_MAX: usize = 255;

@@ -20,6 +20,8 @@ pub enum Document {
     Collection(Collection),
     /// A key on its own, or from a stub actor without an inbox. Its owner must list it before it is believed.
     Key(PublicKey),
+    /// An author's consent to a quote (FEP-044f).
+    Stamp(Box<Stamp>),
     /// The id of a deleted object.
     Tombstone(Url),
     /// The name of a type that Gaggle ignores.
@@ -35,6 +37,7 @@ impl Document {
             Self::Activity(activity) => activity.id.as_ref(),
             Self::Collection(collection) => collection.id.as_ref(),
             Self::Key(key) => Some(&key.id),
+            Self::Stamp(stamp) => Some(&stamp.id),
             Self::Tombstone(id) => Some(id),
             Self::Unsupported(_) => None,
         }
@@ -165,6 +168,7 @@ pub struct Emoji {
 
 /// A remote post or poll vote.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the protocol's flags are independent")]
 pub struct Note {
     /// The post's URI.
     pub id: Url,
@@ -208,6 +212,20 @@ pub struct Note {
     pub poll: Option<Poll>,
     /// The collection of its replies.
     pub replies: Option<Reference>,
+    /// The web page that it attaches for a preview.
+    pub link: Option<Url>,
+    /// The options of its poll exactly as a vote must name them.
+    pub option_names: Vec<String>,
+    /// The number of its likes.
+    pub likes: Option<u32>,
+    /// The number of its boosts.
+    pub shares: Option<u32>,
+    /// Who may interact with it.
+    pub policy: Policy,
+    /// Whether it names its quote as FEP-044f does, so that its server asks for consent.
+    pub asks_consent: bool,
+    /// The unverified [`Stamp`] of its quote.
+    pub stamp: Option<Url>,
 }
 
 impl Note {
@@ -225,6 +243,41 @@ impl Note {
     pub fn vote(&self) -> Option<&str> {
         self.name.as_deref().filter(|_| self.in_reply_to.is_some() && self.html.is_empty())
     }
+}
+
+/// A post's `interactionPolicy`. An interaction without a rule is open to all readers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Policy {
+    /// Who may like it.
+    pub like: Option<Rule>,
+    /// Who may reply.
+    pub reply: Option<Rule>,
+    /// Who may boost it.
+    pub boost: Option<Rule>,
+    /// Who may quote it.
+    pub quote: Option<Rule>,
+}
+
+/// The actors and collections that may interact in one way. The public collection has its full URI.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rule {
+    /// Those who need no approval.
+    pub automatic: Vec<Url>,
+    /// Those whom the author approves one by one.
+    pub manual: Vec<Url>,
+}
+
+/// A `QuoteAuthorization`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Stamp {
+    /// Its URI.
+    pub id: Url,
+    /// The quoted author, who has the origin of `id`.
+    pub author: Url,
+    /// The post that quotes.
+    pub quoting: Url,
+    /// The post that is quoted.
+    pub quoted: Url,
 }
 
 /// Which property of a post names the public collection.
@@ -273,6 +326,8 @@ pub struct Attachment {
     pub blurhash: Option<String>,
     /// Width and height in pixels, neither of them zero.
     pub size: Option<(u32, u32)>,
+    /// The point to keep when cropping, in hundredths from the centre.
+    pub focus: Option<(i8, i8)>,
 }
 
 /// The kind of a media file.
@@ -313,6 +368,8 @@ pub struct Activity {
     pub actor: Url,
     /// Whether `to` or `cc` names the public collection.
     pub is_public: bool,
+    /// The other actors and collections in `to` and `cc`.
+    pub recipients: Vec<Url>,
     /// When the actor acted.
     pub published: Option<u64>,
     /// The authorization that comes with an accepted quote request.
@@ -334,6 +391,7 @@ impl Activity {
             Document::Object(note) => note.author == self.actor && same_origin(&note.id, &self.actor),
             Document::Activity(activity) => activity.actor == self.actor,
             Document::Key(key) => key.owner == self.actor,
+            Document::Stamp(stamp) => stamp.author == self.actor,
             // These name no owner.
             Document::Collection(_) | Document::Tombstone(_) | Document::Unsupported(_) => false,
         })
@@ -396,7 +454,7 @@ pub enum Kind {
         /// The quoted post.
         object: Url,
         /// The quoting post.
-        instrument: Url,
+        instrument: Reference,
     },
     /// The name of a type that Gaggle ignores.
     Unsupported(String),

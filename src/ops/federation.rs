@@ -113,6 +113,10 @@ pub struct Imported {
     pub unchanged: usize,
     /// The domain of each row that was not used, and the reason.
     pub skipped: Vec<(String, String)>,
+    /// The domains that were blocked more strictly before, by their own rule or that of a parent.
+    pub weakened: Vec<String>,
+    /// The titles of the columns that were not understood.
+    pub ignored_columns: Vec<String>,
 }
 
 impl Rules {
@@ -150,9 +154,7 @@ impl Rules {
     /// The rule that applies to a domain if it has none of its own: that of its host without the port, or of its nearest
     /// parent.
     pub fn inherited(&self, domain: &str) -> Option<&DomainRule> {
-        let host = domain.rsplit_once(':').filter(|_| !domain.ends_with(']')).map_or(domain, |(host, _)| host);
-        let parents = std::iter::successors(Some(host), |name| Some(name.split_once('.')?.1));
-        parents.filter(|name| *name != domain).find_map(|name| self.by_domain.get(name))
+        DomainRule::covering(domain).filter(|name| *name != domain).find_map(|name| self.by_domain.get(name))
     }
 
     /// Stores or removes the rule of a domain. Returns whether that changed anything.
@@ -166,14 +168,19 @@ impl Rules {
             (_, Some(new)) => format!("create_domain_{new}"),
             (Some(old), None) => format!("destroy_domain_{old}"),
         };
+        self.check_capacity(usize::from(before.is_none()))?;
         Ok(client.moderate(vec![Event::new(&action).detail(domain)], vec![write(domain, rule)]).await?)
     }
 
     /// Adds the rules of a block list. It removes none, and leaves allowed domains alone.
     pub async fn import(&self, client: &Client, list: &str) -> Result<Imported, Error> {
         let list = domain_list::parse(list.as_bytes());
+        if let Some(problem) = list.problem() {
+            return Err(Error::invalid(problem));
+        }
         let skipped = list.skipped.into_iter().map(|row| (row.domain, row.reason.to_string())).collect();
-        let (mut imported, mut changes) = (Imported { skipped, ..Imported::default() }, Vec::new());
+        let (mut imported, mut changes) =
+            (Imported { skipped, ignored_columns: list.ignored_columns, ..Imported::default() }, Vec::new());
         let blocks: BTreeMap<&String, &DomainBlock> = list.blocks.iter().map(|block| (&block.domain, block)).collect();
         for (domain, block) in blocks {
             let before = self.by_domain.get(domain);
@@ -182,6 +189,9 @@ impl Rules {
                 continue;
             }
             let rule = self.rule_of(block);
+            if before.or_else(|| self.inherited(domain)).is_some_and(|applied| rule.is_milder_than(applied)) {
+                imported.weakened.push(domain.clone());
+            }
             match before {
                 Some(before) if *before == rule => imported.unchanged += 1,
                 Some(_) => imported.changed += 1,
@@ -189,6 +199,7 @@ impl Rules {
             }
             changes.extend((before != Some(&rule)).then_some(rule));
         }
+        self.check_capacity(imported.added)?;
         for batch in changes.chunks(BATCH) {
             let domains = Vec::from_iter(batch.iter().map(|rule| rule.domain.as_str())).join(", ");
             let ops = batch.iter().map(|rule| write(&rule.domain, Some(rule))).collect();
@@ -196,6 +207,16 @@ impl Rules {
             stored.map_err(|error| Error::from(error).hint("run the same command again to continue"))?;
         }
         Ok(imported)
+    }
+
+    fn check_capacity(&self, added: usize) -> Result<(), Error> {
+        let (count, max) = (self.by_domain.len() + added, limits::DOMAIN_RULES_MAX);
+        if added > 0 && count > max {
+            return Err(Error::invalid(format!(
+                "this would make {count} rules, and the limit is {max}: nothing was changed"
+            )));
+        }
+        Ok(())
     }
 
     fn rule_of(&self, block: &DomainBlock) -> DomainRule {

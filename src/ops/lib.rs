@@ -24,6 +24,7 @@ pub mod latency;
 pub mod media_folder;
 pub mod media_move;
 pub mod mirror;
+pub mod relays;
 pub mod reporter;
 pub mod settings;
 pub mod site_pictures;

@@ -8,14 +8,13 @@ use serde_json::json;
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts::{is_reply, passes_media_filter, timeline_response};
 use crate::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
-use crate::migration::account_with_successor;
 use gaggle_base::id::Hashtag;
+use gaggle_base::time::Hlc;
 use gaggle_client::v2::{Collection, Query, Related, Timeline};
 use gaggle_web::entities::account::account;
 use gaggle_web::entities::tag;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::backfill;
-use gaggle_web::federation::site::Site;
 use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
@@ -34,7 +33,11 @@ pub(super) fn routes() -> ApiRoutes {
 }
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    json(&account_with_successor(&caller, &users::find(&caller, &id).await?).await?)
+    account_response(&caller, user_ref(&id)?).await
+}
+
+async fn account_response(caller: &Caller, name: String) -> ApiResult {
+    json(&account(&users::refreshed(caller, name).await?, &caller.base, &*caller.gateway.site().await))
 }
 
 #[derive(Deserialize)]
@@ -75,7 +78,7 @@ struct Lookup {
 
 async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiResult {
     let name = account_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
-    json(&account_with_successor(&caller, &caller.client.profile(Some(name)).await?).await?)
+    account_response(&caller, name).await
 }
 
 async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
@@ -102,8 +105,9 @@ async fn statuses(
     Params((page, filter)): Params<(PageParams, StatusFilter)>,
 ) -> ApiResult {
     let name = user_ref(&id)?;
-    if let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok() && page.max_id.0.is_none()) {
-        Box::pin(backfill::profile(site, &users::find(&caller, &id).await?)).await;
+    if caller.gateway.federation.is_some() && caller.me().is_ok() {
+        let before = page.max_id.0.map(|id| Hlc(id).wall());
+        Box::pin(backfill::profile(&caller, &users::find(&caller, &id).await?, before)).await;
     }
     let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
     let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));

@@ -13,6 +13,7 @@ use gaggle_client::v2::{Collection, Operation, ProfileUpdate, Value, Visibility,
 use gaggle_media::Purpose;
 use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, PREFERENCE_FIELDS_MAX, own_account};
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::federation::links;
 use gaggle_web::media::{form, uploads};
 use gaggle_web::oauth::apps::{App, find_app};
 use gaggle_web::oauth::login::{Credentials, SignedUp, name_device, sign_up};
@@ -169,6 +170,7 @@ async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>
     let outcome = caller.client.update_profile_with(update, extra_ops).await;
     caller.gateway.forget(&caller.me()?.name);
     let profile = caller.client.read_after(outcome?, reads::accounts::profile(None)).await?;
+    links::verify_local(&caller.gateway, profile.clone());
     json(&own_account(&profile, &caller.base, &*caller.gateway.site().await))
 }
 

@@ -253,6 +253,7 @@ async fn summary(visitor: Visitor) -> ApiResult {
         "icon": icon,
         "rules": site::rules(&info),
         "federation": visitor.gateway.federation.is_some(),
+        "domain": visitor.gateway.federation.as_ref().map(|_| domain::own(&visitor.gateway, &visitor.base)),
     }))
 }
 

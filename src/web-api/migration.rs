@@ -1,16 +1,15 @@
 //! Moving between accounts. The new account lists the old one as an alias, and then the old one moves its followers.
 
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
 use crate::access::confirm_password;
 use crate::common::domain;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{Object, account_uri};
 use gaggle_client::v2::remote::Migration;
-use gaggle_client::v2::{Collection, Operation, Profile, Query, RecordKey, Value};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_federation::discovery::Handle;
-use gaggle_web::entities::account::account;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::site::Site;
 use gaggle_web::federation::{moves, resolve};
@@ -32,24 +31,6 @@ pub(super) fn routes() -> ApiRoutes {
 
 async fn of_account(site: &Site, user: UserId) -> ApiResult<Migration> {
     Ok(site.client.account_record(user, Collection::Migration, RecordKey::Own).await?.get().unwrap_or_default())
-}
-
-/// The `Account` entity with its `moved`, which takes further queries.
-pub(super) async fn account_with_successor(caller: &Caller, profile: &Profile) -> ApiResult<Json> {
-    let pictures = caller.gateway.site().await;
-    let mut entity = account(profile, &caller.base, &pictures);
-    let Some(site) = Site::of(&caller.gateway) else { return Ok(entity) };
-    let moved_to = match &profile.remote {
-        Some(remote) => remote.migration.moved_to.clone(),
-        None => of_account(&site, profile.user).await?.moved_to,
-    };
-    if let Some(uri) = moved_to
-        && let Some(Object::Account(user)) = site.client.lookup_uri(&uri).await?
-        && let Some(successor) = caller.client.profiles(Query::Profiles(vec![format!("~{user}")])).await?.pop()
-    {
-        entity["moved"] = account(&successor, &caller.base, &pictures);
-    }
-    Ok(entity)
 }
 
 async fn federating(caller: &Caller) -> ApiResult<Site> {
@@ -140,7 +121,7 @@ async fn move_account(User(caller): User, Params(params): Params<MoveParams>) ->
     }
     let migration = Migration { moved_to: Some(uri), ..of_account(&site, me).await? };
     save(&caller, &migration).await?;
-    moves::local_followers(&site, &caller.client, me, user).await?;
+    moves::carry_over(&site, me, user).await?;
     respond(&migration)
 }
 

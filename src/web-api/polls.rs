@@ -10,6 +10,7 @@ use gaggle_client::v2::{Action, Poll, PostView};
 use gaggle_web::entities::account::named;
 use gaggle_web::entities::{dates, poll};
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::federation::backfill;
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
@@ -89,7 +90,11 @@ async fn poll_response(caller: &Caller, post: &PostView) -> ApiResult {
 }
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    poll_response(&caller, &find(&caller.client, &id).await?).await
+    let mut post = find(&caller.client, &id).await?;
+    if Box::pin(backfill::post(&caller, &post)).await {
+        post = find(&caller.client, &id).await?;
+    }
+    poll_response(&caller, &post).await
 }
 
 #[derive(Deserialize)]

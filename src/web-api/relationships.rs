@@ -102,7 +102,12 @@ async fn follow(User(caller): User, Path(id): Path<String>, Params(params): Para
     ];
     caller.client.write_all(ops.into_iter().flatten().collect()).await?;
     caller.gateway.forget(&caller.me()?.name);
-    relationship_response(&caller, &name).await
+    let mut after = relationship_with(&caller, &name).await?;
+    // The server of an unlocked account accepts in a moment. Apps do not ask again, and would keep showing a request.
+    if after.outgoing == FollowState::Requested && !caller.client.profile(Some(name)).await?.locked {
+        after.outgoing = FollowState::Following;
+    }
+    json(&relationship(&after, &account_options(&caller, &[after]).await?[0]))
 }
 
 #[derive(Deserialize)]

@@ -5,18 +5,17 @@ use serde_json::{Value, json};
 
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts;
-use crate::common::users::{account_name, accounts_response, local_name};
+use crate::common::users::{account_name, accounts_response, local_name, refreshed};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::Hashtag;
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Timeline, reads};
-use gaggle_client::{Part, parts};
 use gaggle_web::compat;
 use gaggle_web::entities::account::{Preferences, account};
 use gaggle_web::entities::status::{names, statuses};
 use gaggle_web::entities::tag::{self, tag};
-use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::error::ApiResult;
 use gaggle_web::federation::site::{Site, unless_permanent};
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::json;
@@ -69,14 +68,18 @@ async fn search(
 ) -> ApiResult {
     let (text, window) = (query.q.trim(), Window::new(offset, &page, PageSize::POSTS));
     let is_wanted = |kind| query.r#type.as_ref().is_none_or(|wanted| wanted == kind);
-    // An app that resolves a URL would open any post returned, even one that merely contains the URL.
-    let is_resolving_url = query.resolve == Some(true) && matches!(parts(text)[..], [Part::Link(_)]);
+
     let (mut users, mut found, mut hashtags) = (Vec::new(), Vec::new(), Vec::new());
-    let resolved = if query.resolve == Some(true) { resolve(&caller, text).await? } else { None };
+    let resolved = if query.resolve == Some(true) { resolve(&caller, text).await } else { Ok(None) };
+    // A post may link to a page whose server is down.
+    let resolved = match resolved {
+        Err(_) if text.contains("://") && !find_posts(&caller, &query, &page, window).await?.is_empty() => None,
+        resolved => resolved?,
+    };
     if let Some((name, id)) = local_url(&caller, text).or(resolved) {
         let lookup = match id {
             Some(id) => posts::find(&caller.client, &id).await.map(|post| found.push(post)),
-            None => caller.client.profile(Some(name)).await.map(|user| users.push(user)).map_err(ApiError::from),
+            None => refreshed(&caller, name).await.map(|user| users.push(user)),
         };
         // An outage must not look like an empty result.
         lookup
@@ -85,7 +88,7 @@ async fn search(
         found.retain(|_| is_wanted("statuses") && window.skip == 0);
         users.retain(|_| is_wanted("accounts") && window.skip == 0);
         users = keep_followed(&caller, query.following, users).await?;
-    } else if !is_resolving_url {
+    } else {
         if is_wanted("accounts") && !text.starts_with(gaggle_base::id::spelling::SIGNS) {
             users = find_users(&caller, &query, window).await?;
         }

@@ -150,18 +150,19 @@ fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
 /// Fetches the remote accounts that a text mentions. A restricted post would silently miss one that is not found.
 async fn find_mentioned(
     caller: &Caller,
-    text: &PostText,
+    text: PostText,
     visibility: Visibility,
     local_only: Option<bool>,
-) -> ApiResult<()> {
+) -> ApiResult<PostText> {
     if caller.gateway.federation.is_none() || local_only == Some(true) {
-        return Ok(());
+        return Ok(text);
     }
-    match Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str())).await.first() {
+    let mentions = Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str())).await;
+    match mentions.unknown {
         Some(handle) if visibility.is_restricted() => Err(ApiError::unprocessable(format!(
             "The account {handle} was not found, so it would not get this post. Check the name, or try again later"
         ))),
-        Some(_) | None => Ok(()),
+        Some(_) | None => PostText::stored(mentions.text).map_err(ApiError::invalid),
     }
 }
 
@@ -174,7 +175,8 @@ async fn create(
     let (request, preferences, media) = (request_id(&caller.client, &headers), Preferences::of(me), media.choices()?);
     let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
     let (text, warning) = params.text(&caller, media.len())?;
-    find_mentioned(&caller, &text, params.visibility.unwrap_or(default_visibility(me)), params.local_only).await?;
+    let text =
+        find_mentioned(&caller, text, params.visibility.unwrap_or(default_visibility(me)), params.local_only).await?;
     let post = build!(NewPost {
         local_only: params.local_only.filter(|stays| *stays && caller.gateway.federation.is_some()),
         presentation: params.presentation(warning, params.visibility, preferences.presentation())?,
@@ -219,9 +221,8 @@ async fn edit(
     let poll = poll.for_edit(&shown)?;
     let is_shared =
         params.local_only == Some(false) && shown.details.federated.is_none() && caller.gateway.federation.is_some();
-    if is_shared || shown.details.federated.is_some() {
-        find_mentioned(&caller, &text, Visibility::Public, None).await?;
-    }
+    let stays = !is_shared && shown.details.federated.is_none();
+    let text = find_mentioned(&caller, text, Visibility::Public, Some(stays)).await?;
     let federated = is_shared.then(Box::default);
     let revision = Revision::from_parts(
         post,

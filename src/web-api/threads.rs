@@ -14,7 +14,6 @@ use gaggle_client::{PageOf, PostId};
 use gaggle_web::entities::status::{names, statuses};
 use gaggle_web::error::ApiResult;
 use gaggle_web::federation::backfill;
-use gaggle_web::federation::site::Site;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
@@ -25,9 +24,8 @@ pub(super) fn routes() -> ApiRoutes {
 
 async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
-    if let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok()) {
-        Box::pin(backfill::thread(site, &post)).await;
-    }
+    let preview = gaggle_web::jobs::preview::of_opened(std::sync::Arc::clone(&caller.gateway), &post);
+    Box::pin(backfill::thread(&caller, &post, preview)).await;
     let thread = Timeline::Thread(post.post_id());
     let posts = caller.client.page(thread, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
     let (mut ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));

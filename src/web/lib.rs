@@ -41,7 +41,7 @@ pub mod federation;
 mod floating;
 mod gateway;
 pub mod ids;
-mod jobs;
+pub mod jobs;
 pub mod links;
 pub mod media;
 pub mod oauth;

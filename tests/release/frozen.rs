@@ -49,6 +49,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-version-12.txt", "2f9b62cf96960db867f0460ed36feb71f82d6604edbb072cfc48e6de6a1334e9"),
     ("host-4bb57866.txt", "a0bb45e212ac0fb40fa5fdd302b4de9168cb772727246135afc07840aaff0492"),
     ("wire-13.txt", "691d37568e8e6619bf2ff319450a6bc3900db8c832f60021c783b19cc6f35a9b"),
+    ("wire-13-federation.txt", "dffd523665acb9c16fa418cc126383dc32c9b417f611b2548b5a9c9393ea5370"),
     ("host-version-13.txt", "74cc487a5a47d02d7644d33daad0beafda15ee603742d4a53ba9d8c4439bcd16"),
 ];
 

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 /// Parts of a remote post or profile: enough for the longest HTML that the sanitiser returns, and its attachments.
 pub const REMOTE_PARTS_MAX: usize = 32;
-/// Bytes of the plain text and content warning of a remote post, which search and the CLI use. The HTML is kept whole.
+/// Bytes of the plain text and content warning of a remote post, which the CLI shows. The HTML is kept whole.
 pub const REMOTE_TEXT_BYTES_MAX: usize = 2_200;
 /// Bytes of the options of a remote poll. A larger poll is shown as text.
-pub const REMOTE_POLL_BYTES_MAX: usize = 1_200;
+pub const REMOTE_POLL_BYTES_MAX: usize = 2_100;
+/// Bytes of both together, which leave space for the mentions in an entry. A large poll shortens the plain text.
+pub const REMOTE_TEXT_AND_POLL_BYTES_MAX: usize = 3_400;
 /// Bytes of `name@domain`. An account with a longer handle is rejected.
 pub const HANDLE_BYTES_MAX: usize = 200;
 /// Activities in one response to a read of the outbox.
@@ -29,3 +31,12 @@ pub const ACTIVITY_REPEATS_MAX: usize = 32;
 pub const TOGGLE_REPEATS_MAX: usize = 64;
 /// The newest writes of a remote account's like, boost, follow, block or vote that decide its value.
 pub const REMOTE_WRITES_SETTLED: usize = 64;
+
+/// Rules for domains. Every gateway holds them all in memory.
+pub const DOMAIN_RULES_MAX: usize = 20_000;
+/// Relays that a site subscribes to. They mostly repeat each other.
+pub const RELAYS_MAX: usize = 16;
+/// Other servers get the counts of a poll at most once in this time.
+pub const POLL_UPDATE_PERIOD: Duration = Duration::from_secs(30);
+/// Local accounts that are notified of an edit because they boosted the post. Each costs an entry in the edit's transaction.
+pub const EDIT_NOTIFICATIONS_MAX: usize = 500;

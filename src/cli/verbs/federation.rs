@@ -15,9 +15,10 @@ use crate::table::table_within;
 use gaggle_base::convert::{self, text};
 use gaggle_base::error::ErrorCode;
 use gaggle_client::v2::federation_model::{DomainRule, ServerStatus, Severity};
+use gaggle_client::v2::relay::Relay;
 use gaggle_federation::discovery::parse_domain;
 use gaggle_ops::federation::{COMMENT_CHARS_MAX, Imported, Rules, State, Status};
-use gaggle_ops::settings;
+use gaggle_ops::{relays, settings};
 
 /// The largest block list.
 const LIST_BYTES_MAX: usize = 8 << 20;
@@ -56,6 +57,30 @@ enum Action {
         #[arg(value_parser = domain)]
         domain: String,
     },
+    /// Subscribe to relays, which pass on the public posts of many servers
+    #[command(subcommand, after_help = "Example:\n  gaggle federation relay add https://relay.example/inbox")]
+    Relay(RelayAction),
+}
+
+#[derive(Debug, Subcommand)]
+enum RelayAction {
+    /// Subscribe to a relay; this site's own posts are not sent to it
+    #[command(after_help = "Example:\n  gaggle federation relay add https://relay.example/inbox")]
+    Add {
+        /// The URL of the relay's inbox or actor
+        #[arg(value_parser = relay_url)]
+        url: String,
+    },
+    /// End a subscription; its posts expire like other remote posts
+    #[command(after_help = "Example:\n  gaggle federation relay remove https://relay.example/inbox")]
+    Remove {
+        /// A URL that `gaggle federation relay list` shows
+        #[arg(value_parser = relay_url)]
+        url: String,
+    },
+    /// Show the relays, and whether each has accepted
+    #[command(after_help = "Example:\n  gaggle federation relay list")]
+    List,
 }
 
 #[derive(Debug, Args)]
@@ -73,7 +98,7 @@ struct Block {
     /// A note for admins and operators
     #[arg(long, value_name = "TEXT")]
     comment: Option<String>,
-    /// Block the domains in Mastodon's CSV format, or with one on each line; allowed domains stay allowed
+    /// Block the domains of a list in CSV, JSON or plain lines; allowed domains stay allowed
     #[arg(long, value_name = "FILE", conflicts_with_all = ["domain", "silence", "reject_media", "comment"])]
     from: Option<PathBuf>,
 }
@@ -90,6 +115,7 @@ impl Verb for Federation {
             let rules = Rules::read(&layers, session.client());
             match self.action {
                 Action::Status => print_status(session.output(), &Status::read(&layers, session.client()).await?),
+                Action::Relay(action) => action.run(session).await,
                 Action::Block(block) => block.run(session, &rules.await?).await,
                 Action::Allow { domain } => {
                     let rules = rules.await?;
@@ -98,6 +124,34 @@ impl Verb for Federation {
                 Action::Remove { domain } => set(session, &rules.await?, &domain, None).await,
             }
         })
+    }
+}
+
+fn relay_url(text: &str) -> Result<String, &'static str> {
+    let url = gaggle_federation::http_url(text.trim());
+    url.map(String::from).ok_or("expected a URL such as https://relay.example/inbox")
+}
+
+impl RelayAction {
+    async fn run(self, session: &Session) -> Result<(), Failure> {
+        let row = |relay: &Relay| json!({"url": relay.url, "state": relay.state, "error": relay.error.as_deref().map(escape)});
+        let (relay, text) = match self {
+            Self::Add { url } => (
+                relays::add(session.client(), &url).await?,
+                format!("subscribing to {url}; `gaggle federation relay list` shows when it has accepted"),
+            ),
+            Self::Remove { url } => (relays::remove(session.client(), &url).await?, format!("unsubscribed from {url}")),
+            Self::List => {
+                let rows = Vec::from_iter(relays::list(session.client()).await?.iter().map(row));
+                let text = if rows.is_empty() {
+                    "no relays".to_owned()
+                } else {
+                    table_within(rows.clone(), None, &[]).to_string()
+                };
+                return session.output().print(json!({"relays": rows}), &text);
+            }
+        };
+        session.output().print(row(&relay), &text)
     }
 }
 
@@ -142,13 +196,20 @@ async fn set(session: &Session, rules: &Rules, domain: &str, rule: Option<Domain
 async fn import(session: &Session, rules: &Rules, path: &Path) -> Result<(), Failure> {
     let list = text::read_file(path, LIST_BYTES_MAX)
         .map_err(|error| Failure::usage(format!("cannot read {}: {error}", path.display())))?;
-    let Imported { added, changed, unchanged, skipped } = rules.import(session.client(), &list).await?;
+    let Imported { added, changed, unchanged, skipped, weakened, ignored_columns } =
+        rules.import(session.client(), &list).await?;
+    for column in &ignored_columns {
+        session.output().notice("ignored_column", &format!("ignored the unknown column \"{column}\""));
+    }
+    for domain in &weakened {
+        session.output().notice("weakened", &format!("{domain} is now blocked less strictly than before"));
+    }
     for (domain, reason) in &skipped {
         session.output().notice("skipped", &format!("skipped {domain}: {reason}"));
     }
     let skipped = skipped.len();
     session.output().print(
-        json!({"added": added, "changed": changed, "unchanged": unchanged, "skipped": skipped}),
+        json!({"added": added, "changed": changed, "unchanged": unchanged, "skipped": skipped, "weakened": weakened}),
         &format!("{added} added, {changed} changed, {unchanged} unchanged, {skipped} skipped"),
     )
 }

@@ -114,7 +114,7 @@ pub use gaggle_protocol::model::record::{Stored, key_of, operator_id};
 #[doc(hidden)]
 pub use gaggle_protocol::model::site::{SitePictures, shortcode};
 #[doc(hidden)]
-pub use gaggle_protocol::model::{federation as federation_model, remote, tagged};
+pub use gaggle_protocol::model::{consent, federation as federation_model, relay, remote, tagged};
 #[doc(hidden)]
 pub use gaggle_protocol::reads;
 

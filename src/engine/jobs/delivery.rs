@@ -1,7 +1,9 @@
 //! Decides which activity goes to which server when, and what progress must be stored (P14).
 //!
 //! Each server has a queue in the order of the outbox, and gets one activity at a time. So a slow or dead server delays
-//! only itself. An activity leaves the store only after every server has taken it or it is given up. A gateway that takes
+//! only itself. If it rejects an activity, only those of the same sender wait.
+//!
+//! An activity leaves the store only after every server has taken it or it is given up. A gateway that takes
 //! over therefore repeats some activities, and misses none.
 
 #[cfg(test)]
@@ -100,16 +102,28 @@ struct Item {
     write_at: Option<Wall>,
 }
 
-#[derive(Debug, Default)]
-struct Server {
-    /// Each activity with the number of times that it has let the others pass.
-    queue: BTreeSet<(u32, UserId)>,
-    sending: Option<(u32, UserId)>,
-    failures: u32,
+/// A place in a queue: how often the activity has let the others pass, and its key.
+type Place = (u32, UserId);
+
+/// A sender whose last activity a server has rejected.
+#[derive(Debug)]
+struct Rejected {
+    since: Wall,
     rejections: u32,
     not_before: Wall,
-    /// Whether the pause is due to an activity that lets the others pass, and so does not apply to them.
+    /// Whether the pause is due to an activity that lets the sender's others pass, and so does not apply to them.
     may_be_passed: bool,
+}
+
+#[derive(Debug, Default)]
+struct Server {
+    /// Each activity with its sender.
+    queue: BTreeMap<Place, UserId>,
+    sending: Option<Place>,
+    failures: u32,
+    rejected: BTreeMap<UserId, Rejected>,
+    not_before: Wall,
+
     /// Its time in [`Deliveries::ready`].
     ready_at: Option<Wall>,
     status: ServerStatus,
@@ -123,19 +137,43 @@ impl Server {
         usize::from(self.failures > 0)
     }
 
-    /// The time of its next attempt, if it has work and no request under way.
-    fn next_attempt(&self) -> Option<Wall> {
-        let (passes, _) = self.queue.first().filter(|_| self.sending.is_none())?;
-        Some(if self.may_be_passed && *passes == 0 { Wall(0) } else { self.not_before })
+    /// When an activity of a sender may be sent, if it has let the others pass so often.
+    fn due(&self, passes: u32, sender: UserId) -> Wall {
+        let pause = self.rejected.get(&sender).filter(|rejected| !rejected.may_be_passed || passes > 0);
+        pause.map_or(self.not_before, |pause| pause.not_before.max(self.not_before))
+    }
+
+    /// The first activity that is due by a time, or else the one that is due next, with its time.
+    fn next(&self, by: Wall) -> Option<(Wall, Place)> {
+        let all = || self.queue.iter().map(|(place, sender)| (self.due(place.0, *sender), *place));
+        all().find(|(at, _)| *at <= by.max(self.not_before)).or_else(|| all().min())
+    }
+
+    /// Pauses a sender whose activity was rejected. Returns since when all its activities have been.
+    fn reject(&mut self, now: Wall, sent: Place, sender: UserId) -> Wall {
+        let new = || Rejected { since: now, rejections: 0, not_before: now, may_be_passed: false };
+        let rejected = self.rejected.entry(sender).or_insert_with(new);
+        if now > after(rejected.not_before, PAUSE_LIMIT) {
+            *rejected = new();
+        }
+        rejected.not_before = after(now, Duration::from_secs(BACKOFF.pause(rejected.rejections)));
+        rejected.rejections = rejected.rejections.saturating_add(1);
+        let gives_way = rejected.rejections.is_multiple_of(REJECTIONS_MAX);
+        rejected.may_be_passed = gives_way || sent.0 > 0;
+        if gives_way {
+            self.queue.remove(&sent);
+            self.queue.insert((sent.0 + 1, sent.1), sender);
+        }
+        rejected.since
     }
 
     /// Whether an activity is among the first of its queue.
     fn needs_soon(&self, key: UserId) -> bool {
-        self.sending.iter().chain(self.queue.iter().take(QUEUE_KEPT)).any(|(_, queued)| *queued == key)
+        self.sending.iter().chain(self.queue.keys().take(QUEUE_KEPT)).any(|(_, queued)| *queued == key)
     }
 
     fn current_status(&self) -> ServerStatus {
-        let queued = if self.failures > 0 { self.queue.len() } else { 0 };
+        let queued = if self.failures > 0 || !self.rejected.is_empty() { self.queue.len() } else { 0 };
         ServerStatus { queued: u32::try_from(queued).unwrap_or(u32::MAX), ..self.status.clone() }
     }
 
@@ -185,9 +223,9 @@ impl Deliveries {
     }
 
     /// Updates a server's place in `ready`.
-    fn schedule(&mut self, id: ServerId) {
+    fn schedule(&mut self, id: ServerId, next: Option<Wall>) {
         let Some(server) = self.servers.get_mut(&id) else { return };
-        let (ready, next) = (&mut self.ready[server.class()], server.next_attempt());
+        let (ready, next) = (&mut self.ready[server.class()], next.filter(|_| server.sending.is_none()));
         if let Some(at) = std::mem::replace(&mut server.ready_at, next) {
             ready.remove(&(at, id));
         }
@@ -220,8 +258,10 @@ impl Deliveries {
             return;
         }
         for id in &waiting {
-            self.servers.entry(*id).or_default().queue.insert((0, key));
-            self.schedule(*id);
+            let server = self.servers.entry(*id).or_default();
+            server.queue.insert((0, key), outgoing.actor);
+            let next = server.ready_at.into_iter().chain([server.due(0, outgoing.actor)]).min();
+            self.schedule(*id, next);
         }
         self.queued += waiting.len();
         self.items.insert(key, Item { outgoing, waiting, write_at: None });
@@ -236,7 +276,7 @@ impl Deliveries {
         let (class, next) = (0..SENDING_MAX.len()).filter(has_slot).find_map(|class| Some((class, *due(class)?)))?;
         self.ready[class].remove(&next);
         let server = self.servers.get_mut(&next.1)?;
-        let first = *server.queue.first()?;
+        let (_, first) = server.next(now)?;
         (server.sending, server.ready_at) = (Some(first), None);
         self.sending[class] += 1;
         Some((next.1, first.1))
@@ -255,24 +295,31 @@ impl Deliveries {
             }
             server.status.last_error = Some((now, error.chars().take(ERROR_CHARS_MAX).collect()));
         }
-        server.may_be_passed &= attempt == Attempt::Skipped;
+        let sender = server.queue.get(&sent).copied().unwrap_or(UserId::NOBODY);
         let mut ended = vec![sent];
         match attempt {
             Attempt::Skipped => {}
             Attempt::Postponed => (ended, server.not_before) = (Vec::new(), after(now, Duration::from_secs(1))),
             Attempt::Delivered | Attempt::Refused(_) => {
                 server.not_before = server.not_before.min(now);
-                (server.failures, server.rejections, server.status.failing_since) = (0, 0, None);
+                (server.failures, server.status.failing_since) = (0, None);
+                server.rejected.remove(&sender);
                 server.status.last_success =
                     server.status.last_success.max((attempt == Attempt::Delivered).then_some(now));
             }
-            Attempt::Rejected(_) | Attempt::Failed(..) => ended = Self::fail(now, server, sent, &attempt, &self.items),
+            Attempt::Rejected(_) | Attempt::Failed(..) => {
+                ended = Self::fail(now, server, (sent, sender), &attempt, &self.items)
+            }
         }
         for queued in &ended {
             server.queue.remove(queued);
         }
         self.queued -= ended.len();
-        self.schedule(id);
+        if server.queue.is_empty() {
+            server.rejected.clear();
+        }
+        let next = server.next(now).map(|(at, _)| at);
+        self.schedule(id, next);
         for (_, key) in ended {
             let Some(item) = self.items.get_mut(&key) else { continue };
             item.waiting.remove(&id);
@@ -285,28 +332,27 @@ impl Deliveries {
     fn fail(
         now: Wall,
         server: &mut Server,
-        sent: (u32, UserId),
+        (sent, sender): (Place, UserId),
         attempt: &Attempt,
         items: &BTreeMap<UserId, Item>,
-    ) -> Vec<(u32, UserId)> {
+    ) -> Vec<Place> {
         let asked = if let Attempt::Failed(_, Some(seconds)) = attempt { *seconds } else { 0 };
         let pause = Duration::from_secs(BACKOFF.pause(server.failures).max(asked)).min(limits::DAY);
-        (server.not_before, server.failures) = (after(now, pause), server.failures.saturating_add(1));
-        server.rejections = if matches!(attempt, Attempt::Rejected(_)) { server.rejections + 1 } else { 0 };
-        server.may_be_passed = server.rejections == REJECTIONS_MAX || (server.rejections > 0 && sent.0 > 0);
-        if server.rejections == REJECTIONS_MAX {
-            server.queue.remove(&sent);
-            server.queue.insert((sent.0 + 1, sent.1));
-            server.rejections = 0;
-        }
+        server.failures = server.failures.saturating_add(1);
+        let rejected_since = matches!(attempt, Attempt::Rejected(_)).then(|| server.reject(now, sent, sender));
         // The age of an activity alone is no reason, because federation may have been off. A server that is gone gets
         // one attempt an hour, and collects no queue.
         let is_old = |time: Wall| now >= after(time, limits::DELIVERY_AGE_MAX);
         let is_gone = is_old(*server.status.failing_since.get_or_insert(now));
-        let is_hopeless = |(passes, key): &&(u32, UserId)| {
-            is_gone || (*passes > 0 && items.get(key).is_none_or(|item| is_old(item.outgoing.written)))
+        if is_gone || rejected_since.is_none() {
+            server.not_before = after(now, pause);
+        }
+        let is_hopeless = |((passes, key), by): &(&Place, &UserId)| {
+            is_gone
+                || (**by == sender && rejected_since.is_some_and(is_old))
+                || (*passes > 0 && items.get(key).is_none_or(|item| is_old(item.outgoing.written)))
         };
-        server.queue.iter().filter(is_hopeless).copied().collect()
+        server.queue.iter().filter(is_hopeless).map(|(place, _)| *place).collect()
     }
 
     fn write_by(&mut self, key: UserId, at: Wall) {
@@ -354,8 +400,8 @@ impl Deliveries {
         if servers == 0 || (is_full && !item.waiting.iter().any(is_busy)) {
             for id in self.items.remove(&key).into_iter().flat_map(|item| item.waiting) {
                 let queue = &mut self.servers.entry(id).or_default().queue;
-                if !queue.remove(&(0, key)) {
-                    queue.retain(|(_, queued)| *queued != key);
+                if queue.remove(&(0, key)).is_none() {
+                    queue.retain(|(_, queued), _| *queued != key);
                 }
                 self.queued -= 1;
             }

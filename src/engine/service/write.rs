@@ -4,6 +4,7 @@ mod command;
 mod dates;
 mod inbox;
 mod remote_expiry;
+mod restoration;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

@@ -153,6 +153,7 @@ pub(crate) fn admit(
     }
     let after = VersionVector::new();
     let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated };
+    implied.extend(implied::for_others(cx, &entry, &implied));
     implied.extend(implied::for_federation(cx, &entry));
     Ok(Admitted::New(Box::new(entry), caller, implied))
 }

@@ -165,7 +165,9 @@ impl<'a> Counter<'a> {
     fn recount_followers(&self, user: UserId) -> AccountCounts {
         let (view, mut counts) = (View::of_all(self.rows), AccountCounts::default());
         let blocked = BTreeMap::from_iter(view.accounts_on(user, Collection::Block));
-        let locked = view.is_on(user, Collection::Locked, &RecordKey::Own).then(|| Follows::new(view));
+        let may_wait = view.is_on(user, Collection::Locked, &RecordKey::Own)
+            || records::has_owner(self.rows, Collection::ScreenedFollow, &RecordKey::Account(user));
+        let locked = may_wait.then(|| Follows::new(view));
         self.each_active(&RecordKey::Account(user).subject(Collection::Follow), |_, follower, _| {
             let is_pending = locked.is_some_and(|follows| follows.is_pending(follower, user));
             let count = if is_pending { &mut counts.requests } else { &mut counts.followers };

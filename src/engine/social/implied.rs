@@ -7,7 +7,7 @@
 
 use crate::replica::{request_age, rows};
 use crate::social::context::Context;
-use crate::social::federation::{accounts, outbox};
+use crate::social::federation::{accounts, outbox, reach};
 use crate::social::model::act::Attempt;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
@@ -16,7 +16,7 @@ use crate::social::model::post::{Change, PostId, Revision};
 use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::posts::exclusion_tree;
 use crate::social::tables::schema::Entry;
-use crate::social::tables::{given_id, names, remote};
+use crate::social::tables::{given_id, names, records, remote};
 use crate::social::uploads::redraft;
 use crate::social::{evidence, graph, withdrawal};
 use gaggle_base::id::{EntryId, RequestId, UserId};
@@ -60,6 +60,18 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         {
             (*user, of_records(vec![graph::removal(cx.user)]))
         }
+        (
+            _,
+            Payload::Record(Record {
+                collection: Collection::Suspend,
+                key: RecordKey::Account(user),
+                value: Value::On,
+                ..
+            }),
+        ) => (
+            *user,
+            of_records(outbox::follows_ended_by_suspension(cx, *user).into_iter().map(graph::removal).collect()),
+        ),
         (_, Payload::Record(record)) => (cx.user, withdrawal::implied(cx, record)),
         (_, _) => return Vec::new(),
     };
@@ -69,6 +81,46 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         Implied { owner, request: fixed.unwrap_or(request), payload }
     };
     payloads.into_iter().enumerate().map(implied).collect()
+}
+
+/// The records that an entry, and what it implies already, cause for other accounts: the notifications of an edit, and the
+/// notes of former followers.
+pub(super) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) -> Vec<Implied> {
+    if cx.version < limits::VERSION_13 || cx.is_import() {
+        return Vec::new();
+    }
+    let mut all = Vec::new();
+    for (owner, payload) in earlier.iter().map(|one| (one.owner, &one.payload)).chain([(entry.user, &entry.payload)]) {
+        if let Payload::Record(record) = payload {
+            all.extend(reach::former_follower(cx.rows, owner, record, cx.wall));
+        } else if let Payload::Revision(Revision { post, change, .. }) = payload
+            && !change.is_delete()
+        {
+            all.extend(edit_notifications(cx, post));
+        }
+    }
+    let implied = |(index, (owner, record)): (usize, (UserId, Record))| {
+        let request = request_age::timed(cx.wall, key_of(rows::encode(&(entry.id, record.collection, index))));
+        Implied { owner, request, payload: Payload::Record(record) }
+    };
+    all.into_iter().enumerate().map(implied).collect()
+}
+
+/// A toggle notifies when it is turned on, so that of an earlier edit is turned off first.
+fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
+    let (key, mut all) = (RecordKey::Post(post.clone()), Vec::new());
+    let boosters = records::owners(cx.rows, &[Collection::Boost], &key).into_iter();
+    for user in boosters
+        .filter(|user| *user != post.author && !names::is_remote(cx.rows, *user))
+        .take(limits::EDIT_NOTIFICATIONS_MAX)
+    {
+        let values = records::is_on(cx.rows, user, Collection::EditNotification, &key)
+            .then_some(Value::Off)
+            .into_iter()
+            .chain([Value::On]);
+        all.extend(values.map(|value| (user, Record::from_parts(Collection::EditNotification, key.clone(), value))));
+    }
+    all
 }
 
 /// The records of the outbox for an entry, and the holds on the remote accounts that it names.

@@ -14,14 +14,14 @@ use std::sync::LazyLock;
 
 use crate::limits::HTML_BYTES_MAX;
 pub(crate) use markdown::from_markdown;
-pub use text::{escape, to_text};
-pub(crate) use text::{from_text, line, plain};
+pub use text::{escape, related, to_text};
+pub(crate) use text::{from_text, is_language_tag, line, plain};
 
 static CLEANER: LazyLock<ammonia::Builder<'static>> = LazyLock::new(|| {
     let mut cleaner = ammonia::Builder::empty();
     cleaner
         .add_tags(normalise::TAGS)
-        .generic_attributes([].into())
+        .generic_attributes(["lang"].into())
         .tag_attributes([].into())
         .add_tag_attributes("a", ["href", "class"])
         .add_tag_attributes("p", ["class"])
@@ -34,7 +34,7 @@ static CLEANER: LazyLock<ammonia::Builder<'static>> = LazyLock::new(|| {
     cleaner
 });
 
-/// Reduces HTML to the tags and classes that Mastodon allows, and to at most [`HTML_BYTES_MAX`] well-formed bytes.
+/// Reduces HTML to the tags and classes that apps can show, and to at most [`HTML_BYTES_MAX`] well-formed bytes.
 ///
 /// Headings become bold paragraphs. Links are HTTP or HTTPS, and open in a new tab without a referrer.
 pub fn sanitise(html: &str) -> String {

@@ -4,11 +4,11 @@
 
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
-use super::text::{attribute, escape, escape_char};
+use super::text::{attribute, escape, escape_char, is_language_tag};
 use crate::limits::HTML_DEPTH_MAX;
 use crate::origin::http_url;
 
-pub(super) const TAGS: [&str; 20] = [
+pub(super) const TAGS: [&str; 22] = [
     "a",
     "b",
     "blockquote",
@@ -27,6 +27,8 @@ pub(super) const TAGS: [&str; 20] = [
     "s",
     "span",
     "strong",
+    "sub",
+    "sup",
     "u",
     "ul",
 ];
@@ -35,7 +37,27 @@ pub(super) const LINK_REL: &str = "nofollow noopener noreferrer";
 const HIDDEN: [&str; 10] =
     ["iframe", "noembed", "noframes", "noscript", "script", "style", "svg", "template", "textarea", "title"];
 /// Blocks that become paragraphs, so that their words do not run together.
-const PARAGRAPHS: [&str; 8] = ["dd", "div", "dt", "figcaption", "figure", "section", "summary", "tr"];
+const PARAGRAPHS: [&str; 19] = [
+    "address",
+    "article",
+    "aside",
+    "caption",
+    "center",
+    "dd",
+    "details",
+    "div",
+    "dt",
+    "figcaption",
+    "figure",
+    "footer",
+    "header",
+    "legend",
+    "main",
+    "nav",
+    "section",
+    "summary",
+    "tr",
+];
 
 pub(super) fn normalise(html: &str, bytes_max: usize) -> String {
     let mut emitter = DefaultEmitter::default();
@@ -97,7 +119,11 @@ struct Writer {
 impl Writer {
     fn start(&mut self, tag: &StartTag<()>) -> Result<(), Full> {
         let Some(mut name) = output_name(&tag.name) else {
-            return if matches!(tag.name.as_slice(), b"td" | b"th") { self.text(" ") } else { Ok(()) };
+            return match tag.name.as_slice() {
+                b"td" | b"th" => self.text(" "),
+                b"hr" => self.write("<br>", 0),
+                _ => Ok(()),
+            };
         };
         // These are the cases in which a parser would close elements by itself.
         match name {
@@ -114,7 +140,9 @@ impl Writer {
             self.close("p");
         }
         let Some(attributes) = attributes(name, tag) else { return Ok(()) };
-        self.open(name, &attributes)?;
+        let language = attribute(tag, "lang").filter(|code| is_language_tag(code));
+        let language = language.map(|code| format!(r#" lang="{code}""#)).unwrap_or_default();
+        self.open(name, &(language + &attributes))?;
         if is_heading(&tag.name) { self.open("strong", "") } else { Ok(()) }
     }
 

@@ -93,3 +93,17 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn markup_that_carries_meaning_stays() {
+    let html = sanitise(r#"up<hr>down<aside>2<sup>8</sup> H<sub>2</sub>O</aside><i lang="ko">骨</i><b lang='"'>!</b>"#);
+    assert_eq!(html, r#"up<br>down<p>2<sup>8</sup> H<sub>2</sub>O</p><i lang="ko">骨</i><b>!</b>"#);
+    assert_eq!(to_text(&html), "up\ndown\n\n2^8 H2O\n\n骨!");
+}
+
+#[test]
+fn only_links_with_the_relation_are_found() {
+    let page =
+        "<link rel=ME href=a><a rel='nofollow me' href=b><a rel=home href=c><script>'<a rel=me href=d>'</script>";
+    assert_eq!(related(page, "me", "href"), ["a", "b"]);
+}

@@ -1,6 +1,6 @@
 //! Plain text: from HTML, to HTML, and without control characters.
 
-use html5gum::{StartTag, Token, Tokenizer};
+use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
 /// Escapes text for use as HTML content or in a double-quoted attribute.
 pub fn escape(text: &str) -> String {
@@ -62,6 +62,7 @@ pub fn to_text(html: &str) -> String {
                     link = href.map(|href| (href, std::mem::take(&mut text)));
                 }
                 b"br" => text.push('\n'),
+                b"sup" => text.push('^'),
                 b"li" => {
                     end_line(&mut text, 1);
                     text += "- ";
@@ -116,4 +117,22 @@ fn close_link(link: Option<(String, String)>, label: String) -> String {
     } else {
         before + &label + " (" + &href + ")"
     }
+}
+
+/// Whether a text has the form of a BCP 47 tag. RFC 5646 recommends space for 35 characters.
+pub(crate) fn is_language_tag(tag: &str) -> bool {
+    let is_subtag = |part: &str| (1..=8).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    (2..=35).contains(&tag.len()) && tag.split('-').all(is_subtag)
+}
+
+/// An attribute of each `a` and `link` element of a page that has this relation.
+pub fn related(page: &str, relation: &str, name: &str) -> Vec<String> {
+    let mut emitter = DefaultEmitter::default();
+    emitter.naively_switch_states(true);
+    let found = Tokenizer::new_with_emitter(page, emitter).flatten().filter_map(|token| {
+        let Token::StartTag(tag) = token else { return None };
+        let is_related = attribute(&tag, "rel")?.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(relation));
+        attribute(&tag, name).filter(|_| is_related && matches!(tag.name.as_slice(), b"a" | b"link"))
+    });
+    found.collect()
 }

@@ -68,6 +68,8 @@ pub struct LocalActor {
     pub also_known_as: Vec<String>,
     /// The actor that it has moved to.
     pub moved_to: Option<String>,
+    /// Whether moderators have suspended it.
+    pub suspended: bool,
 }
 
 /// An actor document.
@@ -102,5 +104,6 @@ pub fn actor(actor: &LocalActor) -> Value {
         "tag": actor.emojis.iter().map(emoji).collect::<Value>(),
         "alsoKnownAs": actor.also_known_as,
         "movedTo": actor.moved_to,
+        "suspended": actor.suspended.then_some(true),
     }))
 }

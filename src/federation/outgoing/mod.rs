@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 pub use actor::{ActorType, LocalActor, actor};
 use common::object;
 pub use common::{LocalEmoji, timestamp};
-pub use note::{LocalAttachment, LocalNote, LocalPoll, LocalTag, note, quote_authorization, vote};
+pub use note::{LocalAttachment, LocalNote, LocalPoll, LocalTag, note, quote_authorization, replies_page, vote};
 
 /// An activity. Empty `to` and `cc` are left out; set further properties such as `target` on the result.
 pub fn activity(kind: &str, id: &str, actor: &str, object: Value, to: &[String], cc: &[String]) -> Value {
@@ -26,6 +26,13 @@ pub fn activity(kind: &str, id: &str, actor: &str, object: Value, to: &[String],
     }
     activity["object"] = object;
     activity
+}
+
+/// A request to let the post `quoting` quote the post `quoted` (FEP-044f).
+pub fn quote_request(id: &str, actor: &str, quoting: Value, quoted: &str) -> Value {
+    let mut request = activity("QuoteRequest", id, actor, quoted.into(), &[], &[]);
+    request["instrument"] = quoting;
+    request
 }
 
 /// What remains of a deleted post.
@@ -67,6 +74,7 @@ pub fn with_context(document: Value) -> Value {
         "QuoteRequest": "https://w3id.org/fep/044f#QuoteRequest",
         "_misskey_quote": "https://misskey-hub.net/ns#_misskey_quote",
         "alsoKnownAs": link("as:alsoKnownAs"),
+        "approvedBy": link("gts:approvedBy"),
         "automaticApproval": link("gts:automaticApproval"),
         "blurhash": "toot:blurhash",
         "canQuote": link("gts:canQuote"),
@@ -83,7 +91,9 @@ pub fn with_context(document: Value) -> Value {
         "quoteAuthorization": link("https://w3id.org/fep/044f#quoteAuthorization"),
         "quoteUri": "http://fedibird.com/ns#quoteUri",
         "quoteUrl": "as:quoteUrl",
+        "replyAuthorization": link("gts:replyAuthorization"),
         "sensitive": "as:sensitive",
+        "suspended": "toot:suspended",
         "value": "schema:value",
         "votersCount": "toot:votersCount",
     });

@@ -50,6 +50,12 @@ pub struct LocalNote {
     pub can_quote: Vec<String>,
     /// The collection of its replies.
     pub replies: Option<String>,
+    /// The approval of the author that it replies to, if that needs one.
+    pub reply_authorization: Option<String>,
+    /// The number of its likes.
+    pub likes: u32,
+    /// The number of its boosts.
+    pub shares: u32,
 }
 
 /// A mention or a hashtag.
@@ -122,7 +128,11 @@ pub fn note(note: &LocalNote) -> Value {
         "_misskey_quote": note.quote,
         "quoteAuthorization": note.quote_authorization,
         "interactionPolicy": { "canQuote": { "automaticApproval": can_quote } },
-        "replies": note.replies,
+        "replies": note.replies.as_deref().map(replies),
+        "approvedBy": note.reply_authorization,
+        "replyAuthorization": note.reply_authorization,
+        "likes": { "type": "Collection", "totalItems": note.likes },
+        "shares": { "type": "Collection", "totalItems": note.shares },
     });
     if let Some(poll) = &note.poll {
         let option = |(name, votes): &(String, u32)| json!({ "type": "Note", "name": name, "replies": { "type": "Collection", "totalItems": votes } });
@@ -132,6 +142,18 @@ pub fn note(note: &LocalNote) -> Value {
         document["votersCount"] = json!(poll.voters);
     }
     object(document)
+}
+
+/// GoToSocial follows only an embedded collection with an embedded page. That page is empty, so that it is never outdated.
+fn replies(id: &str) -> Value {
+    json!({ "id": id, "type": "Collection", "first": replies_page(id, 0, &[], 1) })
+}
+
+/// A page of the collection of replies `id`, whose last page has the number `last`.
+pub fn replies_page(id: &str, number: usize, items: &[Value], last: usize) -> Value {
+    let url = |number| format!("{id}?page={number}");
+    let next = (number < last).then(|| url(number + 1));
+    object(json!({ "id": url(number), "type": "CollectionPage", "partOf": id, "next": next, "items": items }))
 }
 
 fn tags(note: &LocalNote) -> Value {

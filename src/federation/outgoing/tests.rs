@@ -45,6 +45,7 @@ fn full_actor() -> LocalActor {
         emojis: emojis(),
         also_known_as: vec![at("old")],
         moved_to: Some(at("new")),
+        suspended: true,
     }
 }
 
@@ -80,6 +81,9 @@ fn full_note() -> LocalNote {
         quote_authorization: Some(at("stamp")),
         can_quote: vec![],
         replies: Some(at("1/replies")),
+        reply_authorization: Some(at("approval")),
+        likes: 3,
+        shares: 2,
     }
 }
 
@@ -116,6 +120,7 @@ fn a_created_note_round_trips() {
         ["@bob@a.example", "Pond", "goose"]
     );
     let file = &post.attachments[0];
+    assert_eq!((file.focus, post.likes, post.shares), (Some((50, -100)), Some(3), Some(2)));
     assert_eq!(
         (file.kind, file.size, file.description.as_deref()),
         (AttachmentKind::Image, Some((4, 3)), Some("A goose"))
@@ -142,7 +147,8 @@ fn votes_tombstones_and_collections_round_trip() {
 fn the_context_defines_every_extension() {
     const STANDARD: &str = "id type url name summary content contentMap de attributedTo to cc inReplyTo published updated \
         tag href attachment mediaType width height icon image replies totalItems anyOf endTime closed inbox outbox \
-        followers following endpoints sharedInbox preferredUsername publicKey owner publicKeyPem";
+        followers following endpoints sharedInbox preferredUsername publicKey owner publicKeyPem \
+        first partOf next items likes shares";
     let context = with_context(json!({}));
     let mut pending = vec![actor(&full_actor()), note(&full_note()), quote_authorization("a", "b", "c", "d")];
     while let Some(value) = pending.pop() {

@@ -50,6 +50,7 @@ fn from_file(item: &Value, file: &Value) -> Option<Attachment> {
         kind: kind(item, file, &url),
         url,
         description: None,
+        focus: hundredths(&item["focalPoint"][0]).zip(hundredths(&item["focalPoint"][1])),
         blurhash: item.text("blurhash").filter(is_blurhash).map(String::from),
         size: size(item).or_else(|| size(file)).filter(|(width, height)| *width > 0 && *height > 0),
     })
@@ -82,4 +83,9 @@ fn kind_of_extension(url: &Url) -> AttachmentKind {
         "flac" | "m4a" | "mp3" | "ogg" | "opus" | "wav" => AttachmentKind::Audio,
         _ => AttachmentKind::Other,
     }
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "the number is clamped and rounded")]
+fn hundredths(coordinate: &Value) -> Option<i8> {
+    Some((coordinate.as_f64()?.clamp(-1.0, 1.0) * 100.0).round() as i8)
 }

@@ -4,6 +4,7 @@
 
 mod actor;
 mod attachment;
+mod consent;
 mod note;
 mod property;
 mod tag;
@@ -12,7 +13,9 @@ mod tests;
 
 use serde_json::Value;
 
-use crate::limits::{DESCRIPTION_CHARS_MAX, DOCUMENT_BYTES_MAX, ITEMS_MAX, JSON_DEPTH_MAX, NAME_CHARS_MAX};
+use crate::limits::{
+    DESCRIPTION_CHARS_MAX, DOCUMENT_BYTES_MAX, ITEMS_MAX, JSON_DEPTH_MAX, NAME_CHARS_MAX, PAGE_ITEMS_MAX,
+};
 use crate::model::{Activity, Collection, Document, Kind, PublicIn, Reference};
 use crate::{html, origin::same_origin};
 pub use property::ParseError;
@@ -75,6 +78,7 @@ fn known_document(name: &str, value: &Value) -> Result<Option<Document>, ParseEr
         "Collection" | "OrderedCollection" | "CollectionPage" | "OrderedCollectionPage" => {
             Document::Collection(collection(value))
         }
+        "QuoteAuthorization" => Document::Stamp(Box::new(consent::stamp(value)?)),
         "Tombstone" => Document::Tombstone(value.required("id")?),
         _ => return kind(name, value)?.map(|kind| activity(value, kind)).transpose(),
     }))
@@ -118,16 +122,21 @@ fn kind(name: &str, value: &Value) -> Result<Option<Kind>, ParseError> {
         "Add" => Kind::Add { object: id()?, target: value.required("target")? },
         "Remove" => Kind::Remove { object: id()?, target: value.required("target")? },
         "Move" => Kind::Move { object: id()?, target: value.required("target")? },
-        "QuoteRequest" => Kind::QuoteRequest { object: id()?, instrument: value.required("instrument")? },
+        "QuoteRequest" => Kind::QuoteRequest {
+            object: id()?,
+            instrument: reference(value.all("instrument").next().ok_or(ParseError::Missing("instrument"))?)?,
+        },
         _ => return Ok(None),
     }))
 }
 
 fn activity(value: &Value, kind: Kind) -> Result<Document, ParseError> {
     let actor = value.required("actor")?;
+    let (public, recipients) = property::addressing(value)?;
     Ok(Document::Activity(Box::new(Activity {
         id: value.link("id").filter(|id| same_origin(id, &actor)),
-        is_public: property::addressing(value)?.0 != PublicIn::Neither,
+        is_public: public != PublicIn::Neither,
+        recipients,
         published: value.time("published"),
         result: value.link("result"),
         actor,
@@ -141,7 +150,7 @@ fn collection(value: &Value) -> Collection {
         id: value.link("id"),
         first: value.all("first").find_map(|page| reference(page).ok()),
         next: value.link("next"),
-        items: items.filter_map(|item| reference(item).ok()).take(ITEMS_MAX).collect(),
+        items: items.filter_map(|item| reference(item).ok()).take(PAGE_ITEMS_MAX).collect(),
         total: value.number("totalItems"),
     }
 }

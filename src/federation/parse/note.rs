@@ -5,7 +5,7 @@ use serde_json::Value;
 use url::Url;
 
 use super::property::{ParseError, Properties, addressing, link, page};
-use super::{attachment, tag};
+use super::{attachment, consent, tag};
 use crate::html;
 use crate::limits::{ATTACHMENTS_MAX, DESCRIPTION_CHARS_MAX, NAME_CHARS_MAX, POLL_OPTIONS_MAX};
 use crate::model::{Note, Poll};
@@ -46,6 +46,13 @@ pub(super) fn parse(type_name: &str, value: &Value) -> Result<Note, ParseError> 
         attachments: attachment::all(value),
         poll: poll(value).filter(|_| type_name == "Question"),
         replies: None,
+        link: value.all("attachment").find_map(attachment::page_link),
+        option_names: options(value).map(|(name, _)| name.chars().take(NAME_CHARS_MAX).collect()).collect(),
+        likes: value["likes"].number("totalItems"),
+        shares: value["shares"].number("totalItems"),
+        policy: consent::policy(value),
+        asks_consent: value.has("quote"),
+        stamp: value.link("quoteAuthorization"),
     })
 }
 
@@ -60,9 +67,11 @@ fn author(value: &Value) -> Option<Url> {
     account.or_else(|| value.link("attributedTo")).or_else(|| value.link("actor"))
 }
 
-/// The specification makes `summary` HTML, but Mastodon sends plain text, in which `<` is an ordinary character.
+/// The specification makes `summary` HTML, but Mastodon and Misskey send text. GoToSocial escapes it without markup.
 fn warning(summary: &str) -> String {
-    if summary.contains("</") || summary.contains("<br") || !summary.contains('<') && summary.contains('&') {
+    let is_entity = |rest: &str| ["amp;", "lt;", "gt;", "quot;", "#"].iter().any(|name| rest.starts_with(name));
+    let is_escaped = summary.contains('&') && !summary.contains('<') && summary.split('&').skip(1).all(is_entity);
+    if is_escaped || (summary.starts_with("<p>") && summary.trim_end().ends_with("</p>")) {
         return html::plain(&html::to_text(&html::sanitise(summary)), DESCRIPTION_CHARS_MAX);
     }
     html::plain(summary, DESCRIPTION_CHARS_MAX)
@@ -87,7 +96,9 @@ fn body(type_name: &str, value: &Value, title: Option<&str>) -> String {
     let summary = || value.translated("summary").filter(|_| !is_short_form(type_name)).map(String::from);
     let content = content(value).or_else(summary).unwrap_or_default();
     body += &content;
-    for url in value.all("attachment").filter_map(attachment::page_link).take(ATTACHMENTS_MAX) {
+    // The first link of a note is its preview. That of a link post is its subject, and must show without a preview too.
+    let previewed = usize::from(is_short_form(type_name) && !content.is_empty());
+    for url in value.all("attachment").filter_map(attachment::page_link).take(ATTACHMENTS_MAX).skip(previewed) {
         let url = html::escape(url.as_str());
         if !content.contains(&url) {
             body += &format!(r#"<p><a href="{url}">{url}</a></p>"#);
@@ -113,18 +124,22 @@ fn language(value: &Value) -> Option<String> {
         map.iter().find(|(_, text)| text.as_str() == shown).or_else(|| map.iter().next())
     });
     let tag = mapped.map(|(tag, _)| tag.as_str()).or_else(|| value["language"].text("identifier"))?;
-    let is_subtag = |part: &str| (1..=8).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_alphanumeric());
-    // `und` means undetermined, and RFC 5646 recommends room for 35 characters.
-    (tag != "und" && (2..=35).contains(&tag.len()) && tag.split('-').all(is_subtag)).then(|| tag.into())
+    // `und` means undetermined.
+    (tag != "und" && html::is_language_tag(tag)).then(|| tag.into())
+}
+
+/// The name and the votes of each option of a poll.
+fn options(value: &Value) -> impl Iterator<Item = (&str, u32)> {
+    let options = value.all(if value.has("oneOf") { "oneOf" } else { "anyOf" }).filter_map(|option| {
+        let name = option.translated("name").or_else(|| option.translated("content"))?;
+        Some((name, option["replies"].number("totalItems").unwrap_or(0)))
+    });
+    options.take(POLL_OPTIONS_MAX)
 }
 
 fn poll(value: &Value) -> Option<Poll> {
     let multiple = !value.has("oneOf");
-    let options = value.all(if multiple { "anyOf" } else { "oneOf" }).filter_map(|option| {
-        let name = option.translated("name").or_else(|| option.translated("content"))?;
-        Some((html::line(name, NAME_CHARS_MAX), option["replies"].number("totalItems").unwrap_or(0)))
-    });
-    let options: Vec<_> = options.take(POLL_OPTIONS_MAX).collect();
+    let options = Vec::from_iter(options(value).map(|(name, votes)| (html::line(name, NAME_CHARS_MAX), votes)));
     (!options.is_empty()).then(|| Poll {
         options,
         multiple,

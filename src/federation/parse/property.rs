@@ -123,12 +123,6 @@ pub(super) fn image(value: &Value, name: &str) -> Option<Url> {
 
 /// Where the public collection is addressed, and the other recipients.
 pub(super) fn addressing(value: &Value) -> Result<(PublicIn, Vec<Url>), ParseError> {
-    let is_public = |recipient: &Value| {
-        matches!(
-            recipient.as_str().or_else(|| recipient.text("id")),
-            Some(crate::vocabulary::PUBLIC | "as:Public" | "Public")
-        )
-    };
     let public = if value.all("to").any(is_public) {
         PublicIn::To
     } else if value.all("cc").any(is_public) {
@@ -155,4 +149,12 @@ pub(super) fn distinct<T, K: PartialEq>(items: impl Iterator<Item = T>, max: usi
         }
     }
     kept
+}
+
+/// Whether a value names the public collection, in any of its spellings.
+pub(super) fn is_public(recipient: &Value) -> bool {
+    matches!(
+        recipient.as_str().or_else(|| recipient.text("id")),
+        Some(crate::vocabulary::PUBLIC | "as:Public" | "Public")
+    )
 }

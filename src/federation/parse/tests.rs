@@ -113,8 +113,8 @@ fn activities_give_their_objects() {
             Kind::Flag { objects: vec![url(BOB), url(POST)], comment: "spam".into() },
         ),
         (
-            json!({ "type": "QuoteRequest", "object": FOREIGN, "instrument": post(json!({})) }),
-            Kind::QuoteRequest { object: url(FOREIGN), instrument: url(POST) },
+            json!({ "type": "QuoteRequest", "object": FOREIGN, "instrument": POST }),
+            Kind::QuoteRequest { object: url(FOREIGN), instrument: Reference::Link(url(POST)) },
         ),
     ] {
         assert_eq!(act(changes).kind, expected);
@@ -243,4 +243,19 @@ proptest! {
             }
         }
     }
+}
+
+#[test]
+fn a_warning_is_text() {
+    for text in ["</3 sad news", "salt&copy", "a <br> tag", "1 < 2"] {
+        assert_eq!(note(json!({ "summary": text })).warning.as_deref(), Some(text));
+    }
+}
+
+#[test]
+fn a_policy_is_read_under_its_old_and_new_names() {
+    let rules = json!({ "canLike": {}, "canReply": { "always": BOB, "approvalRequired": "as:Public" }, "canQuote": { "automaticApproval": [] } });
+    let reply = crate::Rule { automatic: vec![url(BOB)], manual: vec![url(PUBLIC)] };
+    let expected = crate::Policy { like: None, reply: Some(reply), boost: None, quote: Some(crate::Rule::default()) };
+    assert_eq!(note(json!({ "interactionPolicy": rules })).policy, expected);
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::admin::Role;
 use super::files::MediaFiles;
 use super::post::Visibility;
-use super::remote::RemoteProfile;
+use super::remote::{RemoteProfile, VerifiedLink};
 use super::tagged::positional;
 use gaggle_base::id::{PostText, PublicKey, UserId, UserName};
 use gaggle_base::time::{Hlc, Wall};
@@ -127,6 +127,14 @@ pub struct Profile {
     #[n(240)]
     #[doc(hidden)]
     pub remote: Option<Box<RemoteProfile>>,
+    /// The account that it has moved to.
+    #[n(241)]
+    #[doc(hidden)]
+    pub moved: Option<Box<Profile>>,
+    /// The pages in the fields of a local account that link back to it.
+    #[n(242)]
+    #[doc(hidden)]
+    pub verified_links: Option<Vec<VerifiedLink>>,
 }
 
 impl Profile {

@@ -1,6 +1,6 @@
 //! The request ids of remote accounts' activities. They derive from URIs, so every host chooses the same.
 
-use super::record::key_of;
+use super::key::key_of;
 use gaggle_base::id::{RequestId, UserId};
 
 /// Why a remote account has a request.

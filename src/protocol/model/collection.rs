@@ -296,6 +296,20 @@ collections! {
         LateNotification = 115,
         /// Does the same for the conversation with this id.
         LateConversation = 116,
+        /// When a remote account last stopped following the owner. Its server has earlier posts.
+        FormerFollower = 117,
+        /// Notifies the owner that a post which the owner has boosted was edited.
+        EditNotification = 118,
+        /// The counts and the interaction policy of a remote post.
+        RemoteState = 119,
+        /// A remote account's approval of a post that quotes or replies to one of its own.
+        Stamps = 120,
+        /// While it is on, the follow by the owner, who was silenced when it began, needs the other account's approval.
+        ScreenedFollow = 121,
+        /// The pages in a local account's profile fields that link back to it.
+        VerifiedLinks = 122,
+        /// A subscription to an ActivityPub relay.
+        Relay = 123,
     }
     since limits::VERSION_13 => {
         /// A server that the owner blocks, by the hash of its domain.

@@ -5,15 +5,17 @@
 use minicbor::{Decode, Encode};
 
 use super::account::Profile;
+use super::activity_id::Purpose;
 use super::admin::Report;
+use super::consent::{Interaction, QuoteDecision};
 use super::key::key_of;
 use super::poll::Poll;
 use super::post::{PostId, Presentation, Visibility};
-use super::remote::{Body, BodyPart, Migration, RemoteActor, RemoteContent, RemotePost, RemoteTally};
+use super::remote::{Body, BodyPart, Migration, RemoteActor, RemoteContent, RemotePost, RemoteState, RemoteTally};
 use gaggle_base::id::{EntryId, PostText, UserId};
 use gaggle_base::limits;
 use gaggle_base::positional;
-use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::time::{Hlc, Wall, micros};
 
 /// The key of the only [`FederationSite`] record.
 pub const SITE_KEY: UserId = UserId::NOBODY;
@@ -38,6 +40,11 @@ pub fn account_uri(base: &str, user: UserId) -> String {
 /// The URI of a local post.
 pub fn post_uri(base: &str, post: &PostId) -> String {
     format!("{}/{}", account_uri(base, post.author), post.slug())
+}
+
+/// The id that a remote post gets when it is first stored.
+pub fn remote_post_id(author: UserId, uri: &str) -> PostId {
+    PostId { author, request: Purpose::Activity.id(key_of(uri)) }
 }
 
 /// What a URI names.
@@ -91,8 +98,24 @@ pub struct DomainRule {
     pub private_comment: String,
 }
 
+impl DomainRule {
+    /// The names whose rules cover `host` or `host:port`, the nearest first.
+    pub fn covering(domain: &str) -> impl Iterator<Item = &str> {
+        let host = domain.rsplit_once(':').filter(|_| !domain.ends_with(']')).map_or(domain, |(host, _)| host);
+        let parents = std::iter::successors(Some(host.trim_end_matches('.')), |name| Some(name.split_once('.')?.1));
+        std::iter::once(domain).chain(parents)
+    }
+
+    /// Whether it lets anything through that another rule stops.
+    pub fn is_milder_than(&self, other: &Self) -> bool {
+        let accepts_more =
+            (other.rejects_media && !self.rejects_media) || (other.rejects_reports && !self.rejects_reports);
+        self.severity < other.severity || (self.severity != Severity::Suspend && accepts_more)
+    }
+}
+
 /// How far the site federates with a domain.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(index_only)]
 pub enum Severity {
     /// Fully, also in allow-list mode or below a blocked domain.
@@ -155,6 +178,18 @@ pub enum Received {
     /// Makes these the account's pinned posts.
     #[n(9)]
     Pins(#[n(0)] Vec<PostId>),
+    /// Restores a deleted account, which its server has served again. This and the next three need cluster version 13.
+    #[n(10)]
+    Return(#[n(0)] Box<RemoteActor>),
+    /// A boost that only the account's followers may see.
+    #[n(11)]
+    PrivateBoost(#[n(0)] String, #[n(1)] PostId),
+    /// Approves a quote of, or a reply to, one of the account's posts with this stamp.
+    #[n(12)]
+    Approve(#[n(0)] PostId, #[n(1)] Interaction, #[n(2)] String),
+    /// Rejects a quote of one of the account's posts.
+    #[n(13)]
+    RejectQuote(#[n(0)] PostId),
 }
 
 /// A remote account as its server describes it.
@@ -199,6 +234,21 @@ pub struct RemoteDraft {
     /// Set if it was fetched long after this date. It is then listed there, and is not news.
     #[n(8)]
     pub backdated: Option<Wall>,
+    /// Its counts and policy, and how it has arrived. Since cluster version 13.
+    #[n(9)]
+    pub state: Option<(RemoteState, Arrival)>,
+}
+
+/// How a post has reached the site.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
+pub enum Arrival {
+    #[n(0)]
+    Create,
+    #[n(1)]
+    Update,
+    #[n(2)]
+    Fetch,
 }
 
 impl RemoteDraft {
@@ -229,12 +279,37 @@ pub struct Outgoing {
     /// Whether it also goes to the actor's followers.
     #[n(3)]
     pub to_followers: bool,
-    /// When it was written.
+    /// When it was written. For the counts of a poll, when they are due.
     #[n(4)]
     pub written: Wall,
     /// In a `Delayed` record, the servers that still lack it.
     #[n(5)]
     pub servers: Option<Vec<ServerId>>,
+    /// In a delete, the visibility that the post had. Since cluster version 13.
+    #[n(6)]
+    pub visibility: Option<Visibility>,
+}
+
+impl Outgoing {
+    /// An activity for these accounts alone.
+    pub fn new(actor: UserId, activity: Activity, to: Vec<UserId>, written: Wall) -> Self {
+        Self { actor, activity, to, to_followers: false, written, servers: None, visibility: None }
+    }
+
+    /// The key of its record, if that follows from no entry. Keys start with a timestamp, which orders the outbox.
+    pub fn own_key(&self) -> Option<UserId> {
+        matches!(self.activity, Activity::PollCounts(_) | Activity::QuoteDecision(_)).then(|| {
+            let mut key = key_of(super::tagged::encode(&self.activity));
+            key.0[..8].copy_from_slice(&Hlc::at(self.written).0.to_be_bytes());
+            key
+        })
+    }
+
+    /// Whether it may be sent. A time that is more than a period away comes from a wrong clock.
+    pub fn is_due(&self, now: Wall) -> bool {
+        let wait = self.written.0.saturating_sub(now.0);
+        !matches!(self.activity, Activity::PollCounts(_)) || wait == 0 || wait > 2 * micros(limits::POLL_UPDATE_PERIOD)
+    }
 }
 
 /// What an [`Outgoing`] activity does. The id of a toggle is the [`key_of`] the request that turned it on.
@@ -273,6 +348,17 @@ pub enum Activity {
     /// Forwards the report with this key. The site signs it, so that the reporter stays unknown.
     #[n(13)]
     Report(#[n(0)] UserId),
+    /// The current counts of a poll. This and the next three need cluster version 13.
+    #[n(14)]
+    PollCounts(#[n(0)] PostId),
+    /// Asks the quoted author to approve this quote.
+    #[n(15)]
+    QuoteRequest(#[n(0)] PostId),
+    #[n(16)]
+    QuoteDecision(#[n(0)] Box<QuoteDecision>),
+    /// Deletes the stamp of this quote.
+    #[n(17)]
+    RevokeQuote(#[n(0)] PostId),
 }
 
 /// The hash of a server's scheme, host and port.
@@ -342,6 +428,23 @@ pub enum FederationQuery {
     /// The URL of a file of a remote post or profile, by the [`key_of`] that URL: `Option<String>`.
     #[n(8)]
     Media(#[n(0)] Object, #[n(1)] UserId),
+    /// The writes that carry users' choices about the first account over to the second, for the users after an id:
+    /// `Page<(UserId, Vec<Operation>)>`. This query and the next two are new in version 13.
+    #[n(9)]
+    Move(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Option<UserId>),
+    /// The write that ends an account's like or boost of an author's post, by the id of its activity: `Option<Operation>`.
+    #[n(10)]
+    Retraction {
+        #[n(0)]
+        user: UserId,
+        #[n(1)]
+        author: UserId,
+        #[n(2)]
+        id: UserId,
+    },
+    /// The quote that an account has approved with this stamp: `Option<PostId>`.
+    #[n(11)]
+    Stamped(#[n(0)] UserId, #[n(1)] String),
 }
 
 /// Part of a list.
@@ -378,6 +481,9 @@ pub struct AccountState {
     pub is_followed: bool,
     #[n(6)]
     pub migration: Migration,
+    /// The cluster version, if it is 13 or later.
+    #[n(7)]
+    pub version: Option<u16>,
 }
 
 /// The entry that registered an account, and its timestamp.

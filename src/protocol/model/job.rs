@@ -3,6 +3,7 @@
 use minicbor::{Decode, Encode};
 
 use super::access::Mail;
+use super::activity_id::{self, Purpose};
 use super::alert::{Channel, StaffTopic};
 use super::files::MediaId;
 use super::post::{NewPost, PostId};
@@ -60,6 +61,10 @@ impl Task {
         // An edit may move the end, and the account is still notified once.
         if let Self::EndPoll(post, user, ..) = self {
             return request_id("job", Self::EndPoll(post.clone(), *user, Wall(0), Hlc::ZERO).key());
+        }
+        // With such an id, the preview of a remote post expires after that post.
+        if matches!(self, Self::Preview(post, ..) if activity_id::parse(&post.request).is_some()) {
+            return Purpose::Activity.id(self.key());
         }
         if let Self::Publish(_, key) = self { request_id(SCHEDULED, *key) } else { request_id("job", self.key()) }
     }

@@ -5,6 +5,7 @@ use minicbor::{Decode, Encode};
 use super::alert::Incident;
 use super::collection::Collection;
 use super::federation::{DomainRule, FederationSite, ServerStatus};
+use super::relay::Relay;
 use super::{access, acme, host, job};
 use gaggle_base::topology::shared::Setting;
 
@@ -76,4 +77,8 @@ impl OperatorRecord for DomainRule {
 
 impl OperatorRecord for ServerStatus {
     const COLLECTION: Collection = Collection::ServerStatus;
+}
+
+impl OperatorRecord for Relay {
+    const COLLECTION: Collection = Collection::Relay;
 }

@@ -6,6 +6,7 @@
 use minicbor::bytes::ByteVec;
 use minicbor::{Decode, Encode};
 
+use super::consent::InteractionRule;
 use super::key::key_of;
 use super::tagged;
 use gaggle_base::id::{PublicKey, UserId};
@@ -118,6 +119,77 @@ pub struct RemoteContent {
     /// The collection of its replies.
     #[n(6)]
     pub replies: Option<String>,
+    /// The whole content warning, if the entry has only its start.
+    #[n(7)]
+    pub warning: Option<String>,
+    /// The page that gets a preview.
+    #[n(8)]
+    pub link: Option<String>,
+    /// The options of its poll as a vote must name them, if they are shown otherwise.
+    #[n(9)]
+    pub option_names: Option<Vec<String>>,
+    /// `Some(true)` if it replies to another account's post, even if that could not be fetched.
+    #[n(10)]
+    pub replies_to_other: Option<bool>,
+    /// `Some(true)` if its server asks for consent to its quote. `None` if it was stored before stamps were checked.
+    #[n(11)]
+    pub asks_consent: Option<bool>,
+}
+
+impl RemoteContent {
+    /// All that a reader sees of it, for filters and search: its text, its warning and its alt texts.
+    pub fn texts(&self) -> impl Iterator<Item = String> {
+        let descriptions = self.media.iter().flat_map(|media| &media.description);
+        std::iter::once(without_markup(&self.html)).chain(self.warning.iter().chain(descriptions).cloned())
+    }
+}
+
+/// The text of sanitised HTML. That has only four entities, and no `<` or `>` outside its tags.
+pub fn without_markup(html: &str) -> String {
+    let mut text = String::with_capacity(html.len());
+    for (tag, words) in html.split('<').map(|piece| piece.split_once('>').unwrap_or(("", piece))) {
+        let name = tag.trim_start_matches('/').split(' ').next().unwrap_or_default();
+        text.extend(matches!(name, "p" | "br" | "li" | "pre" | "blockquote" | "sup" | "rt").then_some('\n'));
+        text += words;
+    }
+    text.replace("&lt;", "<").replace("&gt;", ">").replace("&nbsp;", " ").replace("&amp;", "&")
+}
+
+/// What can change about a remote post without an edit.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteState {
+    /// Its likes. A record omits those that the site knew at the time, so that later ones add to the count.
+    #[n(0)]
+    pub likes: Option<u32>,
+    /// The same for its boosts.
+    #[n(1)]
+    pub boosts: Option<u32>,
+    /// All its replies.
+    #[n(2)]
+    pub replies: Option<u32>,
+    #[n(3)]
+    pub rules: Vec<InteractionRule>,
+}
+
+/// The duration of a remote poll without an end.
+pub const ENDLESS_POLL_SECONDS: u32 = u32::MAX;
+
+/// The URL of a page in a profile field that links back with `rel="me"`, and since when it does.
+pub type VerifiedLink = (String, Wall);
+
+/// What only further requests reveal about a remote account.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct RemoteDetails {
+    #[n(0)]
+    pub followers: Option<u32>,
+    #[n(1)]
+    pub following: Option<u32>,
+    #[n(2)]
+    pub posts: Option<u32>,
+    #[n(3)]
+    pub verified_links: Vec<VerifiedLink>,
 }
 
 /// A file on another server.
@@ -135,6 +207,9 @@ pub struct RemoteMedia {
     pub blurhash: Option<String>,
     #[n(4)]
     pub size: Option<(u32, u32)>,
+    /// The point to keep when cropping, in hundredths.
+    #[n(5)]
+    pub focus: Option<(i8, i8)>,
 }
 
 /// A custom emoji of another server.
@@ -221,6 +296,11 @@ pub struct RemoteProfile {
     pub featured: Option<String>,
     #[n(14)]
     pub migration: Migration,
+    /// The name in its handle, if that has capitals.
+    #[n(15)]
+    pub username: Option<String>,
+    #[n(16)]
+    pub details: Option<RemoteDetails>,
 }
 
 /// The other accounts of an account's user, by their URIs.
@@ -247,6 +327,9 @@ pub struct FederatedView {
     /// Set if another server wrote it.
     #[n(2)]
     pub remote: Option<RemoteContent>,
+    /// The URI of the post that it quotes, while that waits for its author's approval.
+    #[n(3)]
+    pub pending_quote: Option<String>,
 }
 
 impl FederatedView {
@@ -255,10 +338,14 @@ impl FederatedView {
         let of_media = |media: &RemoteMedia| 256 + media.url.len() + media.description.as_ref().map_or(0, String::len);
         let of_content = |content: &RemoteContent| {
             let links = content.url.iter().chain(&content.replies).chain([&content.uri, &content.html]);
+            let links = links.chain(&content.warning).chain(&content.link).chain(content.option_names.iter().flatten());
             let emojis = content.emojis.iter().map(|emoji| 8 + emoji.shortcode.len() + emoji.url.len());
             links.map(String::len).chain(content.media.iter().map(of_media)).chain(emojis).sum::<usize>()
         };
         let mentions = self.mentions.iter().map(|(_, name)| name.len() + 2 * size_of::<UserId>());
-        self.uri.len() + mentions.sum::<usize>() + self.remote.as_ref().map_or(0, of_content)
+        self.pending_quote.as_ref().map_or(0, String::len)
+            + self.uri.len()
+            + mentions.sum::<usize>()
+            + self.remote.as_ref().map_or(0, of_content)
     }
 }

@@ -1,7 +1,8 @@
 //! What queries return and what streams deliver.
 
+mod notification_kind;
+
 use minicbor::{Decode, Encode};
-use serde::{Deserialize, Serialize};
 
 use super::account::{Device, Profile, Relationship};
 use super::admin::Warning;
@@ -21,6 +22,7 @@ use super::trend::{Activity, Trend};
 use crate::order::Timestamp;
 use gaggle_base::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
+pub use notification_kind::NotificationKind;
 
 /// A post, or a boost of one, as a viewer gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -176,6 +178,18 @@ impl PostDetails {
     pub fn recipients(&self) -> &[UserId] {
         self.audience.as_ref().map_or(&[], |audience| &audience.recipients)
     }
+
+    /// Whether it is a remote reply to another account's post that could not be fetched.
+    #[doc(hidden)]
+    pub fn has_unknown_parent(&self) -> bool {
+        self.reply_to.is_none() && self.remote().is_some_and(|content| content.replies_to_other.is_some())
+    }
+
+    /// The accounts that a remote post mentions, or the remote ones that a local post does.
+    #[doc(hidden)]
+    pub fn mentioned_ids(&self) -> impl Iterator<Item = UserId> {
+        self.federated.iter().flat_map(|federated| &federated.mentions).map(|(user, _)| *user)
+    }
 }
 
 impl PostView {
@@ -234,7 +248,8 @@ impl PostView {
 
     /// Its content warning.
     pub fn warning(&self) -> Option<&str> {
-        self.details.presentation.as_ref()?.warning.as_ref().map(PostText::as_str)
+        let whole = self.details.remote().and_then(|content| content.warning.as_deref());
+        whole.or(self.details.presentation.as_ref()?.warning.as_ref().map(PostText::as_str))
     }
 
     /// What may be shown before the reader expands it: the content warning, or else the text.
@@ -294,45 +309,6 @@ impl Notification {
     pub fn created_at(&self) -> Wall {
         self.date.unwrap_or(self.timestamp.hlc.wall())
     }
-}
-
-/// The kind of a notification.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
-#[cbor(index_only)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum NotificationKind {
-    /// A post mentions the viewer, or is addressed to the viewer.
-    #[n(0)]
-    Mention,
-    /// A post replies to one of the viewer's.
-    #[n(1)]
-    Reply,
-    /// An account follows the viewer.
-    #[n(2)]
-    #[serde(rename = "join")]
-    Follow,
-    /// An account liked a post of the viewer.
-    #[n(3)]
-    Like,
-    /// An account boosted a post of the viewer.
-    #[n(4)]
-    Boost,
-    /// An account requests to follow the viewer. It becomes [`Self::Follow`] once it is approved.
-    #[n(5)]
-    FollowRequest,
-    /// An account posted, and the viewer has asked to be notified of its posts.
-    #[n(80)]
-    Status,
-    /// A poll that the viewer wrote or voted in has ended.
-    #[n(50)]
-    Poll,
-    /// A post quotes one of the viewer's.
-    #[n(51)]
-    Quote,
-    /// Moderators have warned the viewer. The notification's `by` is the viewer.
-    #[n(230)]
-    Warning,
 }
 
 /// The direct messages among one set of accounts, as one of them sees it.

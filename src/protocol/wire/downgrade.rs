@@ -1,4 +1,4 @@
-//! Fits responses to clients of the wire versions 4 to 9. They skip unknown fields of a response, but cannot decode an unknown
+//! Fits responses to clients of the wire versions 4 to 12. They skip unknown fields of a response, but cannot decode an unknown
 //! kind of notification, collection or field of an entry, and would reconnect without end.
 
 use super::client::{FeedFrame, Response, ServerFrame};
@@ -6,7 +6,7 @@ use crate::model::export::ExportItem;
 use crate::model::payload::Payload;
 use crate::model::post::{Change, Post, Revision};
 use crate::model::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
-use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10};
+use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10, VERSION_13};
 
 impl ServerFrame {
     /// The frame without what a client of this wire version cannot decode.
@@ -14,7 +14,7 @@ impl ServerFrame {
     pub fn for_version(mut self, version: u16) -> Self {
         if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
             if let QueryResponse::Notifications { found, .. } = response
-                && version < VERSION_10
+                && version < VERSION_13
             {
                 found.retain_mut(|notification| fit_notification(notification, version));
             } else if let QueryResponse::Exported { items, .. } = response {
@@ -30,7 +30,7 @@ impl FeedFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
-        if version < VERSION_10
+        if version < VERSION_13
             && let Self::Events { events, .. } = &mut self
         {
             events.retain_mut(|event| {
@@ -47,7 +47,7 @@ impl FeedFrame {
 
 /// Turns a quote into a mention before version 7, as version 1 does. Returns whether this version has the kind.
 fn fit_notification(notification: &mut Notification, version: u16) -> bool {
-    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Poll, Quote, Reply, Status, Warning};
+    use NotificationKind::{Boost, Follow, FollowRequest, Like, Mention, Poll, Quote, Reply, Status, Update, Warning};
     if notification.kind == Quote && version < VERSION_7 {
         notification.kind = Mention;
     }
@@ -55,6 +55,7 @@ fn fit_notification(notification: &mut Notification, version: u16) -> bool {
         Mention | Reply | Follow | Like | Boost | FollowRequest => true,
         Quote | Poll | Status => version >= VERSION_7,
         Warning => version >= VERSION_10,
+        Update => version >= VERSION_13,
     }
 }
 

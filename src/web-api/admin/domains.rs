@@ -28,8 +28,7 @@ use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Admin, Event, Staff};
 
 const PAGE: PageSize = PageSize { default: 100, max: 200 };
-/// The most rules. Every gateway holds them all in memory.
-const RULES_MAX: usize = 20_000;
+
 /// The most bytes of a comment. A rule with two of them fits into a record.
 const COMMENT_BYTES_MAX: usize = 1_800;
 /// The most bytes of the rules in one request to the cluster.
@@ -161,8 +160,9 @@ async fn save(staff: &Staff, verb: &str, rule: &DomainRule) -> ApiResult {
 }
 
 fn check_count(count: usize) -> ApiResult<()> {
-    let error = || ApiError::invalid(format!("A site can have at most {RULES_MAX} rules for domains"));
-    (count <= RULES_MAX).then_some(()).ok_or_else(error)
+    let max = limits::DOMAIN_RULES_MAX;
+    let error = || ApiError::invalid(format!("A site can have at most {max} rules for domains"));
+    (count <= max).then_some(()).ok_or_else(error)
 }
 
 #[derive(Deserialize)]
@@ -269,11 +269,17 @@ async fn export(Admin(staff): Admin) -> ApiResult {
 #[derive(Deserialize)]
 struct ImportParams {
     csv: String,
+    /// Only checks the list. The number is that of the rules that earlier pieces of the same file would add.
+    check_after: Option<u16>,
 }
 
 /// Adds and changes blocks, and lifts none. It skips unusable rows, the site's own domain, and allowed domains.
 async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> ApiResult {
     let (list, known) = (domain_list::parse(params.csv.as_bytes()), rules(&staff).await?);
+    if let Some(problem) = list.problem() {
+        return Err(ApiError::invalid(problem));
+    }
+    let mut weakened = Vec::new();
     // Of several rows for a domain, the last one counts.
     let rows: BTreeMap<UserId, DomainBlock> = list.blocks.into_iter().map(|row| (key_of(&row.domain), row)).collect();
     let (mut changes, mut added, mut skipped) = (Vec::new(), 0, list.skipped.len());
@@ -292,13 +298,25 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
             public_comment: row.public_comment,
             private_comment: before.map(|before| before.private_comment.clone()).unwrap_or_default(),
         };
+        let applied = DomainRule::covering(&rule.domain).find_map(|name| known.get(&key_of(name)));
+        if applied.is_some_and(|applied| rule.is_milder_than(&applied.value)) {
+            weakened.push(rule.domain.clone());
+        }
         added += usize::from(before.is_none());
         changes.extend((before != Some(&rule)).then_some(rule));
     }
-    check_count(known.len() + added)?;
-    write_batches(&staff, &changes).await?;
-    reload(&staff).await?;
-    json(&json!({"added": added, "changed": changes.len() - added, "skipped": skipped}))
+    check_count(known.len() + added + usize::from(params.check_after.unwrap_or(0)))?;
+    if params.check_after.is_none() {
+        write_batches(&staff, &changes).await?;
+        reload(&staff).await?;
+    }
+    let mut report = json!({"added": added, "changed": changes.len() - added, "skipped": skipped});
+    for (key, names) in [("weakened", weakened), ("ignored_columns", list.ignored_columns)] {
+        if !names.is_empty() {
+            report[key] = names.into();
+        }
+    }
+    json(&report)
 }
 
 /// Stores rules in as few requests as their size allows, each with one entry in the audit log.

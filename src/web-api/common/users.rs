@@ -14,6 +14,7 @@ use gaggle_web::entities::account::account;
 use gaggle_web::entities::dates::expiry;
 use gaggle_web::entities::relationship::relationship;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::federation::backfill;
 use gaggle_web::ids;
 use gaggle_web::response::{empty_list, json};
 use gaggle_web::server::caller::Caller;
@@ -34,6 +35,15 @@ pub(crate) fn user_refs(caller: &Caller, ids: &[String]) -> ApiResult<Vec<Vec<St
 /// The profile with this account id.
 pub(crate) async fn find(caller: &Caller, id: &str) -> ApiResult<Profile> {
     Ok(caller.client.profile(Some(user_ref(id)?)).await?)
+}
+
+/// The profile with this name. A remote one is fetched again first, unless that was done recently.
+pub(crate) async fn refreshed(caller: &Caller, name: String) -> ApiResult<Profile> {
+    let profile = caller.client.profile(Some(name)).await?;
+    if !Box::pin(backfill::account(caller, &profile)).await {
+        return Ok(profile);
+    }
+    Ok(caller.client.profile(Some(format!("~{}", profile.user))).await?)
 }
 
 /// The name in `ann`, `@ann` or `ann@social.example`, unless the domain is another server's.

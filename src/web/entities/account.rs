@@ -9,17 +9,18 @@ use serde_json::{Value, json};
 use crate::entities::approval::Approval;
 use crate::entities::attachment::{ORIGINAL, PREVIEW, original_url, preview_url};
 use crate::entities::content::Renderer;
-use crate::entities::dates::day;
+use crate::entities::dates::{day, wall_time};
 use crate::entities::{emoji, remote, role};
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::convert;
 use gaggle_base::id::UserId;
 pub use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
-use gaggle_client::text::Syntax;
+use gaggle_client::text::{Part, Syntax};
 pub use gaggle_client::v2::Preferences;
-use gaggle_client::v2::remote::RemoteProfile;
+use gaggle_client::v2::remote::{RemoteProfile, VerifiedLink, without_markup};
 use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
+use gaggle_federation::{html, http_url};
 
 /// How many of them are stored in the preferences, where older gateways read them.
 pub const PREFERENCE_FIELDS_MAX: usize = 4;
@@ -69,12 +70,50 @@ pub fn default_visibility(profile: &Profile) -> Visibility {
 }
 
 /// The name without a remote account's domain.
-pub(super) fn username(name: &str) -> String {
-    handle(name.split('@').next().unwrap_or(name))
+pub(super) fn username(profile: &Profile) -> String {
+    let name = profile.name.split('@').next().unwrap_or_default();
+    let spelled = profile.remote.as_ref().and_then(|remote| remote.username.clone());
+    spelled.filter(|spelled| spelled.to_lowercase() == name).unwrap_or_else(|| handle(name))
+}
+
+/// The name with that domain.
+pub(super) fn acct(profile: &Profile) -> String {
+    username(profile) + profile.name.find('@').map_or("", |at| &profile.name[at..])
+}
+
+/// The value of a field, if it is only a link.
+fn link_in(value: &str) -> Option<String> {
+    let [Part::Link(link)] = Syntax::Second.parts(value.trim())[..] else { return None };
+    http_url(link).map(String::from)
+}
+
+/// The same for a remote field. Its label must start with the link's own domain, or that could pass for verified.
+pub(crate) fn link_in_html(value: &str) -> Option<String> {
+    let link = link_in(&html::to_text(value))?;
+    let bare = |url: &str| {
+        url.trim()
+            .trim_start_matches("https://")
+            .trim_start_matches("http://")
+            .trim_start_matches("www.")
+            .split('/')
+            .next()
+            .map(str::to_owned)
+    };
+    (bare(&without_markup(value)) == bare(&link)).then_some(link)
+}
+
+/// The links that the fields of a local profile consist of.
+pub(crate) fn field_links(profile: &Profile) -> Vec<String> {
+    Preferences::of(profile).fields.iter().filter_map(|(_, value)| link_in(value)).collect()
+}
+
+fn verified_at(verified: &[VerifiedLink], link: impl FnOnce() -> Option<String>) -> Option<String> {
+    let link = verified.first().and_then(|_| link())?;
+    verified.iter().find(|(known, _)| *known == link).map(|(_, since)| wall_time(*since))
 }
 
 /// The URL of a profile's page, which for a remote account is on its server.
-pub(super) fn page_url(profile: &Profile, base: &str) -> String {
+pub(crate) fn page_url(profile: &Profile, base: &str) -> String {
     match &profile.remote {
         Some(remote) => remote.url.as_ref().unwrap_or(&remote.uri).clone(),
         None => format!("{base}/@{}", handle(&profile.name)),
@@ -93,9 +132,14 @@ pub fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
 /// The fields of the entity that another server defines.
 fn remote_fields(profile: &Profile, of: &RemoteProfile, base: &str) -> Vec<(&'static str, Value)> {
     let owner = profile.user.to_string();
-    let field = |(name, value): &(String, String)| json!({"name": name, "value": value, "verified_at": null});
+    let verified = of.details.as_ref().map_or(&[][..], |details| &details.verified_links);
+    let field = |(name, value): &(String, String)| {
+        let verified_at = verified_at(verified, || link_in_html(value));
+        json!({"name": name, "value": value, "verified_at": verified_at})
+    };
     let mut fields = vec![
-        ("username", json!(username(&profile.name))),
+        ("username", json!(username(profile))),
+        ("acct", json!(acct(profile))),
         ("url", json!(page_url(profile, base))),
         ("uri", json!(of.uri)),
         ("note", json!(of.note)),
@@ -162,7 +206,7 @@ fn as_local(profile: &Profile, base: &str, site: &SitePictures) -> Value {
         "emojis": emojis,
         "roles": role::badges(profile.role),
         "fields": fields(profile, &preferences, base),
-        "moved": null,
+        "moved": profile.moved.as_ref().map(|successor| account(successor, base, site)),
         "suspended": false,
         "limited": profile.silenced.is_some(),
         "memorial": false,
@@ -176,8 +220,12 @@ fn mentioned(profile: &Profile, name: &str) -> Option<String> {
 
 fn fields(profile: &Profile, preferences: &Preferences, base: &str) -> Vec<Value> {
     let field = |(name, value): &(String, String)| {
-        let value = Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).inline(value).into_string();
-        json!({"name": name, "value": value, "verified_at": null})
+        let verified_at = verified_at(profile.verified_links.as_deref().unwrap_or_default(), || link_in(value));
+        let value = Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name))
+            .for_field()
+            .inline(value)
+            .into_string();
+        json!({"name": name, "value": value, "verified_at": verified_at})
     };
     preferences.fields.iter().map(field).collect()
 }

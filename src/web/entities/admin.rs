@@ -18,7 +18,7 @@ pub fn account(profile: &Profile, is_suspended: bool, base: &str, site: &SitePic
     public["suspended"] = is_suspended.into();
     json!({
         "id": ids::of_user(profile.user),
-        "username": account::username(&profile.name),
+        "username": account::username(profile),
         "domain": profile.name.split_once('@').map(|(_, domain)| domain),
         "created_at": wall_time(profile.created_at()),
         "email": "",

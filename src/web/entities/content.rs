@@ -22,12 +22,26 @@ pub(super) struct Renderer<'a> {
     /// The mentions and hashtags that may still become links. A post is not indexed under further ones, and each link
     /// would add about a hundred bytes.
     topics: Range<usize>,
+    /// The `rel` of its links.
+    relation: &'static str,
 }
 
 impl<'a> Renderer<'a> {
     /// A renderer that links the mentions that `resolve` knows.
     pub(super) fn new(base: &'a str, syntax: Syntax, resolve: Resolve<'a>) -> Self {
-        Self { base, syntax, resolve, resolve_remote: None, topics: 0..limits::POST_TOPICS_MAX }
+        Self {
+            base,
+            syntax,
+            resolve,
+            resolve_remote: None,
+            topics: 0..limits::POST_TOPICS_MAX,
+            relation: "nofollow noopener noreferrer",
+        }
+    }
+
+    /// Marks the links as the user's own, as those in a profile field are.
+    pub(super) fn for_field(self) -> Self {
+        Self { relation: "nofollow noopener noreferrer me", ..self }
     }
 
     /// Also links the mentions of remote accounts that `resolve` knows.
@@ -71,7 +85,7 @@ impl<'a> Renderer<'a> {
                     Part::Mention(mention) => (self.mention(mention)),
                     Part::Hashtag(tag) => (self.hashtag(tag)),
                     Part::Link(url) => {
-                        a href=(Text(url)) target="_blank" rel="nofollow noopener noreferrer" { (Text(url)) }
+                        a href=(Text(url)) target="_blank" rel=(self.relation) { (Text(url)) }
                     }
                 }
             }

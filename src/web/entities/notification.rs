@@ -16,8 +16,18 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::{Notification, NotificationKind};
 
 /// The API's names for the kinds of notification that Gaggle has.
-pub const KINDS: [&str; 9] =
-    ["status", "mention", "follow", "follow_request", "favourite", "reblog", "poll", "quote", "moderation_warning"];
+pub const KINDS: [&str; 10] = [
+    "status",
+    "mention",
+    "follow",
+    "follow_request",
+    "favourite",
+    "reblog",
+    "poll",
+    "quote",
+    "moderation_warning",
+    "update",
+];
 /// The time that one group spans, in microseconds.
 const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
 /// At the size of our ids, JavaScript can represent only every 1,024th integer.
@@ -33,6 +43,7 @@ pub fn type_name(kind: NotificationKind) -> &'static str {
         NotificationKind::Status => "status",
         NotificationKind::Boost => "reblog",
         NotificationKind::Poll => "poll",
+        NotificationKind::Update => "update",
         NotificationKind::Quote => "quote",
         NotificationKind::Warning => "moderation_warning",
         _ => "unknown",

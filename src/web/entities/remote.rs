@@ -24,6 +24,10 @@ pub(super) fn emojis(all: &[RemoteEmoji], owner: &str, base: &str) -> Vec<Value>
 pub(super) fn attachment(media: &RemoteMedia, owner: &str, base: &str) -> Value {
     let [original, preview] = [ORIGINAL, PREVIEW].map(|variant| url(base, owner, &media.url, variant));
     let size = media.size.map_or_else(|| json!({}), dimensions);
+    let mut meta = json!({"original": size, "small": size});
+    if let Some((x, y)) = media.focus {
+        meta["focus"] = json!({"x": f64::from(x) / 100.0, "y": f64::from(y) / 100.0});
+    }
     json!({
         "id": key_of(&media.url).to_string(),
         "type": media.kind,
@@ -32,7 +36,7 @@ pub(super) fn attachment(media: &RemoteMedia, owner: &str, base: &str) -> Value 
         "remote_url": media.url,
         "preview_remote_url": null,
         "text_url": null,
-        "meta": {"original": size, "small": size},
+        "meta": meta,
         "description": media.description,
         "blurhash": media.blurhash,
     })

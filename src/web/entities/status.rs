@@ -7,14 +7,15 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::entities::account::{Accounts, handle, named, page_url, permanent_url, username};
+use crate::entities::account::{Accounts, acct, handle, named, page_url, permanent_url, username};
 use crate::entities::approval::Approval;
 use crate::entities::attachment;
 use crate::entities::content::Renderer;
 use crate::entities::dates::wall_time;
 use crate::entities::{emoji, poll, preview, remote, tag};
 use crate::ids;
-use gaggle_base::id::{Language, PostText};
+use gaggle_base::convert::folded_handle;
+use gaggle_base::id::Language;
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
@@ -150,11 +151,11 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
     let tags = tags.map(|name| Tag { url: format!("{base}/tags/{name}"), name }).collect();
     let mention = |name: &String| {
         let user = named(accounts, name)?;
-        let (name, url) = (&user.profile.name, page_url(&user.profile, base));
-        Some(Mention { id: user.id(), username: username(name), url, acct: handle(name) })
+        let (profile, url) = (&user.profile, page_url(&user.profile, base));
+        Some(Mention { id: user.id(), username: username(profile), url, acct: acct(profile) })
     };
     let author = named(accounts, &post.author)?;
-    let spoiler_text = how.and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
+    let spoiler_text = post.warning().unwrap_or_default();
     let (mut content, remote) = (text_as_html(post, accounts, base), details.remote());
     if let Some(quoted) = post.quoted().filter(|_| remote.is_none()) {
         // For apps without quotes. Others hide a paragraph of this class.
@@ -195,7 +196,7 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
         },
         card: details.preview.as_deref().map(|found| preview::card(found, base)),
         poll: poll::of_post(post, &author.site, base),
-        quote: details.quote.as_ref().map(|one| quote(one, accounts, base)),
+        quote: details.quote.as_ref().map(|one| quote(post, one, accounts, base)),
         quote_approval: Approval::of_quotes(details),
         tagged_collections: [],
         local_only: details.federated.as_ref().map(|_| false),
@@ -213,7 +214,7 @@ pub(crate) fn text_as_html(post: &PostView, accounts: &Accounts, base: &str) -> 
         None => {}
     }
     let local = |name: &str| Some(handle(&named(accounts, addressee(post, name))?.profile.name));
-    let remote = |name: &str| Some(page_url(&named(accounts, name)?.profile, base));
+    let remote = |name: &str| Some(page_url(&named(accounts, &folded_handle(name))?.profile, base));
     let has_remote = details.federated.as_ref().is_some_and(|federated| !federated.mentions.is_empty());
     Renderer::new(base, syntax, &local).with_remote(has_remote.then_some(&remote)).paragraphs(&post.text)
 }
@@ -232,7 +233,10 @@ pub fn url(post: &PostView, base: &str) -> String {
 }
 
 /// The `Quote` entity, or the `ShallowQuote` inside a quoted status.
-fn quote(Quote { state, created, post, .. }: &Quote, accounts: &Accounts, base: &str) -> Value {
+fn quote(quoting: &PostView, Quote { state, created, post, .. }: &Quote, accounts: &Accounts, base: &str) -> Value {
+    if quoting.details.federated.as_ref().is_some_and(|federated| federated.pending_quote.is_some()) {
+        return json!({"state": "pending", "quoted_status": null, "quoted_status_id": null});
+    }
     let status = post.as_deref().and_then(|post| original(post, accounts, base));
     if post.is_some() && status.is_none() {
         return json!({"state": QuoteState::Deleted, "quoted_status": null, "quoted_status_id": null});

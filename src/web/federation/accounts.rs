@@ -11,8 +11,10 @@ use gaggle_base::id::{PostText, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::federation_model::{AccountState, ActorDraft, Received};
-use gaggle_client::v2::remote::{Body, BodyPart, Migration, RemoteActor, RemoteEmoji, RemoteProfile, remote_id};
-use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, tagged};
+use gaggle_client::v2::remote::{
+    Body, BodyPart, Migration, RemoteActor, RemoteDetails, RemoteEmoji, RemoteProfile, remote_id,
+};
+use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, tagged};
 use gaggle_federation::discovery::Handle;
 use gaggle_federation::{Actor, Document, Emoji, authority};
 
@@ -23,6 +25,13 @@ pub(super) struct Remote {
     pub(super) state: AccountState,
     /// Acts as the account.
     pub(super) client: Client,
+}
+
+impl Remote {
+    /// Whether the cluster stores policies, stamps and the counts of other servers yet.
+    pub(super) fn has_version_13(&self) -> bool {
+        self.state.version.is_some()
+    }
 }
 
 /// The account with this URI, if it is stored.
@@ -42,16 +51,30 @@ pub(super) async fn find(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Remo
 }
 
 /// Fetches and stores the account with exactly this URI.
-#[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
 pub(super) async fn refresh(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Remote> {
+    let actor = fetch(fetcher, uri).await?;
+    store(fetcher, &actor).await
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
+pub(super) async fn fetch(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Box<Actor>> {
     match fetcher.document(uri).await? {
-        Document::Actor(actor) if actor.id == *uri => store(fetcher, &actor).await,
+        Document::Actor(actor) if actor.id == *uri => Ok(actor),
         _ => Err(ApiError::unprocessable(format!("{uri} is not the URI of an account"))),
     }
 }
 
-/// Stores an authentic actor document.
+/// Stores an authentic actor document. If the account was deleted, it returns.
 pub(super) async fn store(fetcher: &mut Fetcher<'_>, actor: &Actor) -> ApiResult<Remote> {
+    Box::pin(store_with(fetcher, actor, None)).await
+}
+
+/// [`store`], perhaps with new details.
+pub(super) async fn store_with(
+    fetcher: &mut Fetcher<'_>,
+    actor: &Actor,
+    details: Option<RemoteDetails>,
+) -> ApiResult<Remote> {
     let (site, uri) = (fetcher.site, actor.id.as_str());
     site.check(&actor.id)?;
     let before = stored(site, uri).await?;
@@ -66,9 +89,13 @@ pub(super) async fn store(fetcher: &mut Fetcher<'_>, actor: &Actor) -> ApiResult
     };
     let list_bytes = limits::REMOTE_PARTS_MAX * (size_of::<UserId>() + 2) + 16;
     let space = limits::LARGE_RECORD_BYTES_MAX.checked_sub(tagged::encode(&remote).len() + list_bytes);
-    let split = space.and_then(|space| Body::split(uri, &profile(actor), space));
+    let details = details.or_else(|| before.as_ref()?.state.profile.remote.as_ref()?.details.clone());
+    let split = space.and_then(|space| Body::split(uri, &profile(actor, details), space));
     let (body, parts) = split.ok_or_else(|| ApiError::unprocessable(format!("The account {uri} is too large")))?;
     let client = site.client.as_remote(uri);
+    if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_version_13()) {
+        while client.perform(Action::Receive(Received::Return(Box::new(remote.clone())))).await?.has_more {}
+    }
     if before.as_ref().is_none_or(|before| before.actor.profile != body) {
         store_parts(&client, parts).await?;
     }
@@ -103,7 +130,7 @@ async fn handle(fetcher: &mut Fetcher<'_>, actor: &Actor, before: Option<&str>) 
     .to_string())
 }
 
-fn profile(actor: &Actor) -> RemoteProfile {
+fn profile(actor: &Actor, details: Option<RemoteDetails>) -> RemoteProfile {
     let text = |url: &Option<Url>| url.as_ref().map(Url::to_string);
     RemoteProfile {
         uri: actor.id.to_string(),
@@ -119,6 +146,8 @@ fn profile(actor: &Actor) -> RemoteProfile {
         group: actor.group,
         discoverable: actor.discoverable,
         outbox: text(&actor.outbox),
+        details,
+        username: Some(actor.username.clone()).filter(|name| name.contains(char::is_uppercase)),
         featured: text(&actor.featured),
         migration: Migration {
             aliases: actor.also_known_as.iter().map(Url::to_string).collect(),

@@ -1,17 +1,18 @@
 //! Applies the verified activities of remote accounts.
 
+use std::collections::BTreeSet;
+
 use url::Url;
 
 use super::accounts::{self, Remote, cut};
 use super::fetch::Fetcher;
-use super::moves;
-use super::posts::{self, Arrival};
 use super::site::{Site, unless_permanent};
+use super::{consent, moves, posts};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::{Classification, Report};
-use gaggle_client::v2::federation_model::{FederationQuery, Object, Received, Toggle};
+use gaggle_client::v2::federation_model::{Arrival, FederationQuery, Object, Received, Toggle};
 use gaggle_client::v2::{PageOf, PostView, Timeline};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};
@@ -58,7 +59,7 @@ async fn dispatch(
                     accounts::store(fetcher, &actor).await.map(drop)
                 }
                 Document::Object(note) if note.author == activity.actor => {
-                    post(fetcher, sender, &note, if_unknown).await
+                    Box::pin(post(fetcher, sender, (&note, arrival(activity)), if_unknown)).await
                 }
                 _ => Ok(()),
             };
@@ -67,21 +68,15 @@ async fn dispatch(
             return Ok(sender.client.finish_deletion().await.map(drop)?);
         }
         Kind::Delete(object) => same_origin(object, &activity.actor).then(|| Received::Delete(object.to_string())),
+        Kind::Announce(_) if !activity.is_public => Box::pin(private_boost(fetcher, sender, activity)).await?,
         Kind::Follow(_) | Kind::Block(_) | Kind::Like(_) | Kind::Announce(_) => {
             let toggle = toggle_with_fetch(fetcher, sender, activity).await?;
             toggle.map(|toggle| Received::Toggle(id_of(site, activity), toggle))
         }
-        Kind::Undo(object) => match (activity.trusted(object), object.id()) {
-            (Some(Document::Activity(undone)), _) if matches!(undone.kind, Kind::Accept(_)) => {
-                let Kind::Accept(follow) = &undone.kind else { return Ok(()) };
-                follower(site, follow).map(Received::Reject)
-            }
-            // The id suffices if the copy is incomplete, or names a post that is not stored yet.
-            (Some(Document::Activity(undone)), _) => {
-                Some(Received::Undo(id_of(site, undone), toggle(site, undone).await?))
-            }
-            (_, id) => id.map(|id| Received::Undo(id.to_string(), None)),
-        },
+        Kind::Undo(object) => undo(site, activity, object).await?,
+        Kind::Accept(object) | Kind::Reject(object) if follower(site, object).is_none() => {
+            return consent::apply_response(site, sender, activity, object).await;
+        }
         Kind::Accept(follow) => return accept(sender, follower(site, follow)).await,
         Kind::Reject(follow) => follower(site, follow).map(Received::Reject),
         Kind::Flag { objects, comment } => {
@@ -93,12 +88,39 @@ async fn dispatch(
         Kind::Move { object, target } if *object == activity.actor => {
             return move_followers(fetcher, object, target).await;
         }
-        Kind::Move { .. } | Kind::QuoteRequest { .. } | Kind::Unsupported(_) => None,
+        Kind::QuoteRequest { object, instrument } => {
+            return Box::pin(consent::decide(fetcher, sender, activity, object, instrument)).await;
+        }
+        Kind::Move { .. } | Kind::Unsupported(_) => None,
     };
     match received {
         Some(received) => Ok(sender.client.receive(received).await?),
         None => Ok(()),
     }
+}
+
+async fn undo(site: &Site, activity: &Activity, object: &Reference) -> ApiResult<Option<Received>> {
+    Ok(match (activity.trusted(object), object.id()) {
+        (Some(Document::Activity(undone)), _) if matches!(undone.kind, Kind::Accept(_)) => {
+            let Kind::Accept(follow) = &undone.kind else { return Ok(None) };
+            follower(site, follow).map(Received::Reject)
+        }
+        // The id suffices if the copy is incomplete, or names a post that is not stored yet.
+        (Some(Document::Activity(undone)), _) => Some(Received::Undo(id_of(site, undone), toggle(site, undone).await?)),
+        (_, id) => id.map(|id| Received::Undo(id.to_string(), None)),
+    })
+}
+
+/// A boost for the sender's followers. One for single accounts is ignored.
+async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Activity) -> ApiResult<Option<Received>> {
+    let is_for_followers =
+        activity.recipients.iter().any(|uri| sender.actor.followers.as_deref() == Some(uri.as_str()));
+    let Some(object) =
+        boosted(activity).filter(|_| is_for_followers && sender.state.is_followed && sender.has_version_13())
+    else {
+        return Ok(None);
+    };
+    Ok(Some(Received::PrivateBoost(id_of(fetcher.site, activity), posts::find(fetcher, object).await?)))
 }
 
 /// Applies what another account than its actor has signed, such as a reply that is passed on to a thread's readers.
@@ -110,7 +132,7 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
     {
         let note = posts::fetch(fetcher, id).await?;
         let author = accounts::find(fetcher, &note.author).await?;
-        return post(fetcher, &author, &note, Applied::Done).await;
+        return post(fetcher, &author, (&note, arrival(activity)), Applied::Done).await;
     }
     // A private post is not found either, so only a public one can be known to be gone.
     if let Kind::Delete(object) = &activity.kind
@@ -125,6 +147,9 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
             result => result.map(drop),
         };
     }
+    if let Kind::Delete(object) = &activity.kind {
+        consent::apply_forwarded_revocation(fetcher, &activity.actor, object).await?;
+    }
     Ok(())
 }
 
@@ -133,8 +158,17 @@ fn id_of(site: &Site, activity: &Activity) -> String {
     activity.id.as_ref().map_or_else(|| site.client.new_request_id().into(), Url::to_string)
 }
 
+fn arrival(activity: &Activity) -> Arrival {
+    if matches!(activity.kind, Kind::Update(_)) { Arrival::Update } else { Arrival::Create }
+}
+
 /// Stores a post or a vote, if it concerns anybody here.
-async fn post(fetcher: &mut Fetcher<'_>, author: &Remote, note: &Note, if_unknown: Applied) -> ApiResult<()> {
+async fn post(
+    fetcher: &mut Fetcher<'_>,
+    author: &Remote,
+    (note, arrival): (&Note, Arrival),
+    if_unknown: Applied,
+) -> ApiResult<()> {
     let (site, known) = (fetcher.site, posts::references(fetcher.site, note).await?);
     if let Some(option) = note.vote() {
         let poll = known.parent.filter(|_| note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri)));
@@ -151,13 +185,13 @@ async fn post(fetcher: &mut Fetcher<'_>, author: &Remote, note: &Note, if_unknow
     if !is_wanted || (lacks_parent && if_unknown == Applied::Unknown) {
         return Err(ApiError::not_found());
     }
-    posts::store(fetcher, author, (note, known), Arrival::Delivered).await
+    posts::store(fetcher, author, (note, known), arrival).await
 }
 
-/// The post that an activity boosts in public. A group announces the activities of its members.
-fn boosted(activity: &Activity) -> Option<&Url> {
+/// The post that an activity boosts. A group announces the activities of its members.
+pub(super) fn boosted(activity: &Activity) -> Option<&Url> {
     let Kind::Announce(object) = &activity.kind else { return None };
-    let post = match object.embedded() {
+    match object.embedded() {
         Some(Document::Activity(inner)) => {
             if let Kind::Create(post) = &inner.kind {
                 post.id()
@@ -166,8 +200,7 @@ fn boosted(activity: &Activity) -> Option<&Url> {
             }
         }
         _ => object.id(),
-    };
-    post.filter(|_| activity.is_public)
+    }
 }
 
 /// What an activity turns on. Follows, blocks and likes of remote accounts and posts are for their servers to count.
@@ -219,21 +252,39 @@ async fn accept(sender: &Remote, follower: Option<UserId>) -> ApiResult<()> {
     }
 }
 
-/// A report about a local account, with those of its posts that the reporter may read.
+/// A report about a local account, or about remote posts that address one. It has the posts that the reporter may read.
 async fn report(site: &Site, sender: &Remote, objects: &[Url], comment: &str) -> ApiResult<Option<Report>> {
     let origin = sender.actor.uri.parse().ok();
     if origin.and_then(|uri| site.rules.of(authority(&uri))).is_some_and(|rule| rule.rejects_reports) {
         return Ok(None);
     }
-    let local = objects.iter().filter(|uri| site.is_local(uri)).take(limits::REPORT_POSTS_MAX).map(Url::to_string);
-    let found: Vec<Option<Object>> = site.client.federation(FederationQuery::Lookup(local.collect())).await?;
+    let mut uris = Vec::from_iter(objects);
+    uris.sort_by_key(|uri| !site.is_local(uri));
+    let is_local = uris.first().is_some_and(|uri| site.is_local(uri));
+    let uris = uris
+        .into_iter()
+        .filter(|uri| site.is_local(uri) == is_local)
+        .take(limits::REPORT_POSTS_MAX)
+        .map(Url::to_string)
+        .collect();
+    let found: Vec<Option<Object>> = site.client.federation(FederationQuery::Lookup(uris)).await?;
     let account = match found.iter().flatten().next().ok_or_else(ApiError::not_found)? {
         Object::Account(user) => *user,
         Object::Post(post) => post.author,
     };
-    let mut posts = Vec::new();
+    let (mut posts, mut addressed) = (Vec::new(), BTreeSet::new());
     for post in found.into_iter().flatten().filter_map(Object::into_post).filter(|post| post.author == account) {
-        posts.extend(site.client.federated_post(sender.user, post).await?.as_ref().map(PostView::post_id));
+        let Some(view) = site.client.federated_post(sender.user, post.clone()).await? else { continue };
+        addressed
+            .extend(view.details.mentioned_ids().chain(view.details.reply_to.as_ref().map(|parent| parent.author)));
+        posts.push(post);
+    }
+    if !is_local {
+        let accounts = addressed.into_iter().take(limits::ANSWER_PEOPLE_MAX).map(Object::Account).collect();
+        let uris: Vec<Option<String>> = site.client.federation(FederationQuery::Uris(accounts)).await?;
+        if !uris.iter().flatten().any(|uri| Object::of_local_uri(site.base(), uri).is_some()) {
+            return Ok(None);
+        }
     }
     let comment = cut(comment, limits::POST_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX).map(String::from);
     Ok(Some(Report { account, posts, comment: comment.unwrap_or_default(), classification: Classification::default() }))
@@ -264,5 +315,5 @@ async fn move_followers(fetcher: &mut Fetcher<'_>, from: &Url, to: &Url) -> ApiR
     if from == to || !new.migration.aliases.contains(&old.actor.uri) {
         return Ok(());
     }
-    moves::local_followers(site, &old.client, old.user, new.profile.user).await
+    moves::carry_over(site, old.user, new.profile.user).await
 }

@@ -1,105 +1,115 @@
-//! Fetches the posts of a remote profile, and the replies to a remote post, when a user opens them.
+//! Fetches what a user opens: a remote post with its thread, or a remote profile with its posts.
 //!
-//! Servers deliver only to followers, so both would otherwise look empty.
+//! Servers deliver only to followers, so both would otherwise look empty. The request waits for the first page. The rest
+//! arrives in the background, and shows at the next read.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::Notify;
 use url::Url;
 
-use super::fetch::Fetcher;
+use super::fetch::{Bounds, Fetcher};
 use super::site::Site;
-use super::{accounts, posts};
+use super::{posts, profiles, threads};
 use crate::error::{ApiError, ApiResult};
+use crate::server::caller::Caller;
 use crate::server::federation::Work;
-use gaggle_client::v2::federation_model::Received;
-use gaggle_client::v2::{PostId, PostView, Profile};
-use gaggle_federation::{Document, Kind, Reference};
+use gaggle_base::time::Wall;
+use gaggle_client::v2::federation_model::{Object, Received};
+use gaggle_client::v2::{PostView, Profile};
+use gaggle_federation::Note;
 
-/// How long the request waits. The rest arrives in the background, and shows at the next read.
+/// The longest time that a request waits.
 const WAIT: Duration = Duration::from_secs(3);
-/// The most posts and pages that are read from one collection.
-const POSTS_MAX: usize = 20;
-const PAGES_MAX: usize = 4;
 
-/// Refreshes a remote account, its pinned posts and its newest posts.
-pub async fn profile(site: Site, profile: &Profile) {
-    let Some(uri) = profile.remote.as_ref().and_then(|remote| remote.uri.parse::<Url>().ok()) else { return };
-    run(site, uri, async |site, uri| {
-        let account = accounts::refresh(&mut Fetcher::new(&site), &uri).await?;
-        let remote = account.state.profile.remote.unwrap_or_default();
-        if let Some(outbox) = remote.outbox {
-            collect(&site, &outbox).await?;
+/// Refreshes a remote account with its counts. Returns whether it may have changed.
+pub async fn account(caller: &Caller, profile: &Profile) -> bool {
+    let Some(uri) = uri_of_account(profile) else { return false };
+    let profile = profile.clone();
+    run(caller, Work::Backfill, &format!("account {uri}"), async move |site, _| {
+        profiles::refresh(&site, &uri, &profile).await
+    })
+    .await
+}
+
+/// Fetches a remote account's pinned and newest posts, or those before a date.
+pub async fn profile(caller: &Caller, profile: &Profile, before: Option<Wall>) {
+    let Some(uri) = uri_of_account(profile) else { return };
+    let name = format!("{uri} {before:?}");
+    let posts =
+        run(caller, Work::Backfill, &name, async move |site, _| profiles::store_posts(&site, &uri, before).await);
+    tokio::join!(posts, account(caller, profile));
+}
+
+/// Refreshes a remote post with its counts and its poll. Returns whether it may have changed.
+pub async fn post(caller: &Caller, post: &PostView) -> bool {
+    let Some(uri) = uri_of_post(post) else { return false };
+    let post = post.clone();
+    run(caller, Work::Refresh, uri.clone().as_str(), async move |site, _| refresh(&site, &uri, &post).await.map(drop))
+        .await
+}
+
+/// Refreshes a remote post, and fetches all replies below it. `preview` runs under the same limits.
+pub async fn thread(caller: &Caller, post: &PostView, preview: impl Future<Output = ApiResult<()>> + Send + 'static) {
+    let Some(uri) = uri_of_post(post) else { return };
+    let post = post.clone();
+    run(caller, Work::Refresh, uri.clone().as_str(), async move |site, first_page| {
+        let note = refresh(&site, &uri, &post).await?;
+        if site.federation.take(Work::Backfill, uri.as_str()).is_err() {
+            return Ok(());
         }
-        let Some(featured) = remote.featured else { return Ok(()) };
-        Ok(account.client.receive(Received::Pins(collect(&site, &featured).await?)).await?)
+        let replies = async {
+            threads::store_replies(&site, &note, &first_page).await;
+            first_page.notify_one();
+        };
+        tokio::join!(replies, preview).1
     })
     .await;
 }
 
-/// Refreshes a remote post and its direct replies.
-pub async fn thread(site: Site, post: &PostView) {
-    let remote = post.details.remote().filter(|_| !post.visibility().is_restricted());
-    let Some(uri) = remote.and_then(|remote| remote.uri.parse::<Url>().ok()) else { return };
-    run(site, uri, async |site, uri| {
-        let fetcher = &mut Fetcher::new(&site);
-        let note = posts::fetch(fetcher, &uri).await?;
-        posts::store_fetched(fetcher, &note).await?;
-        let Some(replies) = note.replies else { return Ok(()) };
-        store_all(&site, replies, &uri).await.map(drop)
-    })
-    .await;
+fn uri_of_account(profile: &Profile) -> Option<Url> {
+    profile.remote.as_ref()?.uri.parse().ok()
 }
 
-/// Runs a backfill, unless the same one has run recently.
-async fn run<F>(site: Site, uri: Url, work: impl FnOnce(Site, Url) -> F)
+/// The site's actor cannot fetch a restricted post.
+fn uri_of_post(post: &PostView) -> Option<Url> {
+    post.details.remote().filter(|_| !post.visibility().is_restricted())?.uri.parse().ok()
+}
+
+/// Stores the current version of a post, or deletes it if its origin no longer has it.
+async fn refresh(site: &Site, uri: &Url, post: &PostView) -> ApiResult<Note> {
+    let fetcher = &mut Fetcher::within(site, Bounds::SINGLE);
+    let fetched = posts::fetch(fetcher, uri).await;
+    if fetched.as_ref().is_err_and(ApiError::is_not_found)
+        && let Some(author) = site.client.uri_of(Object::Account(post.details.user)).await?
+    {
+        site.client.as_remote(&author).receive(Received::Delete(uri.to_string())).await?;
+    }
+    let note = fetched?;
+    posts::store_fetched(fetcher, &note).await.map(|_| note)
+}
+
+/// Starts some work for a user, unless it has run recently, and waits until it ends or reports its first page. Returns
+/// whether it has started.
+async fn run<F>(caller: &Caller, kind: Work, name: &str, work: impl FnOnce(Site, Arc<Notify>) -> F) -> bool
 where
     F: Future<Output = ApiResult<()>> + Send + 'static,
 {
-    if site.federation.take(Work::Backfill, uri.as_str()).is_err() {
-        return;
+    let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok()) else { return false };
+    let Ok(slot) = Arc::clone(&site.federation.backfills).try_acquire_owned() else { return false };
+    if site.federation.take(kind, name).is_err() {
+        return false;
     }
-    let task = site.gateway.tasks.clone().spawn(work(site, uri));
-    if let Ok(Ok(Err(error))) = tokio::time::timeout(WAIT, task).await {
-        tracing::debug!(error = error.message(), "cannot fetch a profile or a thread");
-    }
-}
-
-async fn collect(site: &Site, collection: &str) -> ApiResult<Vec<PostId>> {
-    let url: Url = collection.parse().map_err(ApiError::invalid)?;
-    store_all(site, Reference::Link(url.clone()), &url).await
-}
-
-/// Stores the first posts of a collection that the server of `origin` has named.
-async fn store_all(site: &Site, collection: Reference, origin: &Url) -> ApiResult<Vec<PostId>> {
-    let (fetcher, mut next, mut items) = (&mut Fetcher::new(site), Some(collection), Vec::new());
-    for _ in 0..PAGES_MAX {
-        // A page from elsewhere could embed forged posts of this server.
-        let is_own = |page: &Reference| page.id().is_none_or(|id| gaggle_federation::same_origin(id, origin));
-        let Some(page) = next.take().filter(|page| is_own(page) && items.len() < POSTS_MAX) else { break };
-        let Document::Collection(page) = fetcher.follow(&page, origin).await? else { break };
-        next = page.first.or(page.next.map(Reference::Link));
-        items.extend(page.items);
-    }
-    let mut stored = Vec::new();
-    // An outbox has the newest first, and a thread must be stored from its start.
-    for item in items.into_iter().take(POSTS_MAX).rev() {
-        let post = match item.embedded() {
-            Some(Document::Activity(activity)) => {
-                if let Kind::Create(post) = &activity.kind {
-                    post
-                } else {
-                    continue;
-                }
-            }
-            _ => &item,
-        };
-        if let Some(known) = post.id()
-            && let Some(known) = posts::stored(site, known).await?
-        {
-            stored.push(known);
-        } else if let Ok(Document::Object(note)) = fetcher.follow(post, origin).await {
-            stored.extend(posts::store_fetched(fetcher, &note).await);
+    let first_page = Arc::new(Notify::new());
+    let (work, ended) = (Box::pin(work(site, Arc::clone(&first_page))), Arc::clone(&first_page));
+    caller.gateway.tasks.spawn(async move {
+        if let Err(error) = work.await {
+            tracing::debug!(error = error.message(), "cannot fetch a profile or a thread");
         }
-    }
-    Ok(stored)
+        drop(slot);
+        ended.notify_one();
+    });
+    let _ = tokio::time::timeout(WAIT, first_page.notified()).await;
+    true
 }

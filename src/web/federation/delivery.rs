@@ -97,7 +97,9 @@ impl Sender {
             let Page { items, next } = self.page(FederationQuery::Outbox(after)).await?;
             for (index, (key, outgoing)) in items.iter().enumerate() {
                 let is_known = self.deliveries.get(*key).is_some();
-                if !is_known && !self.is_settled(outgoing.actor, &mut settled).await? {
+                if !is_known
+                    && (!outgoing.is_due(self.site.now()) || !self.is_settled(outgoing.actor, &mut settled).await?)
+                {
                     continue;
                 }
                 // One change of a profile writes several records, and each update has the whole profile.
@@ -211,7 +213,7 @@ async fn attempt(site: &Site, actor: &str, inboxes: &[Url], bodies: &[Vec<u8>]) 
     result
 }
 
-async fn send(site: &Site, actor: &str, inbox: &Url, body: &[u8]) -> Attempt {
+pub(super) async fn send(site: &Site, actor: &str, inbox: &Url, body: &[u8]) -> Attempt {
     let Ok(mut headers) = site.sign(actor, "POST", inbox, Some(body)) else { return Attempt::Postponed };
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));
     let response = match site.gateway.outbound.post(inbox, headers, body.to_vec()).await {

@@ -2,15 +2,18 @@
 
 use serde_json::Value as Json;
 
+use super::consent;
 use super::site::{Site, key_id};
-use crate::entities::account::{Preferences, account, handle, named};
+use crate::entities::account::{Preferences, account, named};
 use crate::entities::attachment::original_url;
 use crate::entities::{emoji, status, tag};
 use crate::error::ApiResult;
 use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
+use gaggle_client::v2::PostId;
 use gaggle_client::v2::federation_model::{AccountState, FederationQuery, Object, post_uri};
 use gaggle_client::v2::{Attachment, MediaFiles, PollView, PostView, QuotePolicy, Visibility};
+use gaggle_federation::discovery::published_name;
 use gaggle_federation::outgoing::{
     self, ActorType, LocalActor, LocalAttachment, LocalEmoji, LocalNote, LocalPoll, LocalTag,
 };
@@ -18,11 +21,6 @@ use gaggle_federation::{PUBLIC, authority};
 
 /// The name of the actor that signs fetches. No account can have it.
 pub(super) const SERVER_NAME: &str = "gaggle.site";
-
-/// A name as other servers get it. They reject `~`, and no local name has a dot.
-pub(super) fn username(name: &str) -> String {
-    handle(name).replace('~', ".")
-}
 
 fn base_actor(site: &Site, id: String, inbox: String, outbox: String) -> LocalActor {
     let (shared_inbox, public_pem) = (format!("{}/inbox", site.base()), site.identity.public_pem.clone());
@@ -39,8 +37,18 @@ pub(super) fn server_actor(site: &Site) -> Json {
     })
 }
 
-pub(super) async fn actor(site: &Site, AccountState { profile, migration, .. }: &AccountState) -> Json {
-    let (user, preferences, pictures) = (profile.user, Preferences::of(profile), site.gateway.site().await);
+pub(super) async fn actor(site: &Site, AccountState { profile, migration, is_suspended, .. }: &AccountState) -> Json {
+    let user = profile.user;
+    let bare = LocalActor {
+        username: published_name(&profile.name),
+        followers: Some(site.collection(user, "followers")),
+        following: Some(site.collection(user, "following")),
+        ..base_actor(site, site.account_uri(user), site.collection(user, "inbox"), site.collection(user, "outbox"))
+    };
+    if *is_suspended {
+        return outgoing::actor(&LocalActor { suspended: true, locked: true, ..bare });
+    }
+    let (preferences, pictures) = (Preferences::of(profile), site.gateway.site().await);
     // The entity has the bio and the fields as HTML.
     let entity = account(profile, site.base(), &pictures);
     let text = |value: &Json| value.as_str().unwrap_or_default().to_owned();
@@ -48,12 +56,9 @@ pub(super) async fn actor(site: &Site, AccountState { profile, migration, .. }: 
     let picture = |files: Option<&MediaFiles>| original_url(files?, user, site.base());
     outgoing::actor(&LocalActor {
         kind: if preferences.bot { ActorType::Service } else { ActorType::Person },
-        username: username(&profile.name),
         name: profile.display_name.clone(),
         summary: text(&entity["note"]),
         url: Some(text(&entity["url"])),
-        followers: Some(site.collection(user, "followers")),
-        following: Some(site.collection(user, "following")),
         featured: Some(site.collection(user, "featured")),
         locked: profile.locked,
         discoverable: preferences.discoverable,
@@ -65,7 +70,7 @@ pub(super) async fn actor(site: &Site, AccountState { profile, migration, .. }: 
         emojis: emojis(&each("emojis")),
         also_known_as: migration.aliases.clone(),
         moved_to: migration.moved_to.clone(),
-        ..base_actor(site, site.account_uri(user), site.collection(user, "inbox"), site.collection(user, "outbox"))
+        ..bare
     })
 }
 
@@ -104,7 +109,7 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
         Some(match &profile.remote {
             Some(remote) => LocalTag { href: remote.uri.clone(), name: profile.name.clone() },
             None => {
-                let name = format!("{}@{}", username(&profile.name), authority(&site.identity.url));
+                let name = format!("{}@{}", published_name(&profile.name), authority(&site.identity.url));
                 LocalTag { href: site.account_uri(profile.user), name }
             }
         })
@@ -118,7 +123,12 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
     let parent: Vec<Option<String>> = site.client.federation(FederationQuery::Uris(parent)).await?;
     let hashtags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
     let (pictures, id) = (site.gateway.site().await, post.post_id());
-    Ok(LocalNote {
+    let options = details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str);
+    let used =
+        emoji::used_in([post.warning().unwrap_or_default(), &post.text].into_iter().chain(options), &pictures, base);
+    let note = LocalNote {
+        likes: details.likes,
+        shares: details.boosts,
         id: post_uri(base, &id),
         url: Some(status::url(post, base)),
         author: site.account_uri(details.user),
@@ -133,18 +143,38 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
         updated: post.edited_at().map(|at| at.0),
         mentions,
         hashtags: hashtags.map(|name| LocalTag { href: format!("{base}/tags/{name}"), name }).collect(),
-        emojis: emojis(&emoji::used_in([post.warning().unwrap_or_default(), &post.text], &pictures, base)),
+        emojis: emojis(&used),
         attachments: post.attachments().iter().filter_map(|one| attachment(one, details.user, base)).collect(),
         poll: details.poll.as_deref().map(|view| poll(site, view)),
-        quote: post.quoted().and_then(|quoted| Some(quoted.details.federated.as_ref()?.uri.clone())),
-        quote_authorization: None,
-        can_quote: match details.quote_policy {
-            Some(QuotePolicy::Public) => vec![PUBLIC.to_owned()],
-            Some(QuotePolicy::Followers) => vec![site.collection(details.user, "followers")],
-            Some(QuotePolicy::Nobody | _) | None => Vec::new(),
-        },
+
         replies: Some(site.collection(details.user, &format!("replies/{}", id.slug()))),
-    })
+        ..LocalNote::default()
+    };
+    with_consent(site, post, &id, note).await
+}
+
+/// Adds a post's quote, its stamps and its own policy.
+async fn with_consent(site: &Site, post: &PostView, id: &PostId, mut note: LocalNote) -> ApiResult<LocalNote> {
+    let details = &post.details;
+    note.quote = details.federated.as_ref().and_then(|federated| federated.pending_quote.clone());
+    if let Some(quoted) = post.quoted()
+        && let Some(federated) = &quoted.details.federated
+    {
+        note.quote = Some(federated.uri.clone());
+        note.quote_authorization = match federated.remote {
+            Some(_) => consent::stamps(site, &quoted.post_id(), id).await?.quote,
+            None => (quoted.details.user != details.user).then(|| site.stamp_uri(quoted.details.user, id)),
+        };
+    }
+    if let Some(parent) = &details.reply_to {
+        note.reply_authorization = consent::stamps(site, parent, id).await?.reply;
+    }
+    note.can_quote = match details.quote_policy {
+        Some(QuotePolicy::Public) => vec![PUBLIC.to_owned()],
+        Some(QuotePolicy::Followers) => vec![site.collection(details.user, "followers")],
+        Some(QuotePolicy::Nobody | _) | None => Vec::new(),
+    };
+    Ok(note)
 }
 
 fn attachment(attachment: &Attachment, owner: UserId, base: &str) -> Option<LocalAttachment> {

@@ -5,12 +5,13 @@
 
 use serde_json::Value as Json;
 
-use super::documents;
 use super::site::Site;
+use super::{consent, documents};
 use crate::error::ApiResult;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
+use gaggle_client::v2::consent::QuoteDecision;
 use gaggle_client::v2::federation_model::{Activity, FederationQuery, Object, Outgoing, Toggle, post_uri};
 use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility};
 use gaggle_federation::outgoing;
@@ -64,16 +65,18 @@ impl Envelope<'_> {
             Some(post) => documents::note(site, &post).await.map(Some),
             None => Ok(None),
         };
-        let account =
-            async || ApiResult::Ok(site.client.account_state(user).await?.filter(|state| !state.is_suspended));
+        let account = async || ApiResult::Ok(site.client.account_state(user).await?.filter(|state| !state.is_deleted));
         Ok(Vec::from_iter(match &self.outgoing.activity {
             Activity::Create(post) => note(post).await?.as_ref().map(documents::create),
-            Activity::Update(post) => {
+            Activity::QuoteRequest(post) => note(post).await?.and_then(|note| self.quote_request(&note)),
+            Activity::QuoteDecision(decision) => Some(self.quote_decision(decision).await?),
+            Activity::RevokeQuote(quote) => {
+                Some(self.broadcast("Delete", site.stamp_uri(user, quote).into(), Visibility::Public))
+            }
+            Activity::Update(post) | Activity::PollCounts(post) => {
                 note(post).await?.map(|note| documents::activity_of("Update", &self.id("Update", self.key), &note))
             }
-            Activity::Delete(post) => {
-                Some(self.broadcast("Delete", outgoing::tombstone(&post_uri(site.base(), post)), Visibility::Private))
-            }
+            Activity::Delete(post) => Some(self.delete(post).await?),
             Activity::Toggle(id, toggle) => self.toggle(*id, toggle).await?,
             Activity::Undo(id, toggle) => self.toggle(*id, toggle).await?.map(|undone| {
                 let mut undo =
@@ -91,12 +94,56 @@ impl Envelope<'_> {
             },
             Activity::Move => {
                 let moved = self.broadcast("Move", self.actor.clone().into(), Visibility::Private);
-                account().await?.and_then(|state| state.migration.moved_to).map(|target| with_target(moved, target))
+                account()
+                    .await?
+                    .filter(|state| !state.is_suspended)
+                    .and_then(|state| state.migration.moved_to)
+                    .map(|target| with_target(moved, target))
             }
             Activity::DeleteAccount => Some(self.broadcast("Delete", self.actor.clone().into(), Visibility::Public)),
             Activity::Report(key) => self.report(*key).await?,
             Activity::Vote(post) => return self.votes(post).await,
         }))
+    }
+
+    /// The URIs of the accounts that the activity addresses.
+    async fn addressed(&self) -> ApiResult<Vec<String>> {
+        let accounts = self.outgoing.to.iter().copied().map(Object::Account).collect();
+        let uris: Vec<Option<String>> = self.site.client.federation(FederationQuery::Uris(accounts)).await?;
+        Ok(uris.into_iter().flatten().collect())
+    }
+
+    /// A `Delete` is addressed as its post was. Lemmy rejects any other.
+    async fn delete(&self, post: &PostId) -> ApiResult<Json> {
+        let visibility = self.outgoing.visibility.unwrap_or(Visibility::Private);
+        let [to, cc] = documents::addressing(self.site, post.author, visibility, self.addressed().await?);
+        Ok(outgoing::activity(
+            "Delete",
+            &self.id("Delete", self.key),
+            &self.actor,
+            outgoing::tombstone(&post_uri(self.site.base(), post)),
+            &to,
+            &cc,
+        ))
+    }
+
+    fn quote_request(&self, note: &outgoing::LocalNote) -> Option<Json> {
+        let id = format!("{}{}", note.id, consent::REQUEST_SUFFIX);
+        Some(outgoing::quote_request(&id, &self.actor, outgoing::note(note), note.quote.as_ref()?))
+    }
+
+    async fn quote_decision(
+        &self,
+        QuoteDecision { request, quoting, quoted, stamp }: &QuoteDecision,
+    ) -> ApiResult<Json> {
+        let (to, kind) = (self.addressed().await?, if stamp.is_some() { "Accept" } else { "Reject" });
+        let request =
+            outgoing::quote_request(request, to.first().map_or("", String::as_str), quoting.as_str().into(), quoted);
+        let mut decision = outgoing::activity(kind, &self.id(kind, self.key), &self.actor, request, &to, &[]);
+        if let Some(stamp) = stamp {
+            decision["result"] = stamp.as_str().into();
+        }
+        Ok(decision)
     }
 
     async fn toggle(&self, id: UserId, toggle: &Toggle) -> ApiResult<Option<Json>> {
@@ -160,9 +207,9 @@ impl Envelope<'_> {
             return Ok(Vec::new());
         };
         let (Some(poll), Some(federated)) = (details.poll, details.federated) else { return Ok(Vec::new()) };
+        let names = federated.remote.and_then(|content| content.option_names).unwrap_or(poll.poll.options);
         let vote = |choice: &u32| {
-            let (id, option) =
-                (format!("{}-{choice}", self.id("Vote", self.key)), poll.poll.options.get(to_usize(*choice))?);
+            let (id, option) = (format!("{}-{choice}", self.id("Vote", self.key)), names.get(to_usize(*choice))?);
             let note = outgoing::vote(&id, &self.actor, &federated.uri, &author, option);
             Some(outgoing::activity(
                 "Create",

@@ -1,5 +1,7 @@
 //! Fetches documents from other servers, through the guarded client and within the limits of one activity or search.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use axum::http::{HeaderValue, Method, StatusCode, header};
@@ -9,27 +11,78 @@ use url::Url;
 use super::site::{Site, unavailable};
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::{Fetched, OutboundError};
+use crate::server::federation::Work;
 use gaggle_federation::discovery::{Handle, WebFinger};
 use gaggle_federation::limits::DOCUMENT_BYTES_MAX;
-use gaggle_federation::{Document, Reference};
+use gaggle_federation::{Collection, Document, Reference, authority, same_origin};
 
-/// The requests and the time that one activity or search may use. Mastodon waits ten seconds for an inbox, and retries.
-const REQUESTS_MAX: u32 = 30;
-const TIME_MAX: Duration = Duration::from_secs(25);
+/// The bounds on the fetches for one cause.
+#[derive(Clone, Copy)]
+pub(super) struct Bounds {
+    requests: u32,
+    seconds: u64,
+    /// The missing ancestors that are fetched for a post. A parent that is not stored first can never be linked.
+    pub(super) ancestors: usize,
+    /// Whether the requests use the slots, and count against the limit per domain, of background work.
+    is_background: bool,
+}
+
+impl Bounds {
+    /// Mastodon waits ten seconds for an inbox, and retries.
+    const ACTIVITY: Self = Self { requests: 30, seconds: 25, ancestors: 8, is_background: false };
+    pub(super) const SEARCH: Self = Self { requests: 150, ancestors: 40, ..Self::ACTIVITY };
+    /// One post or account in the background.
+    pub(super) const SINGLE: Self = Self { is_background: true, ..Self::ACTIVITY };
+    pub(super) const PROFILE: Self = Self { requests: 300, seconds: 120, ..Self::SINGLE };
+    pub(super) const THREAD: Self = Self { requests: 2_500, seconds: 600, ..Self::SINGLE };
+}
+
 const REDIRECTS_MAX: usize = 3;
 const ACCEPT: &str =
     "application/activity+json, application/ld+json; profile=\"https://www.w3.org/ns/activitystreams\"";
 
-/// Fetches for one cause.
+/// Fetches for one cause. Its clones share its bounds.
+#[derive(Clone)]
 pub(crate) struct Fetcher<'a> {
     pub(super) site: &'a Site,
-    left: u32,
+    pub(super) bounds: Bounds,
+    /// The URL of this site to which a fetch has led, and at which it has ended.
+    pub(super) local_target: Option<Url>,
+    used: Arc<AtomicU32>,
     deadline: Instant,
 }
 
 impl<'a> Fetcher<'a> {
     pub(super) fn new(site: &'a Site) -> Self {
-        Self { site, left: REQUESTS_MAX, deadline: Instant::now() + TIME_MAX }
+        Self::within(site, Bounds::ACTIVITY)
+    }
+
+    pub(super) fn within(site: &'a Site, bounds: Bounds) -> Self {
+        Self {
+            site,
+            bounds,
+            local_target: None,
+            used: Arc::default(),
+            deadline: Instant::now() + Duration::from_secs(bounds.seconds),
+        }
+    }
+
+    /// A clone for something optional, which gives up sooner.
+    pub(super) fn hurried(&self, time: Duration) -> Self {
+        Self { deadline: self.deadline.min(Instant::now() + time), ..self.clone() }
+    }
+
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.used.load(Ordering::Relaxed) >= self.bounds.requests || Instant::now() >= self.deadline
+    }
+
+    /// A collection or a page that the server of `origin` has named. One from elsewhere could embed forged posts of that.
+    pub(super) async fn page(&mut self, page: &Reference, origin: &Url) -> ApiResult<Collection> {
+        if page.id().is_some_and(|id| !same_origin(id, origin)) {
+            return Err(foreign());
+        }
+        let Document::Collection(page) = self.follow(page, origin).await? else { return Err(foreign()) };
+        Ok(page)
     }
 
     /// The document at a URL. One with another id, such as the post behind a web page's URL, is read again from there.
@@ -42,14 +95,19 @@ impl<'a> Fetcher<'a> {
             Document::Activity(_) | Document::Unsupported(_) => return Ok(document),
             // Its items are trusted as those of the server that was asked, so a redirect must not leave that server.
             Document::Collection(_) if source.origin() == url.origin() => return Ok(document),
-            Document::Key(_) | Document::Tombstone(_) if document.is_from(&source) => return Ok(document),
-            Document::Collection(_) | Document::Key(_) | Document::Tombstone(_) => return Err(foreign()),
+            Document::Key(_) | Document::Stamp(_) | Document::Tombstone(_) if document.is_from(&source) => {
+                return Ok(document);
+            }
+            Document::Collection(_) | Document::Key(_) | Document::Stamp(_) | Document::Tombstone(_) => {
+                return Err(foreign());
+            }
         };
         if *id == source {
             return Ok(document);
         }
         let (again, source) = self.parse(id).await?;
-        if again.id() == Some(id) && again.is_from(&source) { Ok(again) } else { Err(foreign()) }
+        let is_stored_kind = matches!(again, Document::Actor(_) | Document::Object(_));
+        if is_stored_kind && again.id() == Some(id) && again.is_from(&source) { Ok(again) } else { Err(foreign()) }
     }
 
     /// The document of a reference in what `source` has served.
@@ -68,11 +126,25 @@ impl<'a> Fetcher<'a> {
         let url = |scheme| handle.webfinger_url(scheme).filter(|_| allows_http || !handle.has_port());
         let url =
             |scheme| url(scheme).ok_or_else(|| ApiError::unprocessable(format!("{handle} is not a valid handle")));
-        let response = match self.get(&url("https")?, "application/jrd+json").await {
-            Err(_) if allows_http => self.get(&url("http")?, "application/jrd+json").await,
+        let response = match self.discover(handle, url("https")?).await {
+            Err(_) if allows_http => self.discover(handle, url("http")?).await,
             response => response,
         };
         Ok(WebFinger::parse(&response?.body))
+    }
+
+    /// A domain without WebFinger may name another server's in its host-meta document.
+    async fn discover(&mut self, handle: &Handle, url: Url) -> ApiResult<Fetched> {
+        const JRD: &str = "application/jrd+json";
+        match self.get(&url, JRD).await {
+            Err(error) if error.is_not_found() => {
+                let document =
+                    self.get(&url.join("host-meta").map_err(ApiError::internal)?, "application/xrd+xml").await;
+                let delegated = document.ok().and_then(|document| handle.url_by_host_meta(&document.body));
+                self.get(&delegated.filter(|other| *other != url).ok_or(error)?, JRD).await
+            }
+            response => response,
+        }
     }
 
     async fn parse(&mut self, url: &Url) -> ApiResult<(Document, Url)> {
@@ -90,13 +162,23 @@ impl<'a> Fetcher<'a> {
         let (site, mut url) = (self.site, url.clone());
         for _ in 0..=REDIRECTS_MAX {
             url.set_fragment(None);
+            self.local_target = site.is_local(&url).then(|| url.clone());
             site.check(&url)?;
-            self.left =
-                self.left.checked_sub(1).ok_or_else(|| ApiError::unprocessable("This needs too many fetches"))?;
+            if self.used.fetch_add(1, Ordering::Relaxed) >= self.bounds.requests {
+                return Err(ApiError::unprocessable("This needs too many fetches"));
+            }
+            let slots = if self.bounds.is_background {
+                site.federation
+                    .take(Work::BackgroundFetch, authority(&url))
+                    .map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))?;
+                &site.federation.background_fetches
+            } else {
+                &site.federation.fetches
+            };
             let mut headers = site.sign(&site.server_actor(), "GET", &url, None)?;
             headers.insert(header::ACCEPT, HeaderValue::from_static(accept));
             let request = async {
-                let _permit = site.federation.fetches.acquire().await;
+                let _permit = slots.acquire().await;
                 site.gateway.outbound.request(Method::GET, url.clone(), (headers, Vec::new()), DOCUMENT_BYTES_MAX).await
             };
             let response = match timeout_at(self.deadline, request).await {

@@ -14,7 +14,7 @@ use axum::response::IntoResponse;
 use super::activities::{self, Applied};
 use super::fetch::Fetcher;
 use super::site::{Site, is_transient, unavailable, unless_permanent};
-use super::{accounts, signer};
+use super::{accounts, relays, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::routing::post;
@@ -48,7 +48,7 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
         _ => return Err(ApiError::bad_request("An inbox takes only activities")),
     };
     let fetcher = &mut Fetcher::new(site);
-    let sender = match signer::among_stored(site, &signature, Some(&activity.actor)).await? {
+    let mut sender = match signer::among_stored(site, &signature, Some(&activity.actor)).await? {
         Some(sender) => sender,
         // A server announces the end of an account to all that it knows, and its key is gone by then.
         None if is_farewell(&activity) && accounts::stored(site, activity.actor.as_str()).await?.is_none() => {
@@ -58,7 +58,15 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
     };
     let limited = site.federation.take(Work::Activity, authority(signature.key_id()));
     limited.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))?;
-    if sender.state.is_suspended {
+    // The account returns if its server serves it again. What was still queued there must not bring it back.
+    if sender.state.is_deleted
+        && is_sign_of_life(&activity)
+        && sender.actor.uri == activity.actor.as_str()
+        && site.federation.take(Work::KeyFetch, &sender.actor.uri).is_ok()
+    {
+        sender = unless_permanent(accounts::refresh(fetcher, &activity.actor).await)?.unwrap_or(sender);
+    }
+    if sender.state.is_suspended || Box::pin(relays::receive(site, &sender, &activity)).await? {
         return Ok(());
     }
     if sender.actor.uri != activity.actor.as_str() {
@@ -80,4 +88,10 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
 
 fn is_farewell(activity: &Activity) -> bool {
     matches!(&activity.kind, Kind::Delete(object) if *object == activity.actor)
+}
+
+/// Whether an activity undoes the deletion of its actor, as Misskey does after a suspension, or starts a follow.
+fn is_sign_of_life(activity: &Activity) -> bool {
+    let Kind::Undo(undone) = &activity.kind else { return matches!(activity.kind, Kind::Follow(_)) };
+    matches!(undone.embedded(), Some(Document::Activity(undone)) if is_farewell(undone))
 }

@@ -5,8 +5,13 @@
 //! | [`site`] | the site's URIs, and what all other modules share |
 //! | [`fetch`], [`signer`] | signed requests for documents; who has signed a request |
 //! | [`accounts`], [`posts`] | store remote accounts and posts |
+//! | [`drafts`], [`policies`] | a remote post and its interaction policy as they are stored |
+//! | [`consent`] | requests for approval, and the responses to ours |
+//! | [`threads`], [`profiles`] | walk the replies to a post, and the collections of an account |
+//! | [`links`] | verifies the links in profiles |
+//! | [`relays`] | subscribes to relays, and stores what they pass on |
 //! | [`inbox`], [`activities`] | verify an activity, and apply it |
-//! | [`moves`] | moves followers to an account's successor |
+//! | [`moves`] | carries follows, blocks and the like over to an account's successor |
 //! | [`resolve`], [`backfill`] | fetch what a user searches for or opens |
 //! | [`documents`], [`envelopes`] | local accounts, posts and activities as documents |
 //! | [`serve`] | the routes that other servers read |
@@ -18,18 +23,25 @@
 mod accounts;
 mod activities;
 pub mod backfill;
+mod consent;
 mod delivery;
 mod documents;
+mod drafts;
 mod envelopes;
 mod fetch;
 mod inbox;
+pub mod links;
 pub mod moves;
+mod policies;
 mod posts;
+mod profiles;
+mod relays;
 pub mod resolve;
 mod sanctions;
 pub mod serve;
 mod signer;
 pub mod site;
+mod threads;
 pub(crate) mod upkeep;
 
 use crate::server::state::Routes;

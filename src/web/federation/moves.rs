@@ -1,12 +1,12 @@
-//! Moves the local followers of an account to its successor.
+//! Carries local users' follows, lists, blocks, mutes and notes over to an account's successor.
 
 use super::accounts;
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
-use gaggle_client::v2::federation_model::AccountState;
-use gaggle_client::v2::{Client, Collection, Operation, Query, Related};
+use gaggle_client::v2::federation_model::{AccountState, FederationQuery, Page};
+use gaggle_client::v2::{Collection, Operation, Query, Related, if_upgraded};
 
 /// The followers that one query returns.
 const PAGE: u32 = 100;
@@ -18,8 +18,10 @@ pub async fn current_state(site: &Site, user: UserId) -> ApiResult<AccountState>
     Ok(accounts::refresh(&mut Fetcher::new(site), &actor.uri.parse().map_err(ApiError::internal)?).await?.state)
 }
 
-/// `reader` acts as the old account, which sees all its followers. A follower whom the new account blocks stays.
-pub async fn local_followers(site: &Site, reader: &Client, old: UserId, new: UserId) -> ApiResult<()> {
+/// The move with a primary before version 13. Only the old account sees all its followers.
+async fn only_follows(site: &Site, old: UserId, new: UserId) -> ApiResult<()> {
+    let actor = site.client.account_state(old).await?.and_then(|state| state.actor);
+    let reader = actor.map_or_else(|| site.client.as_account(old), |actor| site.client.as_remote(&actor.uri));
     let (followers, mut before) = (Related::To(format!("~{old}"), Collection::Follow), None);
     loop {
         let page = reader.profiles(Query::new_related(followers.clone(), before, PAGE)).await?;
@@ -28,6 +30,23 @@ pub async fn local_followers(site: &Site, reader: &Client, old: UserId, new: Use
         for follower in page.iter().filter(|follower| follower.remote.is_none() && follower.user != new) {
             let ops = vec![Operation::follow(format!("~{new}")), Operation::unfollow(format!("~{old}"))];
             unless_permanent(site.client.as_account(follower.user).write_all(ops).await.map_err(ApiError::from))?;
+        }
+    }
+}
+
+/// A retry continues where an attempt has ended. A follower whom the new account blocks stays.
+pub async fn carry_over(site: &Site, old: UserId, new: UserId) -> ApiResult<()> {
+    let mut after = None;
+    loop {
+        let page: Option<Page<(UserId, Vec<Operation>)>> =
+            if_upgraded(site.client.federation(FederationQuery::Move(old, new, after)).await)?;
+        let Some(page) = page else { return only_follows(site, old, new).await };
+        for (user, ops) in page.items {
+            unless_permanent(site.client.as_account(user).write_in_batches(ops).await.map_err(ApiError::from))?;
+        }
+        after = page.next;
+        if after.is_none() {
+            return Ok(());
         }
     }
 }

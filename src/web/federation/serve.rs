@@ -14,24 +14,25 @@ use serde_json::{Value as Json, json};
 
 use super::fetch::{Fetcher, is_activity_type};
 use super::site::Site;
-use super::{documents, signer};
+use super::{consent, documents, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use crate::server::rate_limits::{Principal, address};
 use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::Readers;
 use gaggle_client::token_key;
 use gaggle_client::v2::federation_model::{AccountState, Object};
 use gaggle_client::v2::{Client, PageOf, PostId, PostView, Query, Timeline};
-use gaggle_federation::discovery::Handle;
+use gaggle_federation::discovery::{Handle, local_name, published_name};
 use gaggle_federation::{MEDIA_TYPE, authority, outgoing};
 
-/// The posts on a page of an outbox, and the replies that are listed.
+/// The posts on a page of an outbox, and on one of replies.
 const PAGE_POSTS: u32 = 20;
-const REPLIES_MAX: u32 = 100;
+const PAGE_REPLIES: usize = 100;
 
 pub(super) fn routes() -> Routes {
     let of_server = async |State(gateway): State<Arc<Gateway>>, render: fn(&Site) -> Json| {
@@ -43,6 +44,7 @@ pub(super) fn routes() -> Routes {
         .route("/actor/outbox", get(move |gateway| of_server(gateway, outbox)))
         .route("/ap/{user}/{name}", get(collection))
         .route("/ap/{user}/replies/{post}", get(replies))
+        .route("/ap/{user}/quotes/{post}", get(stamp))
 }
 
 fn respond(document: Json) -> Response {
@@ -95,17 +97,16 @@ impl Reader {
         }
     }
 
-    /// A local account that other servers may know.
+    /// A local account that other servers may know. A suspended one has a blank actor, with the key that signs that news.
     async fn account(&self, user: UserId) -> ApiResult<AccountState> {
         let Some(state) = self.site.client.account_state(user).await?.filter(|state| state.profile.remote.is_none())
         else {
             return Err(self.site.not_found().await);
         };
-        match (state.is_deleted, state.is_suspended) {
-            (true, _) => Err(ApiError::new(StatusCode::GONE, "This account was deleted")),
-            (false, true) => Err(ApiError::new(StatusCode::FORBIDDEN, "This account is suspended")),
-            (false, false) => self.site.check_settled(&state).await.map(|()| state),
+        if state.is_deleted {
+            return Err(ApiError::new(StatusCode::GONE, "This account was deleted"));
         }
+        self.site.check_settled(&state).await.map(|()| state)
     }
 
     /// The newest posts of a timeline before a timestamp, the newest first.
@@ -155,7 +156,10 @@ async fn collection(
     parts: Parts,
 ) -> ApiResult {
     let (reader, user) = (Reader::of(&gateway, &parts).await?, user.parse().map_err(|_| ApiError::not_found())?);
-    let (site, profile) = (&reader.site, reader.account(user).await?.profile);
+    let (site, AccountState { profile, is_suspended, .. }) = (&reader.site, reader.account(user).await?);
+    if is_suspended {
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "This account is suspended"));
+    }
     let (id, by) = (site.collection(user, &name), format!("~{user}"));
     let before = parts.uri.query().and_then(|query| query.strip_prefix("before=")).map(|id| id.parse().ok().map(Hlc));
     let (timeline, before) = match (name.as_str(), before) {
@@ -194,10 +198,38 @@ async fn replies(
     if reader.site.client.federated_post(reader.user, post.clone()).await?.is_none() {
         return Err(reader.site.not_found().await);
     }
-    let thread = reader.page(Timeline::Thread(post.clone()), None, REPLIES_MAX).await?.into_iter();
+    let thread = reader.page(Timeline::Thread(post.clone()), None, limits::ANSWER_POSTS_MAX).await?.into_iter();
     let replies = thread.filter(|reply| reply.details.reply_to.as_ref() == Some(&post) && is_listed(reply));
-    let uris = replies.rev().filter_map(|reply| Some(reply.details.federated?.uri.into())).collect();
-    Ok(respond(outgoing::inline_collection(&reader.site.collection(post.author, &format!("replies/{slug}")), uris)))
+    let mut replies = Vec::from_iter(replies.rev());
+    replies.sort_by_key(|reply| reply.details.user != post.author);
+    let uris: Vec<Json> = replies.into_iter().filter_map(|reply| Some(reply.details.federated?.uri.into())).collect();
+    let id = reader.site.collection(post.author, &format!("replies/{slug}"));
+    let Some(number) = parts.uri.query().and_then(|query| query.strip_prefix("page=")?.parse::<usize>().ok()) else {
+        return Ok(respond(outgoing::inline_collection(&id, uris)));
+    };
+    // Page 0 is the empty one that a post embeds.
+    let items = number.checked_sub(1).and_then(|index| uris.chunks(PAGE_REPLIES).nth(index)).unwrap_or_default();
+    Ok(respond(outgoing::replies_page(&id, number, items, uris.len().div_ceil(PAGE_REPLIES))))
+}
+
+/// Servers verify a stamp with their own actor, which is in no audience. Its URL cannot be guessed without the quote's.
+async fn stamp(
+    State(gateway): State<Arc<Gateway>>,
+    Path((user, slug)): Path<(String, String)>,
+    parts: Parts,
+) -> ApiResult {
+    let (Reader { site, .. }, quote) =
+        (Reader::of(&gateway, &parts).await?, PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?);
+    let found = consent::approved_quote(&site, &quote)
+        .await?
+        .filter(|(_, post)| post.author.to_string() == user && post.author != quote.author);
+    let Some(([quoting, quoted], PostId { author, .. })) = found else { return Err(site.not_found().await) };
+    Ok(respond(outgoing::quote_authorization(
+        &site.stamp_uri(author, &quote),
+        &site.account_uri(author),
+        &quoting,
+        &quoted,
+    )))
 }
 
 /// The WebFinger response for a handle or an actor's URI. It needs no signature on any site.
@@ -211,18 +243,20 @@ pub async fn webfinger(site: &Site, resource: &str) -> ApiResult<Json> {
     let (name, uri, page) = if name == documents::SERVER_NAME {
         (name, site.server_actor(), site.base().to_owned())
     } else {
-        let found = site.client.profiles(Query::Profiles(vec![name.replace('.', "~")])).await?.pop();
+        let found = site.client.profiles(Query::Profiles(vec![local_name(&name)])).await?.pop();
         let Some(profile) = found else { return Err(site.not_found().await) };
         Reader { site: site.clone(), user: UserId::NOBODY, client: site.client.clone() }.account(profile.user).await?;
         let page = format!("{}/@{}", site.base(), profile.name.to_ascii_lowercase());
-        (documents::username(&profile.name), site.account_uri(profile.user), page)
+        (published_name(&profile.name), site.account_uri(profile.user), page)
     };
+    let template = format!("{}/authorize_interaction?uri={{uri}}", site.base());
     Ok(json!({
         "subject": format!("acct:{name}@{domain}"),
         "aliases": [page, uri],
         "links": [
             {"rel": "http://webfinger.net/rel/profile-page", "type": "text/html", "href": page},
             {"rel": "self", "type": MEDIA_TYPE, "href": uri},
+            {"rel": "http://ostatus.org/schema/1.0/subscribe", "template": template},
         ],
     }))
 }

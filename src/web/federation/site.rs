@@ -11,8 +11,9 @@ use crate::server::federation::{Federation, Identity, Loaded, Rules};
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
-use gaggle_client::v2::Client;
 use gaggle_client::v2::federation_model::{AccountState, Registration, account_uri};
+use gaggle_client::v2::relay::Relay;
+use gaggle_client::v2::{Client, PostId};
 use gaggle_engine::jobs::Reach;
 
 /// How long a request waits for a site that has just turned federation on.
@@ -27,6 +28,7 @@ pub struct Site {
     pub federation: Arc<Federation>,
     pub identity: Arc<Identity>,
     pub rules: Arc<Rules>,
+    pub(super) relays: Arc<[Relay]>,
     /// Acts as the operators.
     pub client: Client,
 }
@@ -56,8 +58,8 @@ impl Site {
     /// `None` if federation is off or not ready yet.
     pub fn of(gateway: &Arc<Gateway>) -> Option<Self> {
         let federation = Arc::clone(gateway.federation.as_ref()?);
-        let Loaded { identity, rules } = federation.loaded()?;
-        Some(Self { gateway: Arc::clone(gateway), federation, identity, rules, client: gateway.client() })
+        let Loaded { identity, rules, relays } = federation.loaded()?;
+        Some(Self { gateway: Arc::clone(gateway), federation, identity, rules, relays, client: gateway.client() })
     }
 
     /// [`Self::of`], after a short wait if federation has only just been turned on.
@@ -97,6 +99,11 @@ impl Site {
     /// The URL of an account's inbox, or of one of its collections.
     pub(super) fn collection(&self, user: UserId, name: &str) -> String {
         format!("{}/ap/{user}/{name}", self.base())
+    }
+
+    /// The URI of the stamp with which a local account approves a quote.
+    pub(super) fn stamp_uri(&self, quoted_author: UserId, quote: &PostId) -> String {
+        self.collection(quoted_author, &format!("quotes/{}", quote.slug()))
     }
 
     /// The actor that signs the site's fetches.

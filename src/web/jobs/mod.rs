@@ -2,7 +2,7 @@
 
 mod page_summary;
 mod poll_end;
-mod preview;
+pub mod preview;
 mod preview_image;
 mod publish;
 mod push;

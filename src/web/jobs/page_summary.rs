@@ -64,7 +64,14 @@ fn encoding(body: &[u8], content_type: &str) -> &'static Encoding {
     declared
         .filter(|encoding| *encoding != UTF_8 || multibyte > 0)
         .min_by_key(|encoding| (errors(&encoding.decode(body).0), *encoding == WINDOWS_1252))
-        .unwrap_or(WINDOWS_1252)
+        .unwrap_or_else(|| detect(body))
+}
+
+/// The encoding that a browser would guess for a page that declares none.
+fn detect(body: &[u8]) -> &'static Encoding {
+    let mut detector = chardetng::EncodingDetector::new();
+    detector.feed(body, false);
+    detector.guess(None, false)
 }
 
 /// The encoding that a lowercase media type names.
@@ -147,5 +154,15 @@ mod tests {
         assert_eq!(title(page, "").unwrap().trim(), "a & <b>");
         assert_eq!(title(b"<p>no title", ""), None);
         assert_eq!(title(format!("<title>{}", "\u{8336}".repeat(999)).as_bytes(), "").unwrap().len(), 402);
+    }
+
+    #[test]
+    fn an_undeclared_encoding_is_detected() {
+        for (encoding, text) in
+            [(encoding_rs::WINDOWS_1251, "Погода на завтра в городе"), (encoding_rs::SHIFT_JIS, "明日の天気について")]
+        {
+            let page = format!("<title>{text}</title>");
+            assert_eq!(title(&encoding.encode(&page).0, "text/html").as_deref(), Some(text));
+        }
     }
 }

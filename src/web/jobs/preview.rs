@@ -1,21 +1,35 @@
 //! Fetches the preview of a link. A page that cannot be fetched gets none, and is not asked again.
 
+use std::sync::Arc;
+
 use axum::http::header::CONTENT_TYPE;
 use url::Url;
 
 use super::page_summary::{self, Summary};
 use super::preview_image;
+use crate::error::ApiResult;
+use crate::outbound::{PAGE_BYTES_MAX, is_reserved};
+use crate::server::federation::Work;
 use crate::server::state::Gateway;
 use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_client::v2::{Collection, LinkPreview, Operation, PostId, Value};
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{Collection, LinkPreview, Operation, PostId, PostView, Value};
 use gaggle_client::{ClientError, ErrorCode};
+use gaggle_engine::jobs::Task;
 use gaggle_net::tasks::spawn_blocking;
 
-/// How much of a page is read.
-const PAGE_BYTES_MAX: usize = 1 << 20;
-/// The names that are reserved for examples and tests (RFC 2606), with all their subdomains.
-const RESERVED: [&str; 6] = ["example", "invalid", "test", "example.com", "example.net", "example.org"];
+/// Fetches the preview that a remote post lacks, because nobody here had a reason to read it.
+pub fn of_opened(gateway: Arc<Gateway>, post: &PostView) -> impl Future<Output = ApiResult<()>> + use<> {
+    let link =
+        post.details.remote().filter(|_| post.details.preview.is_none()).and_then(|content| content.link.clone());
+    let post = post.post_id();
+    async move {
+        let Some(link) = link else { return Ok(()) };
+        let id = Task::Preview(post.clone(), link.clone(), Hlc::at(gateway.client().cluster_time())).request_id();
+        Ok(run(&gateway, &post, &link, id).await?)
+    }
+}
 
 pub(super) async fn run(gateway: &Gateway, post: &PostId, link: &str, id: RequestId) -> Result<(), ClientError> {
     let Some(preview) = fetch(gateway, post.author, link).await else { return Ok(()) };
@@ -30,6 +44,10 @@ pub(super) async fn run(gateway: &Gateway, post: &PostId, link: &str, id: Reques
 
 async fn fetch(gateway: &Gateway, author: UserId, link: &str) -> Option<LinkPreview> {
     let url = Url::parse(link).ok().filter(|url| gateway.has_link_previews && !is_reserved(url))?;
+    // Other servers choose links too.
+    if let Some(federation) = &gateway.federation {
+        federation.take(Work::BackgroundFetch, gaggle_federation::authority(&url)).ok()?;
+    }
     let page = gateway.outbound.get(&url, "text/html", PAGE_BYTES_MAX).await.ok()?;
     let kind = page.headers.get(CONTENT_TYPE).map_or(Ok("text/html"), |kind| kind.to_str()).ok()?.to_ascii_lowercase();
     if !page.status.is_success() || !["text/html", "application/xhtml+xml"].iter().any(|html| kind.starts_with(html)) {
@@ -42,11 +60,6 @@ async fn fetch(gateway: &Gateway, author: UserId, link: &str) -> Option<LinkPrev
         None => None,
     };
     Some(build!(LinkPreview { url: link.to_owned(), image, ..preview }))
-}
-
-fn is_reserved(url: &Url) -> bool {
-    let host = url.domain().unwrap_or_default().trim_end_matches('.');
-    RESERVED.iter().any(|name| host.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('.')))
 }
 
 #[cfg(test)]

@@ -175,6 +175,7 @@ fn title(kind: &str, name: &str) -> String {
         "favourite" => format!("{name} liked your post"),
         "reblog" => format!("{name} boosted your post"),
         "quote" => format!("{name} quoted your post"),
+        "update" => format!("{name} edited a post"),
         "status" => format!("{name} posted"),
         "poll" => format!("A poll by {name} has ended"),
         _ => format!("New notification from {name}"),

@@ -22,6 +22,10 @@ use url::{Host, Position, Url};
 
 use gaggle_node::files::http_client::{HttpClientBuilder, machine_roots, with_causes};
 
+/// How much of a page is read.
+pub(crate) const PAGE_BYTES_MAX: usize = 1 << 20;
+/// The names that are reserved for examples and tests (RFC 2606), with all their subdomains.
+const RESERVED: [&str; 6] = ["example", "invalid", "test", "example.com", "example.net", "example.org"];
 /// How long a request may take, with all its redirects and its body.
 const TIME_MAX: Duration = Duration::from_secs(10);
 /// How long connecting may take. The addresses of a host share it.
@@ -246,4 +250,9 @@ fn literal(url: &Url) -> Option<IpAddr> {
         Host::Ipv6(ip) => Some(ip.into()),
         Host::Domain(_) => None,
     }
+}
+
+pub(crate) fn is_reserved(url: &Url) -> bool {
+    let host = url.domain().unwrap_or_default().trim_end_matches('.');
+    RESERVED.iter().any(|name| host.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('.')))
 }

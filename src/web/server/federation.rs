@@ -13,12 +13,19 @@ use gaggle_base::id::UserId;
 use gaggle_base::topology::FederationConfig;
 use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, Severity};
+use gaggle_client::v2::relay::Relay;
 use gaggle_client::v2::{Client, Collection, RecordKey, Value, key_of, operator_id};
 use gaggle_federation::authority;
 use gaggle_federation::signature::SigningKey;
 
 /// Documents that a gateway fetches at a time.
 const FETCHES_MAX: usize = 128;
+/// The same for threads, profiles and relays. They have slots of their own, so that they delay no inbox and no search.
+const BACKGROUND_FETCHES_MAX: usize = 64;
+/// Those requests to one domain in five minutes. A thread of 500 replies by different accounts needs them all.
+const DOMAIN_FETCHES_MAX: u64 = 2_000;
+/// Threads and profiles that a gateway fetches at a time. A further one is shown as far as it is stored.
+const BACKFILLS_MAX: usize = 64;
 
 /// The site as other servers know it.
 pub struct Identity {
@@ -36,9 +43,7 @@ pub struct Rules(BTreeMap<String, DomainRule>);
 impl Rules {
     /// The rule for `host` or `host:port`: its own, or that of its nearest parent domain.
     pub(crate) fn of(&self, domain: &str) -> Option<&DomainRule> {
-        let host = domain.rsplit_once(':').filter(|_| !domain.ends_with(']')).map_or(domain, |(host, _)| host);
-        let parents = std::iter::successors(Some(host.trim_end_matches('.')), |name| Some(name.split_once('.')?.1));
-        std::iter::once(domain).chain(parents).find_map(|name| self.0.get(name))
+        DomainRule::covering(domain).find_map(|name| self.0.get(name))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -51,6 +56,7 @@ impl Rules {
 pub struct Loaded {
     pub identity: Arc<Identity>,
     pub(crate) rules: Arc<Rules>,
+    pub(crate) relays: Arc<[Relay]>,
 }
 
 /// Work that only a limited number of requests may cause.
@@ -62,16 +68,24 @@ pub(crate) enum Work {
     KeyFetch,
     /// The fetch of a profile's posts or a post's replies.
     Backfill,
+    /// The fetch of a stored post, for its counts.
+    Refresh,
+    /// A background request to a domain.
+    BackgroundFetch,
 }
 
 /// The state of a gateway on a site that federates.
 pub struct Federation {
     pub config: FederationConfig,
     pub(crate) fetches: Semaphore,
+    pub(crate) background_fetches: Semaphore,
+    pub(crate) backfills: Arc<Semaphore>,
+    /// The next page of each remote account's outbox that was read lately; `None` after its last.
+    pub(crate) outbox_cursors: Mutex<BTreeMap<UserId, Option<Url>>>,
     /// `None` until the cluster has an identity. The error is the pinned URL, if that is not this site's.
     loaded: watch::Sender<Option<Result<Loaded, String>>>,
     started: Instant,
-    budgets: Mutex<[Budget<UserId>; 3]>,
+    budgets: Mutex<[Budget<UserId>; 5]>,
 }
 
 impl Federation {
@@ -81,9 +95,18 @@ impl Federation {
         Self {
             config,
             fetches: Semaphore::new(FETCHES_MAX),
+            background_fetches: Semaphore::new(BACKGROUND_FETCHES_MAX),
+            backfills: Arc::new(Semaphore::new(BACKFILLS_MAX)),
+            outbox_cursors: Mutex::default(),
             loaded: watch::Sender::new(None),
             started: Instant::now(),
-            budgets: Mutex::new([activities, Budget::new(10, minute), Budget::new(1, 15 * minute)]),
+            budgets: Mutex::new([
+                activities,
+                Budget::new(10, minute),
+                Budget::new(1, 15 * minute),
+                Budget::new(3, minute),
+                Budget::new(DOMAIN_FETCHES_MAX, 5 * minute),
+            ]),
         }
     }
 
@@ -116,7 +139,8 @@ impl Federation {
         let identity = Arc::new(Identity { base: site.url.into(), url, public_pem: key.public_pem(), key });
         let rules =
             client.records::<DomainRule>().await?.into_iter().map(|rule| (rule.value.domain.clone(), rule.value));
-        self.loaded.send_replace(Some(Ok(Loaded { identity, rules: Arc::new(Rules(rules.collect())) })));
+        let relays = client.values_if_supported::<Relay>().await?.into();
+        self.loaded.send_replace(Some(Ok(Loaded { identity, relays, rules: Arc::new(Rules(rules.collect())) })));
         Ok(true)
     }
 

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::entities::account::{account, handle};
+use crate::entities::account::{account, field_links, handle};
 use crate::entities::status;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
@@ -158,9 +158,11 @@ async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Ma
         if profile.remote.is_some() {
             return Ok(elsewhere(text(&account, "url")));
         }
-        return Ok(
-            html! { (site) (open_graph("profile", text(&account, "url"), &account, &summary(&profile.about), None)) },
-        );
+        return Ok(html! {
+            (site)
+            (open_graph("profile", text(&account, "url"), &account, &summary(&profile.about), None))
+            @for url in field_links(&profile) { link rel="me" href=(url); }
+        });
     };
     let shown = Shown::find(&caller, id).await?;
     if shown.is_remote() {

@@ -122,7 +122,7 @@ fn check_lists(ann: &App, cat: &App) {
     assert_eq!(import(&rows), json!({"added": 40, "changed": 0, "skipped": 0}));
     let rows =
         format!("#domain,#severity\n0.example,silence\nnew.example\nfriend.example\nb*d.example\n{}", ann.gateways[0]);
-    assert_eq!(import(&rows), json!({"added": 1, "changed": 1, "skipped": 3}));
+    assert_eq!(import(&rows), json!({"added": 1, "changed": 1, "skipped": 3, "weakened": ["0.example"]}));
     assert_eq!([list(ann, "admin/domain_blocks").len(), list(ann, "admin/domain_allows").len()], [41, 1]);
     let request = ann.agent.get(format!("http://{}{csv}", ann.gateways[0]));
     let mut response = request.header("authorization", format!("Bearer {}", ann.token)).call().unwrap();

@@ -198,6 +198,16 @@ async fn block_and_allow(here: &Single, there: &Single) {
     assert_eq!(json(here, "federation block --from list.csv").await["unchanged"], 41);
     let removed = ok(here, "federation remove good.loud.example").await.out;
     assert_eq!(removed, "good.loud.example is blocked, by the rule for loud.example\n");
+    let too_many = (0..20_000).map(|number| format!("n{number}.example\n")).collect::<String>();
+    for (list, is_used, message) in [
+        (too_many.as_str(), false, "the limit is 20000"),
+        ("<html>", false, "no usable row"),
+        ("loud.example;silence", true, "loud.example is now blocked less strictly"),
+    ] {
+        std::fs::write(here.path("list.csv"), list).unwrap();
+        let ended = gaggle(here, "federation block --from list.csv").await;
+        assert!((ended.status == Some(0)) == is_used && ended.err.contains(message), "{ended:?}");
+    }
     assert_eq!(json(here, "federation status").await["rules"].as_array().unwrap().len(), 41);
 }
 

@@ -2,11 +2,16 @@
 
 mod admin;
 mod command_line;
+mod consent;
+mod content;
+mod conversations;
 mod drill;
 mod everyday;
+mod identity;
 mod media;
 mod moves;
 mod outages;
+mod peer;
 
 use std::fmt::Debug;
 use std::thread::sleep;
@@ -19,7 +24,8 @@ use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{App, LOOK, PATIENCE};
 
 /// The tables that let a site federate on loopback. Further keys continue `[federation]`.
-const FEDERATING: &str = "[outbound]\nallow_private = true\n[federation]\nenabled = true\nallow_http = true\n";
+const FEDERATING: &str =
+    "[outbound]\nallow_private = true\nlink_previews = true\n[federation]\nenabled = true\nallow_http = true\n";
 
 /// Starts a site of one process, with `more` after [`FEDERATING`] in its topology.
 pub(crate) async fn site(more: &str) -> Single {
@@ -30,7 +36,14 @@ pub(crate) async fn site(more: &str) -> Single {
 }
 
 pub(crate) fn user(site: &Single, name: &str) -> App {
-    App::register(vec![site.gateway()], name)
+    user_at(site.gateway(), name)
+}
+
+/// Registers a user, and waits until the site has generated its key, which takes long on a busy machine.
+fn user_at(gateway: String, name: &str) -> App {
+    let user = App::register(vec![gateway], name);
+    until(200, || fetch_status(&user, &json!(format!("http://{}/actor", user.gateways[0]))));
+    user
 }
 
 /// The handle of a user whose site has the address of its first gateway.

@@ -4,8 +4,7 @@ use std::net::Ipv4Addr;
 
 use tokio::task::block_in_place;
 
-use super::{FEDERATING, follow, handle, home, site, until, user};
-use gaggle_testkit::processes::App;
+use super::{FEDERATING, follow, handle, home, site, until, user, user_at};
 use gaggle_testkit::processes::site::{NAME, Site, states};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -24,7 +23,7 @@ async fn every_post_arrives_once_and_in_order_after_the_peer_and_the_delivering_
     here.wait("C1", "three gateways", |status| states(status) == ["ready"; 3]).await;
     let posts = Vec::from_iter((0..30).map(|number| format!("post {number}")));
     let (ann, bob) = block_in_place(|| {
-        let (ann, bob) = (App::register(vec![address], "ann"), user(&there, "bob"));
+        let (ann, bob) = (user_at(address, "ann"), user(&there, "bob"));
         follow(&bob, &handle(&ann));
         follow(&ann, &handle(&bob));
         posts[..10].iter().for_each(|post| drop(ann.post(post)));

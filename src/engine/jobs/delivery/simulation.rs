@@ -4,11 +4,12 @@
 //! Every server must get every activity, in order, and a healthy one at once. `GAGGLE_JOBS_SEEDS=N` runs more seeds.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
-use super::{Attempt, Deliveries, ITEM_LOAD, Progress, QUEUE_KEPT};
+use super::{Attempt, Deliveries, ITEM_LOAD, Progress, QUEUE_KEPT, after};
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Activity, Outgoing, ServerId};
 use crate::social::model::operation::Operation;
@@ -155,7 +156,15 @@ impl World {
         self.writes += 1;
         let (key, servers) = (UserId(u128::from(self.writes).to_be_bytes()), BTreeSet::from_iter(servers));
         let (activity, to, written) = (Activity::UpdateProfile, Vec::new(), self.wall());
-        let outgoing = Outgoing { actor: UserId::NOBODY, activity, to, to_followers: true, written, servers: None };
+        let outgoing = Outgoing {
+            actor: UserId::NOBODY,
+            activity,
+            to,
+            to_followers: true,
+            written,
+            servers: None,
+            visibility: None,
+        };
         self.sides[side].store.set((Collection::Outbox, key), self.writes, Value::of(&outgoing));
         servers.iter().for_each(|server| _ = self.missing[*server].insert(key));
         self.written.insert(key, Written { at: self.now, servers, is_concurrent: side > 0 });
@@ -401,4 +410,29 @@ fn the_backlog_of_a_dead_server_is_bounded_in_memory_and_delays_nobody() {
     world.wait(HOUR, 5 * RESCAN).unwrap();
     assert_eq!(world.missing[DEAD], BTreeSet::new());
     world.check_idle().unwrap();
+}
+
+#[test]
+fn a_rejected_sender_waits_alone_and_keeps_its_order() {
+    let (now, server, id) = (Wall(1), ServerId(1), |number| UserId([number; 16]));
+    let mut deliveries = Deliveries::new(now, []);
+    for (key, sender) in [(1, 8), (2, 8), (3, 9), (4, 9)] {
+        deliveries.add_new(
+            now,
+            id(key),
+            Outgoing::new(id(sender), Activity::UpdateProfile, Vec::new(), now),
+            [server].into(),
+        );
+    }
+    let mut send = |now, attempt| {
+        let (_, key) = deliveries.poll_send(now)?;
+        deliveries.finish(now, server, None, attempt);
+        Some(key.0[0])
+    };
+    assert_eq!(send(now, Attempt::Rejected("401".into())), Some(1));
+    let later = after(now, Duration::from_secs(2));
+    assert_eq!(
+        [now, now, now, later, later].map(|at| send(at, Attempt::Delivered)),
+        [Some(3), Some(4), None, Some(1), Some(2)]
+    );
 }

@@ -13,8 +13,10 @@ use crate::social::commands::plan::Plan;
 use crate::social::commands::stored::{CommandRequest, Performed, StoredFacts};
 use crate::social::federation::settle;
 use crate::social::model::command::Action;
+use crate::social::model::federation::Received;
 use crate::social::model::payload::{Kind, Payload};
 use crate::social::model::record::operator_id;
+use crate::social::model::remote::remote_key;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Seq, UserId};
@@ -22,6 +24,11 @@ use gaggle_base::limits;
 
 impl Writer<'_> {
     pub(super) fn command(&mut self, request: &CommandRequest) -> Result<Performed, Refusal> {
+        if let Action::Receive(Received::Return(actor)) = &*request.command.0
+            && request.key == remote_key(&actor.uri)
+        {
+            return self.restore_account(actor);
+        }
         let user = request.authorize(&self.commit.rows, &self.commit.meta().vector)?;
         let mut plan = if let Action::Receive(received) = &*request.command.0 {
             let StoredFacts { view, now, .. } = self.facts(user);

@@ -12,11 +12,13 @@ use crate::social::counts::Counter;
 use crate::social::model::account::{Profile, ProfileExtras};
 use crate::social::model::attachment::Attachment;
 use crate::social::model::collection::Collection;
+use crate::social::model::federation::Object;
 use crate::social::model::payload::Kind;
 use crate::social::model::personal::PostingDefaults;
 use crate::social::model::post::{Audience, Post, Visibility};
 use crate::social::model::query::Scope;
-use crate::social::model::record::RecordKey;
+use crate::social::model::record::{RecordKey, operator_id};
+use crate::social::model::remote::{Migration, remote_id};
 use crate::social::model::text::{self, Syntax};
 use crate::social::moderation;
 use crate::social::roles;
@@ -53,13 +55,45 @@ pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
 
 /// [`read`], even if the account is suspended.
 pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
+    let mut profile = without_successor(viewer, user)?;
+    let successor =
+        successor(viewer.view, &profile).filter(|new| *new != user && registration(viewer.view, *new).is_some());
+    profile.moved = successor
+        .and_then(|new| without_successor(&Viewer::new(viewer.view, UserId::NOBODY, Scope::Unrestricted), new))
+        .map(|mut new| {
+            // Only gateways may get preferences, and responses drop them only from the outer profile.
+            new.preferences.clear();
+            Box::new(new)
+        });
+    if profile.preferences.contains("://") || profile.extras.is_some() {
+        profile.verified_links =
+            viewer.view.value(operator_id(), Collection::VerifiedLinks, &RecordKey::Account(user)).get();
+    }
+    Some(profile)
+}
+
+/// The account that a profile has moved to.
+fn successor(view: View<'_>, profile: &Profile) -> Option<UserId> {
+    let uri = match &profile.remote {
+        Some(remote) => remote.migration.moved_to.clone()?,
+        None => view.value(profile.user, Collection::Migration, &RecordKey::Own).get::<Migration>()?.moved_to?,
+    };
+    Object::of_local_uri(&remote::site_url(view.rows)?, &uri).map_or(Some(remote_id(&uri)), Object::into_account)
+}
+
+fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
     let (view, is_own) = (viewer.view, user == viewer.user);
     let (since, registration) = view.registration(user)?;
     let remote = registration.is_remote().then(|| Box::new(remote::profile(view.rows, user).unwrap_or_default()));
     let locked =
         remote.as_ref().map_or_else(|| view.is_on(user, Collection::Locked, &RecordKey::Own), |one| one.locked);
     let counter = Counter::new(view.rows);
-    let counts = counter.account(user);
+    let mut counts = counter.account(user);
+    if let Some(origin) = remote.as_ref().and_then(|remote| remote.details.as_ref()) {
+        counts.followers = counts.followers.max(origin.followers.unwrap_or(0));
+        counts.following = counts.following.max(origin.following.unwrap_or(0));
+        counts.posts = counts.posts.max(origin.posts.unwrap_or(0).saturating_sub(counts.private_posts));
+    }
     let knows_all = counts.private_posts == 0 || knows_private_posts(viewer, user);
     let addressed = || if viewer.scope == Scope::All { counter.private_posts_to(user, viewer.user) } else { 0 };
     let picture = |collection| Some(Box::new(view.value(user, collection, &RecordKey::Own).get::<Attachment>()?.files));
@@ -89,7 +123,7 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
         since: since.hlc,
         locked,
         default_visibility: is_own.then(|| default_visibility(view, user)).flatten(),
-        follow_requests: if is_own && locked { counts.requests } else { 0 },
+        follow_requests: if is_own { counts.requests } else { 0 },
         avatar: picture(Collection::Avatar),
         header: picture(Collection::Header),
         silenced: moderation::is_silenced(view.rows, user).then_some(true),

@@ -56,6 +56,8 @@ pub(crate) fn holds(
     let (mut accounts, mut posts) = (BTreeSet::from_iter(addressed), BTreeSet::new());
     if let Payload::Record(Record { collection, key, value, .. }) = payload {
         match (collection, key) {
+            // Nobody has asked for it, and it expires with its post.
+            (Collection::LinkPreview, _) => {}
             (_, RecordKey::Account(user) | RecordKey::Post(PostId { author: user, .. })) => _ = accounts.insert(*user),
             (Collection::Report, _) => accounts.extend(value.get::<Report>().map(|report| report.account)),
             (Collection::ScheduledPost, _) if let Some(ScheduledPost { post, .. }) = value.get() => {

@@ -1,10 +1,13 @@
 //! The site's identity, its outbox, and what it stores of other servers.
 
 use crate::social::declaration::prelude::*;
+use crate::social::model::consent::Stamps;
 use crate::social::model::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
-use crate::social::model::remote::{Migration, RemoteActor, RemoteTally};
+use crate::social::model::relay::Relay;
+use crate::social::model::remote::{Migration, RemoteActor, RemoteState, RemoteTally, VerifiedLink};
 use crate::social::tables::records;
 use gaggle_base::error::ErrorCode;
+use gaggle_base::time::Wall;
 use minicbor::bytes::ByteVec;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
@@ -34,6 +37,13 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("follow", "followed")
         .admission(only_remote)
         .repeats(marker_repeats),
+    declare(Collection::FormerFollower, Account, typed::<Wall>(), Owner(ANY), Local).admission(only_primary),
+    declare(Collection::RemoteState, OwnPost, typed::<RemoteState>(), Owner(ANY), Local).admission(only_remote),
+    declare(Collection::Stamps, Post, large::<Stamps>(), Owner(ANY), Local).admission(only_remote),
+    // Its owner is locked, like every remote account, so follows are checked for approval.
+    declare(Collection::ScreenedFollow, Account, Toggle, Owner(ANY), Local).admission(only_remote),
+    declare(Collection::VerifiedLinks, Account, large::<Vec<VerifiedLink>>(), Operators, Local),
+    declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster),
 ];
 
 fn only_once(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

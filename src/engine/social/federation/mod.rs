@@ -5,6 +5,9 @@
 //! | `commands::inbox` | turns a received activity into ordinary operations |
 //! | `posts::federated` | decides whether a post leaves the site |
 //! | [`outbox`] | adds an activity to the transaction of each write that other servers must learn of |
+//! | [`reach`] | decides which servers get an activity |
+//! | `moves` | carries users' choices about an account over to its successor |
+//! | [`restoration`] | restores a deleted remote account that its server serves again |
 //! | [`reads`] | what gateways need to send, verify and serve |
 //! | [`arrivals`] | tells a retried activity from a new one with the same id |
 //! | [`settle`] | makes likes, boosts, follows, blocks and votes agree with activities that arrive in any order |
@@ -18,7 +21,10 @@ pub(crate) mod arrivals;
 pub(crate) mod collections;
 pub(crate) mod expiry;
 mod history;
+mod moves;
 pub(crate) mod outbox;
+pub(crate) mod reach;
 pub(crate) mod reads;
+pub(crate) mod restoration;
 pub(crate) mod settle;
 pub(crate) mod size;

@@ -11,11 +11,11 @@ use crate::replica::rows::{self, Rows};
 use crate::social::context::{Context, Intent};
 use crate::social::model::admin::Report;
 use crate::social::model::collection::Collection;
-use crate::social::model::federation::{Activity, Outgoing, Toggle};
+use crate::social::model::federation::{Activity, DOMAIN_SANCTION, Outgoing, Toggle};
 use crate::social::model::job::ScheduledPost;
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{Post, PostId, Revision, Visibility};
-use crate::social::model::record::{Record, RecordKey, Value, key_of};
+use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::model::remote::Migration;
 use crate::social::posts::federated;
 use crate::social::tables::follows::Follows;
@@ -24,7 +24,7 @@ use crate::social::tables::{names, records, remote};
 use crate::social::withdrawal;
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::unknown_variant;
 
 /// The collections that an actor document shows.
@@ -43,19 +43,15 @@ const PROFILE: [Collection; 8] = [
 pub(crate) fn activities(cx: Context<'_>, (owner, id): (UserId, &RequestId), payload: &Payload) -> Vec<Outgoing> {
     match payload {
         _ if cx.is_import() => Vec::new(),
-        Payload::Post(post) => {
-            Vec::from_iter(about(cx, owner, post, Activity::Create(PostId { author: owner, request: id.clone() })))
-        }
-        Payload::Revision(Revision { post: id, change, .. }) => {
-            Vec::from_iter(stored(cx.rows, id).and_then(|before| {
-                let activity = match (change.is_delete(), &before.extension.federated) {
-                    (true, _) => Activity::Delete,
-                    (false, Some(_)) => Activity::Update,
-                    (false, None) => Activity::Create,
-                };
-                about(cx, owner, &before.revised(change), activity(id.clone()))
-            }))
-        }
+        Payload::Post(post) => publication(cx, &PostId { author: owner, request: id.clone() }, post),
+        Payload::Revision(Revision { post: id, change, .. }) => match stored(cx.rows, id) {
+            None => Vec::new(),
+            Some(before) if change.is_delete() => {
+                Vec::from_iter(about(cx, owner, &before, Activity::Delete(id.clone())))
+            }
+            Some(before) if before.extension.federated.is_none() => publication(cx, id, &before.revised(change)),
+            Some(before) => Vec::from_iter(about(cx, owner, &before.revised(change), Activity::Update(id.clone()))),
+        },
         Payload::Record(record) if record.collection == Collection::ScheduledPost => {
             Vec::from_iter(withdrawn(cx, record))
         }
@@ -76,6 +72,7 @@ pub(crate) fn record((entry, at): (EntryId, Hlc), index: u32, outgoing: &Outgoin
     let mut key = key_of(rows::encode(&entry));
     key.0[..8].copy_from_slice(&at.0.to_be_bytes());
     key.0[8..12].copy_from_slice(&index.to_be_bytes());
+    let key = outgoing.own_key().unwrap_or(key);
     let record = Record::from_parts(Collection::Outbox, RecordKey::Id(key), Value::of(outgoing));
     (request_age::timed(outgoing.written, key_of(key.0)), Payload::Record(record))
 }
@@ -86,6 +83,7 @@ fn is_sent(collection: Collection) -> bool {
     };
     matches!(collection, Follow | Block | Like | Boost | Pin | Vote | PollEnd | Remove | Suspend)
         || matches!(collection, FollowActivity | FollowApproval | Migration | Collection::ForwardedReport)
+        || matches!(collection, Collection::QuotePolicy | Collection::QuoteRevocation | Collection::Stamps)
         || PROFILE.contains(&collection)
 }
 
@@ -95,7 +93,7 @@ fn stored(rows: &dyn Rows, post: &PostId) -> Option<Post> {
 
 fn new(cx: Context<'_>, actor: UserId, activity: Activity, to: impl IntoIterator<Item = UserId>) -> Outgoing {
     let to = to.into_iter().collect::<BTreeSet<_>>().into_iter().filter(|user| names::is_remote(cx.rows, *user));
-    Outgoing { actor, activity, to: to.collect(), to_followers: false, written: cx.wall, servers: None }
+    Outgoing::new(actor, activity, to.collect(), cx.wall)
 }
 
 /// The activity if it addresses a remote account.
@@ -103,31 +101,87 @@ fn addressed(outgoing: Outgoing) -> Option<Outgoing> {
     (!outgoing.to.is_empty()).then_some(outgoing)
 }
 
-/// The activity for the actor's followers too, unless nobody could get it.
+/// The activity with its whole [reach](super::reach), unless nobody could get it.
 fn broadcast(cx: Context<'_>, outgoing: Outgoing) -> Option<Outgoing> {
-    let has_followers = || records::has_owner(cx.rows, Collection::Follow, &RecordKey::Account(outgoing.actor));
-    (!outgoing.to.is_empty() || has_followers()).then_some(Outgoing { to_followers: true, ..outgoing })
+    let has_readers = match matches!(outgoing.activity, Activity::Create(_) | Activity::Toggle(..) | Activity::Pin(_)) {
+        true => records::has_owner(cx.rows, Collection::Follow, &RecordKey::Account(outgoing.actor)),
+        false => records::is_in_use(cx.rows, Collection::RemoteHandle),
+    };
+    (!outgoing.to.is_empty() || has_readers).then_some(Outgoing { to_followers: true, ..outgoing })
 }
 
 /// An activity for all who may read a local post, if that is federated.
-fn about(cx: Context<'_>, author: UserId, post: &Post, activity: Activity) -> Option<Outgoing> {
+fn about(cx: Context<'_>, actor: UserId, post: &Post, activity: Activity) -> Option<Outgoing> {
     let federated = post.extension.federated.as_ref().filter(|federated| federated.remote.is_none())?;
     let to: Vec<UserId> = match &post.extension.audience {
         Some(audience) => audience.recipients.clone(),
         None => {
             let authors = post.reply_to.iter().chain(&post.extension.quote).map(|other| other.author);
-            let to = authors.chain(federated.mentions.iter().copied());
-            if let Activity::Update(id) | Activity::Delete(id) = &activity {
-                // Those who have marked it get this too, so it is needed even without followers.
-                let to = to.chain(ever_mentioned(cx.rows, id));
-                let has_readers = records::is_in_use(cx.rows, Collection::RemoteHandle);
-                return has_readers.then(|| Outgoing { to_followers: true, ..new(cx, author, activity.clone(), to) });
-            }
-            to.collect()
+            let earlier = if let Activity::Update(id) | Activity::Delete(id) = &activity {
+                ever_mentioned(cx.rows, id)
+            } else {
+                Vec::new()
+            };
+            authors.chain(federated.mentions.iter().copied()).chain(earlier).collect()
         }
     };
-    let outgoing = new(cx, author, activity, to);
+    let visibility =
+        (matches!(activity, Activity::Delete(_)) && cx.version >= limits::VERSION_13).then(|| post.visibility());
+    let outgoing = Outgoing { visibility, ..new(cx, actor, activity, to) };
     if post.visibility() == Visibility::Direct { addressed(outgoing) } else { broadcast(cx, outgoing) }
+}
+
+/// The activities with which a post first leaves the site.
+fn publication(cx: Context<'_>, id: &PostId, post: &Post) -> Vec<Outgoing> {
+    let may_ask = cx.version >= limits::VERSION_13 && post.extension.federated.is_some() && !post.extension.is_remote();
+    let quoted = post.extension.quote.as_ref().filter(|_| may_ask);
+    let request =
+        quoted.and_then(|quoted| addressed(new(cx, id.author, Activity::QuoteRequest(id.clone()), [quoted.author])));
+    about(cx, id.author, post, Activity::Create(id.clone())).into_iter().chain(request).collect()
+}
+
+/// The update of a poll's counts at the end of the current period, unless an earlier vote has caused it.
+fn poll_counts(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
+    let shows_counts = |post: &Post| post.extension.poll.as_ref().is_some_and(|poll| !poll.hide_totals);
+    let post = stored(cx.rows, id).filter(|post| shows_counts(post) && cx.version >= limits::VERSION_13)?;
+    let written = Wall((cx.wall.0 + 1).next_multiple_of(micros(limits::POLL_UPDATE_PERIOD)));
+    let outgoing = Outgoing { written, ..about(cx, id.author, &post, Activity::PollCounts(id.clone()))? };
+    records::last(cx.rows, operator_id(), Collection::Outbox, &RecordKey::Id(outgoing.own_key()?))
+        .is_none()
+        .then_some(outgoing)
+}
+
+/// The deletion of a quote's stamp. The server of a remote quote passes it on.
+fn revocation(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
+    let (post, activity) =
+        (stored(cx.rows, id).filter(|_| cx.version >= limits::VERSION_13)?, Activity::RevokeQuote(id.clone()));
+    if post.extension.is_remote() {
+        addressed(new(cx, cx.user, activity, [id.author]))
+    } else {
+        about(cx, cx.user, &post, activity)
+    }
+}
+
+/// The accounts that a remote account stops following when a moderator suspends it. Its server would otherwise show it the
+/// followers-only posts that it gets for others. A blocked domain gets none, so its follows stay, and return with it.
+pub(crate) fn follows_ended_by_suspension(cx: Context<'_>, user: UserId) -> Vec<UserId> {
+    if cx.user == user
+        || cx.is_import()
+        || cx.id.as_str().starts_with(DOMAIN_SANCTION)
+        || !names::is_remote(cx.rows, user)
+    {
+        return Vec::new();
+    }
+    cx.view().accounts_on(user, Collection::Follow).into_iter().map(|(followee, _)| followee).collect()
+}
+
+/// What other servers learn when a moderator suspends an account, or lifts that.
+fn suspension(cx: Context<'_>, user: UserId, value: &Value) -> Vec<Outgoing> {
+    if !names::is_remote(cx.rows, user) {
+        return Vec::from_iter(broadcast(cx, new(cx, user, Activity::UpdateProfile, [])));
+    }
+    let followees = follows_ended_by_suspension(cx, user).into_iter().filter(|_| *value == Value::On);
+    followees.map(|followee| new(cx, followee, Activity::Reject, [user])).collect()
 }
 
 /// The accounts that any stored version of a post mentions, up to the limit for one version.
@@ -179,7 +233,10 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
             let is_accepted = Follows::new(cx.view()).is_following(owner, *followee);
             is_accepted.then(|| new(cx, *followee, Activity::Accept, [owner]))
         }
+        (Collection::Vote, RecordKey::Post(post), _) if !names::is_remote(rows, post.author) => poll_counts(cx, post),
+        (Collection::Stamps | Collection::QuotePolicy, RecordKey::Post(post), _) => of_post(post, Activity::Update),
         _ if names::is_remote(rows, owner) => None,
+        (Collection::QuoteRevocation, RecordKey::Post(quote), Value::On) => revocation(cx, quote),
         (Collection::Follow, RecordKey::Account(user), _) => to(toggle(cx, record, Toggle::Follow(*user)), *user),
         (Collection::Block, RecordKey::Account(user), _) => to(toggle(cx, record, Toggle::Block(*user)), *user),
         (Collection::Like, RecordKey::Post(post), _) => to(toggle(cx, record, Toggle::Like(post.clone())), post.author),
@@ -199,6 +256,7 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
         (Collection::PollEnd, RecordKey::Post(post), _) if post.author == owner => of_post(post, Activity::Update),
         (Collection::Remove, RecordKey::Post(post), Value::On) => of_post(post, Activity::Delete),
         (Collection::Suspend, ..) if record.deletes_account_of(owner) => to_followers(Activity::DeleteAccount),
+        (Collection::Suspend, RecordKey::Account(user), _) => return suspension(cx, *user, value),
         (Collection::Migration, ..) => {
             let has_moved = value.get::<Migration>().is_some_and(|migration| migration.moved_to.is_some());
             let moved = to_followers(Activity::Move).filter(|_| has_moved);

@@ -1,26 +1,29 @@
 //! The reads with which gateways send, verify and serve ActivityPub documents.
 
-use std::collections::BTreeSet;
-
+use super::{moves, reach};
 use crate::replica::meta;
-use crate::replica::rows::Walk;
+use crate::replica::rows::{self, Walk};
 use crate::social::accounts::profile;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{
-    AccountState, Activity, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount,
-    SanctionState, Toggle, account_uri,
+    AccountState, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState,
+    account_uri,
 };
+use crate::social::model::operation::Operation;
+use crate::social::model::payload::Kind;
 use crate::social::model::post::PostId;
 use crate::social::model::query::Scope;
 use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
 use crate::social::model::remote::{RemoteEmoji, remote_id};
 use crate::social::model::response::QueryResponse;
 use crate::social::moderation::{self, Hidden};
-use crate::social::tables::follows::Follows;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::records::RecordRow;
 use crate::social::tables::scan::Ids;
+use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{names, posts, records, remote};
-use crate::social::viewer::{Filter, Reader, Viewer};
+use crate::social::tables::{names, records, remote};
+use crate::social::viewer::{Filter, Reader, Viewer, consent};
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, UserId};
 use gaggle_base::limits;
@@ -42,13 +45,17 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
         FederationQuery::RemoteAccounts(after) => Value::of(&remote_accounts(view, *after)),
         FederationQuery::Outbox(after) => Value::of(&outbox(view, Collection::Outbox, *after)),
         FederationQuery::Delayed(after) => Value::of(&outbox(view, Collection::Delayed, *after)),
-        FederationQuery::Inboxes(outgoing, after) => Value::of(&inboxes(view, outgoing, *after)),
+        FederationQuery::Inboxes(outgoing, after) => Value::of(&reach::inboxes(view, outgoing, *after)),
+        FederationQuery::Stamped(user, uri) => Value::of(&consent::quote_with_stamp(view, *user, uri)),
+        FederationQuery::Move(old, new, after) => Value::of(&moves::writes(view, *old, *new, *after)),
+        FederationQuery::Retraction { user, author, id } => Value::of(&retraction(view, *user, *author, *id)),
         FederationQuery::Media(owner, key) => {
             Value::of(&media(view, owner).into_iter().find(|url| key_of(url) == *key))
         }
         FederationQuery::Post(reader, post) => {
             let viewer = Viewer::new(view, *reader, Scope::All);
             let found = view.post(post).and_then(|item| Reader::new(&viewer, Filter::Nothing).read(&item));
+            let found = found.filter(|_| !reach::is_for_predecessor(view.rows, *reader, post));
             let posts = Vec::from_iter(found.filter(|post| post.details.federated.is_some()));
             return Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
         }
@@ -85,6 +92,7 @@ fn account(view: View<'_>, user: UserId) -> Option<AccountState> {
         None => view.value(user, Collection::Migration, &RecordKey::Own).get().unwrap_or_default(),
     };
     Some(AccountState {
+        version: Some(meta::version(rows)).filter(|version| *version >= limits::VERSION_13),
         profile,
         registration: Registration(EntryId { origin: at.origin, seq: row.cause.entries.seq }, at.hlc),
         actor: remote::actor(rows, user),
@@ -130,53 +138,19 @@ fn outbox(view: View<'_>, collection: Collection, after: Option<UserId>) -> Page
         let (at, row) = view.record(operator_id(), collection, &RecordKey::Id(*key))?;
         // The write that has caused a new activity follows it in the log, and must be visible before it is read.
         let is_ready = collection == Collection::Delayed || view.upto.get(at.origin) > row.cause.entries.seq;
-        Some((*key, row.record.value.get().filter(|_| is_ready)?))
+        Some((*key, row.record.value.get().filter(|one: &Outgoing| is_ready || one.own_key().is_some())?))
     };
     Page { items: keys.iter().filter_map(item).collect(), next: keys.get(limits::OUTBOX_PAGE_MAX - 1).copied() }
 }
 
-/// This is read again before each attempt, so a block or an unfollow also stops what waits for a retry (P12).
-fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<String> {
-    let (rows, follows, actor) = (view.rows, Follows::new(view.unbounded()), outgoing.actor);
-    let (followers, next) = match outgoing.to_followers {
-        true => some_of(Ids::owners_of(rows, Collection::Follow, &RecordKey::Account(actor)), after),
-        false => (Vec::new(), None),
-    };
-    let followers = followers.into_iter().filter(|follower| follows.is_following(*follower, actor));
-    let (post, is_blockable) = match &outgoing.activity {
-        Activity::Create(post) | Activity::Update(post) | Activity::Toggle(_, Toggle::Boost(post)) => {
-            (Some(post), true)
-        }
-        // An account that was blocked later still has the post.
-        Activity::Delete(post) | Activity::Undo(_, Toggle::Boost(post)) => (Some(post), false),
-        Activity::Toggle(..) | Activity::Undo(..) | Activity::Accept | Activity::Reject | Activity::Vote(_) => {
-            (None, false)
-        }
-        Activity::Pin(_) | Activity::Unpin(_) | Activity::UpdateProfile | Activity::Move => (None, false),
-        Activity::DeleteAccount | Activity::Report(_) => (None, false),
-    };
-    let audience = post.map(|post| (post.author, posts::audience(rows, post)));
-    let may_get = |user: &UserId| {
-        let viewer = Viewer::new(view, *user, Scope::All);
-        // A decision names the latest request, and a waiting `Reject` is older than that.
-        let is_current = outgoing.activity != Activity::Reject || follows.requested_at(*user, actor).is_none();
-        is_current
-            && !moderation::is_suspended(rows, *user)
-            && audience.as_ref().is_none_or(|(author, audience)| viewer.may_know(*author, audience.as_ref()))
-            && !(is_blockable && crate::social::blocks::is_blocking(view.unbounded(), actor, *user))
-    };
-    let mut addressed = if after.is_none() { outgoing.to.clone() } else { Vec::new() };
-    // A boost spreads a post beyond its author's followers, and a mark shows that a server has it.
-    if let (Activity::Update(post) | Activity::Delete(post), None) = (&outgoing.activity, after) {
-        for collection in [Collection::Boost, Collection::Like, Collection::Vote] {
-            addressed.extend(some_of(Ids::owners_of(rows, collection, &RecordKey::Post(post.clone())), None).0);
-        }
-    }
-    let inbox = |user: UserId| Some(remote::actor(rows, user).filter(|_| may_get(&user))?.inbox);
-    Page {
-        items: addressed.into_iter().chain(followers).filter_map(inbox).collect::<BTreeSet<_>>().into_iter().collect(),
-        next,
-    }
+fn retraction(view: View<'_>, user: UserId, author: UserId, id: UserId) -> Option<Operation> {
+    let received = Merged::new(view, &[Source::all(Topic::Inbox(author))], None).take(limits::ANSWER_EFFECTS_MAX);
+    received.filter(|item| item.user == user && item.kind == Kind::Record).find_map(|item| {
+        let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
+        let (_, first) = view.turned_on(user, record.collection, &record.key)?;
+        let RecordKey::Post(post) = record.key else { return None };
+        (key_of(first.cause.request.as_str()) == id).then(|| Operation::set_post(record.collection, post, Value::Off))
+    })
 }
 
 /// The URLs of the files of a remote post or profile that is not hidden.

@@ -4,15 +4,27 @@
 //! only stores what has arrived. Whenever a host gains such a request, from a gateway or from another host, it computes the
 //! record's value from all that it knows, and writes a correction if that differs. Corrections are no input to this, so
 //! they end once hosts hold the same activities.
+//!
+//! - A like, boost or block holds while any of its activities is not undone.
+//! - A follow holds while its latest activity is not undone, because servers repeat a follow under a new id and undo only
+//!   that. An undo that overtakes its follow stands in for it. If an earlier follow is left, it may be a newer one that
+//!   arrived first. It ends too, and its server gets a `Reject`.
+//! - An undo of an unknown activity ends all earlier ones, because some servers name another id there. If that activity
+//!   then arrives, the first two rules apply again.
+//! - A vote in a poll with several choices has all the choices that were sent.
+//!
+//! A repeat of what is in effect neither notifies nor needs a new approval. A follow of a locked account that a correction
+//! restores does need one.
 
 use std::collections::BTreeSet;
 
 use super::arrivals::{Arrivals, is_marker};
-use super::outbox;
+use super::{outbox, reach};
 use crate::replica::commit::Commit;
 use crate::replica::entry::EntryError;
 use crate::replica::fork::Conflict;
 use crate::replica::keys::{self, Timestamp};
+use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::social::model::activity_id::{self, Purpose};
@@ -25,7 +37,6 @@ use crate::social::polls;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records::{self, RecordRow};
-use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 
@@ -88,7 +99,14 @@ fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Re
             (follow.rejection(), Value::Off)
         }
     };
-    commit.create_own(user, id, Payload::Record(build!(Record { value, ..last.record })))
+    let record = Record::from_parts(last.record.collection, last.record.key, value);
+    if commit.meta().version >= limits::VERSION_13
+        && let Some((followee, former)) = reach::former_follower(&commit.rows, user, &record, commit.wall)
+    {
+        let request = request_age::timed(commit.wall, key_of(rows::encode(&commit.next_id())));
+        commit.create_own(followee, request, Payload::Record(former))?;
+    }
+    commit.create_own(user, id, Payload::Record(record))
 }
 
 /// Tells the follower's server that the follow with this key has ended.
@@ -104,8 +122,7 @@ fn reject(
         let record = Record::from_parts(Collection::FollowActivity, key.clone(), value);
         commit.create_own(follower, Purpose::Activity.id(key_of(rows::encode(&next))), Payload::Record(record))?;
     }
-    let (activity, to, written) = (Activity::Reject, vec![follower], commit.wall);
-    let outgoing = Outgoing { actor: *actor, activity, to, to_followers: false, written, servers: None };
+    let outgoing = Outgoing::new(*actor, Activity::Reject, vec![follower], commit.wall);
     let (request, payload) = outbox::record((next, commit.meta().hlc), 0, &outgoing);
     commit.create_own(operator_id(), request, payload)
 }

@@ -37,6 +37,7 @@ impl Part<'_> {
                 (profile.note, profile.fields, profile.emojis) = Default::default();
                 (profile.url, profile.header, profile.outbox, profile.featured) = Default::default();
                 profile.migration = Migration::default();
+                profile.details = None;
             }
         }
     }
@@ -78,6 +79,7 @@ impl HasRemote for PostView {
 impl HasRemote for Profile {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         parts.extend(self.remote.as_deref_mut().map(Part::Profile));
+        each(self.moved.as_deref_mut(), parts);
     }
 }
 

@@ -144,6 +144,7 @@ impl<'a> List<'a> {
             // A follow that is listed here but not among the followers would reveal a block.
             Relation::Of(owner, collection) => *collection != Collection::Follow || shows_follow(*owner, user),
             Relation::To(RecordKey::Account(followee), Collection::Follow) => shows_follow(user, *followee),
+            Relation::To(key, Collection::Boost) if !self.viewer.may_know_boost(user, key) => false,
             Relation::To(key, collection) => view.is_on(user, *collection, key) && !self.interests.hides(user),
             Relation::Familiar(followee) => shows_follow(user, *followee) && follows.is_following(me, user),
             Relation::Requests => follows.state(user, me) == FollowState::Requested,

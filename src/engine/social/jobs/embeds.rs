@@ -1,16 +1,18 @@
 //! The jobs that posts and votes cause: the end of a poll, and the preview of a link.
 
 use crate::social::dates;
+use crate::social::model::activity_id;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::payload::Payload;
 use crate::social::model::post::{PostId, Revision};
-use crate::social::model::record::{Record, RecordKey};
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::model::remote::ENDLESS_POLL_SECONDS;
 use crate::social::polls;
 use crate::social::posts::links;
-use crate::social::tables::records;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
+use crate::social::tables::{names, records, remote};
 use crate::social::viewer::embeds;
 use gaggle_base::id::UserId;
 use gaggle_protocol::unknown_variant;
@@ -21,6 +23,9 @@ use gaggle_protocol::unknown_variant;
 /// starts one for each voter too, because an edit may have moved the end since.
 pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
     let of_post = |post: &PostId, has_poll: bool, text: &str| {
+        if is_remote(view, post) {
+            return of_remote(view, entry, post);
+        }
         let end = has_poll.then(|| end(view, entry, post, post.author)).flatten();
         end.into_iter().chain(text.contains("://").then(|| preview(view, entry, post)).flatten()).collect()
     };
@@ -32,6 +37,9 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
         Payload::Revision(Revision { post, change, .. }) => {
             of_post(post, change.poll.is_some(), change.text.as_ref().map_or("", |text| text.as_str()))
         }
+        Payload::Record(Record {
+            collection: Collection::Boost, key: RecordKey::Post(post), value: Value::On, ..
+        }) if is_remote(view, post) => Vec::from_iter(preview(view, entry, post)),
         Payload::Record(Record { collection: Collection::Vote, key: RecordKey::Post(post), .. }) => {
             Vec::from_iter(end(view, entry, post, entry.user))
         }
@@ -46,10 +54,28 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
     }
 }
 
+fn is_remote(view: View<'_>, post: &PostId) -> bool {
+    activity_id::parse(&post.request).is_some() && names::is_remote(view.rows, post.author)
+}
+
+/// Relays and threads bring many posts that nobody here reads, and a job would outlast them. So a remote poll ends only
+/// for its local voters, and a link waits for its preview until somebody opens the post, unless that is meant for a user.
+fn of_remote(view: View<'_>, entry: &Entry, post: &PostId) -> Vec<Job> {
+    let rows = view.rows;
+    let is_wanted = records::has_owner(rows, Collection::Follow, &RecordKey::Account(post.author))
+        || remote::federated(rows, post)
+            .is_some_and(|one| one.mentions.iter().any(|user| !names::is_remote(rows, *user)));
+    let voters = records::owners(rows, &[Collection::Vote], &RecordKey::Post(post.clone())).into_iter();
+    voters
+        .filter_map(|voter| end(view, entry, post, voter))
+        .chain(is_wanted.then(|| preview(view, entry, post)).flatten())
+        .collect()
+}
+
 /// The job that notifies an account of the end of a poll, unless that is done.
 fn end(view: View<'_>, entry: &Entry, post: &PostId, user: UserId) -> Option<Job> {
     let is_done = view.is_on(user, Collection::PollEnd, &RecordKey::Post(post.clone()));
-    let (_, end) = polls::find(view.rows, post).filter(|_| !is_done)?;
+    let (_, end) = polls::find(view.rows, post).filter(|(poll, _)| !is_done && poll.seconds != ENDLESS_POLL_SECONDS)?;
     let due = if embeds::is_poll_closed(view.rows, post) { end.min(dates::of(view.rows, entry.hlc)) } else { end };
     Some(Job::new(Task::EndPoll(post.clone(), user, due, entry.hlc), due))
 }

@@ -40,9 +40,9 @@ pub(crate) fn check_active(rows: &dyn Rows, user: UserId) -> Result<(), Refusal>
     Err(Refusal::new(ErrorCode::Suspended, "your account is suspended: ask the operators of this site why"))
 }
 
-/// Rejects an account that its user has deleted. That cannot be undone.
+/// Rejects an account that its user has deleted. Only a remote account can return.
 pub(crate) fn check_not_deleted(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
-    match records::last(rows, user, Collection::Suspend, &RecordKey::Account(user)) {
+    match records::last(rows, user, Collection::Suspend, &RecordKey::Account(user)).filter(|(_, row)| row.is_on()) {
         Some(_) => Err(Refusal::new(ErrorCode::Suspended, "this account was deleted")),
         None => Ok(()),
     }

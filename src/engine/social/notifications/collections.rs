@@ -17,6 +17,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("decide on", "decided on"),
     declare(Collection::InboxCheckpoint, Id, large::<InboxCheckpoint>(), Owner(ANY), Local).admission(only_primary),
     declare(Collection::LateNotification, Id, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
+    declare(Collection::EditNotification, Post, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
     declare(Collection::PushKey, Id, typed::<PushKey>(), Operators, Cluster),
     declare(Collection::PushSubscription, Id, typed::<PushSubscription>(), Owner(FEW), Secret)
         .verb("subscribe", "subscribed"),

@@ -71,7 +71,7 @@ fn select(
         .take_while(|item| item.timestamp.hlc > marker)
         .filter(|item| !omitted.contains(&item.timestamp.hlc))
         .filter_map(|item| Some((item.timestamp, notices.shown_at(item)?)))
-        // Of the viewer's own records, only the end of a poll notifies.
+        // Of the viewer's own records, only those for the end of a poll and for an edit notify.
         .filter(|(_, item)| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
         // One lookup settles all writes of a record.
         .filter(|(_, item)| {
@@ -168,11 +168,19 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             (Collection::Like, Some(_)) => NotificationKind::Like,
             (Collection::Boost, Some(post)) if post.details.user == viewer.user => NotificationKind::Boost,
             (Collection::PollEnd, Some(_)) if viewer.scope == Scope::All => NotificationKind::Poll,
+            (Collection::EditNotification, Some(post))
+                if viewer.scope == Scope::All && !Interests::new(view, viewer.user).silences(post.details.user) =>
+            {
+                NotificationKind::Update
+            }
             (Collection::Warning, _) if viewer.scope == Scope::All => return for_warning(viewer, item, &record.value),
             (_, _) => return None,
         }
     };
-    let by = post.as_ref().filter(|_| kind == NotificationKind::Poll).map_or(by, |post| post.author.clone());
+    let by = post
+        .as_ref()
+        .filter(|_| matches!(kind, NotificationKind::Poll | NotificationKind::Update))
+        .map_or(by, |post| post.author.clone());
     Some(build!(Notification { post, ..Notification::from_parts(kind, by, item.timestamp) }))
 }
 

@@ -5,18 +5,27 @@ use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::preview::{LinkPreview, first_link};
 use crate::social::model::record::Value;
 use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::remote;
 use crate::social::viewer::unknown_post;
 use gaggle_base::error::Refusal;
+use gaggle_base::id::UserId;
 
 /// The first link of a post's current text. A direct message has none, because fetching a one-time link would use it up.
-/// A remote post has none either: every server that gets it would fetch the page.
 pub(crate) fn previewed(rows: &dyn Rows, post: &PostId) -> Option<String> {
     let (_, row) = posts::find(rows, post)?;
-    let PostRow { text, extension, .. } = PostRow::decode(&row)?;
-    let is_direct = Visibility::of(extension.audience.as_ref(), None) == Visibility::Direct;
-    first_link(&extension.syntax.unwrap_or_default().parts(text))
-        .filter(|_| !is_direct && !extension.is_remote())
-        .map(str::to_owned)
+    of_row(rows, post.author, &PostRow::decode(&row)?)
+}
+
+/// [`previewed`] for a decoded post.
+pub(crate) fn of_row(rows: &dyn Rows, author: UserId, post: &PostRow<'_>) -> Option<String> {
+    let PostRow { text, extension, .. } = post;
+    if Visibility::of(extension.audience.as_ref(), None) == Visibility::Direct {
+        return None;
+    }
+    if extension.is_remote() {
+        return remote::content(rows, author, post)?.link;
+    }
+    first_link(&extension.syntax.unwrap_or_default().parts(text)).map(str::to_owned)
 }
 
 /// Rejects the preview of a link that the post no longer has. It could replace the preview of the current one.

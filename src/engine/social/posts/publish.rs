@@ -7,6 +7,7 @@ use crate::replica::rows::Rows;
 use crate::social::accounts::{namesakes, profile};
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
+use crate::social::model::consent::Interaction;
 use crate::social::model::payload::Kind;
 use crate::social::model::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
 use crate::social::model::query::Scope;
@@ -20,7 +21,7 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, records};
 use crate::social::uploads;
-use crate::social::viewer::{Viewer, unknown_post};
+use crate::social::viewer::{Viewer, consent, unknown_post};
 use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, UserId};
@@ -34,6 +35,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
         |parent: &&PostId| !(cx.is_import() || (cx.is_remote() && names::is_remote(cx.rows, parent.author)));
     let parent = request.reply_to.as_ref().filter(is_checked);
     parent.map_or(Ok(()), |parent| check_target(cx, parent).and_then(|()| check_thread(cx, parent)))?;
+    parent.map_or(Ok(()), |parent| check_consent(cx, parent, Interaction::Reply, "reply to"))?;
     check_old_client(cx)?;
     let mut recipients = BTreeSet::new();
     let visibility = request.visibility.unwrap_or_else(|| {
@@ -250,6 +252,14 @@ fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// Rejects what the server of a remote post would drop.
+fn check_consent(cx: Context<'_>, post: &PostId, interaction: Interaction, verb: &str) -> Result<(), Refusal> {
+    match cx.is_remote() || consent::allows(cx.rows, post, interaction, cx.user) {
+        true => Ok(()),
+        false => Err(bad_request(format!("the author of this post does not allow you to {verb} it"))),
+    }
+}
+
 /// Rejects new text in or below a post if the nearest other author above it has blocked the caller. A blocked user could
 /// otherwise keep writing in the blocker's thread through an earlier reply.
 pub(super) fn check_thread(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
@@ -281,6 +291,11 @@ pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostI
         return check_exists(cx.rows, post);
     }
     check_target(cx, post)?;
+    if matches!(collection, Collection::Like | Collection::Boost) {
+        let (interaction, verb) =
+            if collection == Collection::Like { (Interaction::Like, "like") } else { (Interaction::Boost, "boost") };
+        check_consent(cx, post, interaction, verb)?;
+    }
     let is_pinned = || cx.view().is_on(cx.user, Collection::Pin, &RecordKey::Post(post.clone()));
     match (collection, posts::audience(cx.rows, post).map(|audience| audience.visibility)) {
         (Collection::Boost, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be boosted")),

@@ -3,6 +3,7 @@
 use crate::social::declaration::prelude::*;
 use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::quote::QuotePolicy;
+use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::viewer::{Viewer, embeds, unknown_post};
 use gaggle_protocol::unknown_variant;
@@ -23,7 +24,10 @@ pub(crate) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) ->
     let (_, row) = posts::find(cx.rows, quoted).ok_or_else(|| unknown_post(quoted))?;
     let PostRow { presentation, extension, .. } = PostRow::decode(&row).ok_or_else(|| unknown_post(quoted))?;
     let original = Visibility::of(extension.audience.as_ref(), presentation.as_deref());
-    let policy = embeds::quote_policy(cx.rows, quoted, extension.quote_policy);
+    // Between two remote accounts, the stamp decides.
+    let is_foreign = cx.is_remote() && names::is_remote(cx.rows, quoted.author);
+    let policy =
+        if is_foreign { QuotePolicy::Public } else { embeds::quote_policy(cx.rows, quoted, extension.quote_policy) };
     if !viewer.may_quote(quoted.author, original, policy) {
         return Err(bad_request(match original {
             Visibility::Direct => "a direct message cannot be quoted",

@@ -7,12 +7,12 @@ use super::words::{Words, too_many};
 use crate::social::accounts;
 use crate::social::model::collection::Collection;
 use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::preview::first_link;
 use crate::social::model::record::RecordKey;
 use crate::social::model::text::Part;
+use crate::social::posts::links;
 use crate::social::tables::calendar;
-use crate::social::tables::names;
 use crate::social::tables::posts::PostRow;
+use crate::social::tables::{names, remote};
 use crate::social::viewer::{Viewer, embeds};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -23,7 +23,8 @@ use gaggle_base::time::{Hlc, Wall};
 pub(super) struct Candidate<'a> {
     pub(super) author: UserId,
     pub(super) created: Hlc,
-    /// The bytes of its row.
+    /// The key and the bytes of its row.
+    pub(super) key: &'a [u8],
     pub(super) row: &'a [u8],
     pub(super) post: PostRow<'a>,
 }
@@ -81,7 +82,7 @@ impl Criteria {
             Test::Author(user) => *user == candidate.author,
             Test::Created(period) => period.contains(&candidate.created),
             Test::Has(property) => candidate.has(viewer, property),
-            Test::Contains(words) => !words.is_empty() && words.are_in(candidate.row),
+            Test::Contains(words) => !words.is_empty() && words.are_in(viewer.view.rows, candidate.key, candidate.row),
         };
         self.required.iter().all(holds) && !self.excluded.iter().any(holds)
     }
@@ -112,13 +113,15 @@ impl Candidate<'_> {
         let (options, parts) = (presentation.as_deref(), || extension.syntax.unwrap_or_default().parts(text));
         match property {
             Property::Media(kind) => {
+                let remote = remote::content(viewer.view.rows, self.author, &self.post).unwrap_or_default().media;
                 extension.attachments.iter().flatten().any(|one| kind.is_none_or(|kind| kind == one.kind()))
+                    || remote.iter().any(|one| kind.is_none_or(|kind| kind == one.kind))
             }
             Property::Poll => extension.poll.is_some(),
             Property::Link => parts().iter().any(|part| matches!(part, Part::Link(_))),
-            Property::Card => {
-                first_link(&parts()).and_then(|link| embeds::link_preview(viewer.view.rows, &self.id(), link)).is_some()
-            }
+            Property::Card => links::of_row(viewer.view.rows, self.author, &self.post)
+                .and_then(|link| embeds::link_preview(viewer.view.rows, &self.id(), &link))
+                .is_some(),
             Property::Quote => extension.quote.is_some(),
             Property::Reply => reply_to.as_ref().is_some_and(|parent| viewer.may_know_parent(parent, extension)),
             Property::Sensitive => options.is_some_and(|options| options.sensitive || options.warning.is_some()),

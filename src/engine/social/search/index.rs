@@ -90,7 +90,7 @@ impl SearchState {
             }
             (count, last) = (count + 1, clock);
             if let Some(post) = PostRow::decode(value) {
-                text.push_str(&words::searched(&post));
+                text.push_str(&words::searched(&*rows, key, &post));
                 text.push('\n');
             }
             Walk::On
@@ -114,7 +114,8 @@ impl SearchState {
 /// Deletes some rows of an index in an older format. Returns whether none is left.
 fn delete_outdated(rows: &mut dyn RowsMut) -> bool {
     let mut outdated = Vec::new();
-    rows.ascend(Table::Meta, ROW, &keys::end(ROW), &mut |key, _| {
+    // The blocks sort first, so none is left without its dictionary.
+    rows.ascend(Table::Meta, ROW, &keys::end(DICTIONARY), &mut |key, _| {
         outdated.push(key.to_vec());
         if outdated.len() < OUTDATED_ROWS { Walk::On } else { Walk::Stop }
     });

@@ -65,12 +65,14 @@ impl<'a> Scan<'a> {
     fn passes(&self, key: &[u8], row: &[u8]) -> bool {
         let words = &self.criteria.words;
         if !self.criteria.has_operators() {
-            return words.are_in(row);
+            return words.are_in(self.viewer.view.rows, key, row);
         }
         if self.stopped_at.get().is_some() {
             return true;
         }
-        if self.author.is_some_and(|author| !key.ends_with(&author.0)) || !(words.is_empty() || words.are_in(row)) {
+        if self.author.is_some_and(|author| !key.ends_with(&author.0))
+            || !(words.is_empty() || words.are_in(self.viewer.view.rows, key, row))
+        {
             return false;
         }
         let Some(((at, author), post)) = keys::parse_listed(key).zip(PostRow::decode(row)) else { return false };
@@ -78,7 +80,7 @@ impl<'a> Scan<'a> {
         if !self.viewer.may_know(author, post.extension.audience.as_ref()) {
             return false;
         }
-        let is_match = self.criteria.admit(self.viewer, &Candidate { author, created: at.hlc, row, post });
+        let is_match = self.criteria.admit(self.viewer, &Candidate { author, created: at.hlc, key, row, post });
         if !is_match {
             self.rejections_left.set(self.rejections_left.get().saturating_sub(1));
             self.stopped_at.set((self.rejections_left.get() == 0).then_some(at.hlc));

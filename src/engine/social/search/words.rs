@@ -5,14 +5,23 @@
 
 use std::cell::Cell;
 
+use crate::replica::keys;
+use crate::replica::rows::Rows;
+use crate::social::model::remote::RemoteContent;
 use crate::social::model::text::{fold, has_word, is_variant, terms};
 use crate::social::tables::posts::PostRow;
+use crate::social::tables::remote;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::PostText;
 use gaggle_base::limits;
 
 /// Letters and digits from the most frequent to the rarest, roughly as texts have them.
 const FREQUENT: &[u8] = b"etaoinsrhldcumfpgwybvkxjqz0123456789";
+
+/// A row with more bytes than this besides its texts may have alt texts, a poll or remote content.
+const PLAIN_ROW_BYTES: usize = 96;
+/// A remote post with a longer row than this may continue in other rows.
+const WHOLE_ROW_BYTES: usize = 2_500;
 
 /// The starts of words that a post must hold, whatever their case, width and Latin accents.
 #[derive(Debug)]
@@ -63,14 +72,19 @@ impl Words {
         self.all.is_empty()
     }
 
-    /// Whether a row of Posts holds all of them in its text, or in the warning before it.
-    pub(crate) fn are_in(&self, row: &[u8]) -> bool {
+    /// Whether a row of Posts holds all of them in what is [searched].
+    pub(crate) fn are_in(&self, rows: &dyn Rows, key: &[u8], row: &[u8]) -> bool {
         let folds = |text: &[u8]| !text.is_ascii() && String::from_utf8_lossy(text).contains(is_variant);
-        if !self.may_be_in(row) && !PostRow::texts(row).is_some_and(|texts| texts.into_iter().any(folds)) {
+        let needs_decoding =
+            |[text, warning]: [&[u8]; 2]| match row.len() - text.len() - warning.len() > PLAIN_ROW_BYTES {
+                true => row.len() > WHOLE_ROW_BYTES || folds(row),
+                false => folds(text) || folds(warning),
+            };
+        if !self.may_be_in(row) && !PostRow::texts(row).is_some_and(needs_decoding) {
             return false;
         }
         let Some(post) = PostRow::decode(row) else { return false };
-        let text = searched(&post);
+        let text = searched(rows, key, &post);
         let has_phrases = || {
             let text = without_signs(&text);
             self.phrases.iter().all(|phrase| has_word(&text, phrase))
@@ -96,10 +110,14 @@ pub(super) fn too_many() -> Refusal {
     Refusal::new(ErrorCode::BadRequest, message)
 }
 
-/// What is searched of a post: its text, and the warning before it.
-pub(crate) fn searched(post: &PostRow<'_>) -> String {
+/// What is searched of the post with this key: its warning, text, alt texts and the options of its poll.
+pub(crate) fn searched(rows: &dyn Rows, key: &[u8], post: &PostRow<'_>) -> String {
     let warning = post.presentation.as_ref().and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
-    fold(&format!("{warning}\n{}", post.text))
+    let content = keys::parse_listed(key).and_then(|(_, author)| remote::content(rows, author, post));
+    let remote = Vec::from_iter(content.iter().flat_map(RemoteContent::texts));
+    let descriptions = post.extension.attachments.iter().flatten().flat_map(|one| &one.description);
+    let further = descriptions.chain(post.extension.poll.iter().flat_map(|poll| &poll.options)).chain(&remote);
+    fold(&Vec::from_iter([warning, post.text].into_iter().chain(further.map(String::as_str))).join("\n"))
 }
 
 /// The letters and digits of a text that stand together.
@@ -113,11 +131,8 @@ fn without_signs(text: &str) -> String {
 
 /// The quoted phrase with which a text starts, and the rest.
 pub(super) fn split_phrase(text: &str) -> Option<(&str, &str)> {
-    const CURLY: [char; 3] = ['“', '”', '„'];
-    match text.strip_prefix('"') {
-        Some(rest) => rest.split_once('"'),
-        None => text.strip_prefix(CURLY)?.split_once(CURLY),
-    }
+    const MARKS: [&[char]; 6] = [&['"'], &['“', '”', '„'], &['«', '»'], &['‹', '›'], &['「', '」'], &['『', '』']];
+    MARKS.into_iter().find_map(|marks| text.strip_prefix(marks)?.split_once(marks))
 }
 
 /// The words of a text, without the signs that end a sentence; what stands between quotes counts as one.
@@ -158,6 +173,7 @@ mod tests {
         assert_eq!(parts(" wild  \"two geese\" \"\"x"), ["wild", "two geese", "", "x"]);
         assert_eq!(parts("5\" bolt 3\" nut"), ["5\"", "bolt", "3\"", "nut"]);
         assert_eq!(parts("“two geese”, where? ..."), ["two geese", "where", "..."]);
+        assert_eq!(parts("« two geese » »a b« 「c d」"), ["two geese", "a b", "c d"]);
         assert_eq!(parts("食べました！ رائع،"), ["食べました", "رائع"]);
         assert_eq!(fold("한국"), fold("\u{1112}\u{1161}\u{11ab}\u{1100}\u{116e}\u{11a8}"));
         assert_eq!(parts("\"she said “hello” again\""), ["she said “hello” again"]);

@@ -9,28 +9,36 @@ use crate::replica::rows::Table;
 use crate::social::model::account::FollowState;
 use crate::social::model::collection::Collection;
 use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::tables::records;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 
 /// The follows in a view.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "each saves a lookup")]
 pub(crate) struct Follows<'a> {
     view: View<'a>,
     /// Whether any account was ever locked.
     has_locks: bool,
+    /// Whether any follow is a request because its remote follower was silenced.
+    has_screened: bool,
 }
 
 impl<'a> Follows<'a> {
     pub(crate) fn new(view: View<'a>) -> Self {
         let locks = Topic::Locks.key();
-        Self { view, has_locks: view.rows.has_any(Table::Topics, &locks, &keys::end(&locks)) }
+        let has_locks = view.rows.has_any(Table::Topics, &locks, &keys::end(&locks));
+        Self { view, has_locks, has_screened: has_locks && records::is_in_use(view.rows, Collection::ScreenedFollow) }
     }
 
     /// When a follow that was requested at `requested` took effect; `None` while it is pending. Blocks are ignored.
     pub(crate) fn approved_at(&self, follower: UserId, followee: UserId, requested: Timestamp) -> Option<Timestamp> {
         let lock = || self.view.record_before(followee, Collection::Locked, &RecordKey::Own, Some(requested));
-        if !self.has_locks || !lock().is_some_and(|(_, row)| row.is_on()) {
+        let is_locked = self.has_locks && lock().is_some_and(|(_, row)| row.is_on());
+        let is_screened = self.has_screened
+            && records::is_on(self.view.rows, follower, Collection::ScreenedFollow, &RecordKey::Account(followee));
+        if !is_locked && !is_screened {
             return Some(requested);
         }
         let approval = Record::from_parts(Collection::FollowApproval, RecordKey::Account(follower), Value::On);
@@ -51,7 +59,7 @@ impl<'a> Follows<'a> {
     /// Whether a follow waits for approval. Blocks are ignored.
     pub(crate) fn is_pending(&self, follower: UserId, followee: UserId) -> bool {
         self.has_locks
-            && self.view.has_written(followee, Collection::Locked)
+            && (self.has_screened || self.view.has_written(followee, Collection::Locked))
             && self
                 .requested_at(follower, followee)
                 .is_some_and(|at| self.approved_at(follower, followee, at).is_none())

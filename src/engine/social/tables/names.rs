@@ -17,6 +17,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::record::{RecordKey, key_of};
 use crate::social::model::remote::{RemoteActor, is_remote_key};
 use crate::social::tables::records;
+use gaggle_base::convert::folded_handle;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, UserName};
 use gaggle_protocol::unknown_variant;
@@ -240,7 +241,7 @@ pub fn resolve_name(rows: &dyn Rows, text: &str) -> Option<UserId> {
         return by_id(rows, id);
     }
     if let Some(handle) = Some(text.trim_start_matches('@')).filter(|handle| handle.contains('@')) {
-        return handle_owner(rows, &handle.to_lowercase());
+        return handle_owner(rows, &folded_handle(handle));
     }
     let (folded, digits) = parts(text)?;
     let Some(digits) = digits else { return owner(rows, &folded) };

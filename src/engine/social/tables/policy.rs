@@ -167,7 +167,9 @@ pub(crate) fn is_forbidden_to(record: &Record, owner: UserId) -> bool {
 /// Rejects a record that does not match the declaration of its collection.
 pub(crate) fn check(record: &Record, owner: UserId) -> Result<(), &'static str> {
     let policy = record.collection.policy();
-    if is_forbidden_to(record, owner) {
+    // Admission rejects this too: only a primary restores a deleted remote account.
+    let is_restoration = record.collection == Collection::Suspend && record.key == RecordKey::Account(owner);
+    if is_forbidden_to(record, owner) && !is_restoration {
         return Err("only operators may set this");
     }
     let key_fits = match &record.key {

@@ -5,11 +5,14 @@ use minicbor::bytes::ByteVec;
 
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
+use crate::social::model::activity_id;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{FederationSite, SITE_KEY, post_uri};
 use crate::social::model::post::PostId;
 use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
-use crate::social::model::remote::{Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile};
+use crate::social::model::remote::{
+    Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile, RemoteState,
+};
 use crate::social::model::tagged;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::{self, PostRow};
@@ -61,7 +64,7 @@ pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote,
         None => post_uri(&site_url(rows).unwrap_or_default(), post),
     };
     let mentions = mentions.iter().map(|user| (*user, names::shown_or_id(rows, *user))).collect();
-    FederatedView { uri, mentions, remote }
+    FederatedView { uri, mentions, remote, pending_quote: None }
 }
 
 /// What a stored post has if other servers know it.
@@ -104,4 +107,15 @@ pub(crate) fn each_in_outbox(
     rows.ascend(Table::SettingsBySubject, &from, &keys::end(&prefix), &mut |key, _| {
         key.get(prefix.len()..prefix.len() + keys::USER).and_then(keys::parse_user).map_or(Walk::On, &mut *visit)
     });
+}
+
+/// The content of a post by this author, if it is a remote one.
+pub(crate) fn content(rows: &dyn Rows, author: UserId, post: &PostRow<'_>) -> Option<RemoteContent> {
+    assemble(rows, author, &post.extension.federated.as_ref()?.remote.as_ref()?.body)
+}
+
+/// The counts and the policy of a remote post. A local post costs no lookup.
+pub(crate) fn state(rows: &dyn Rows, post: &PostId) -> RemoteState {
+    let stored = |_| value(rows, post.author, Collection::RemoteState, &RecordKey::Post(post.clone())).get();
+    activity_id::parse(&post.request).and_then(stored).unwrap_or_default()
 }

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::replica::meta;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 const KEY: &[u8] = b"search";
 /// Present once the index has no row from before version 6, whose words were folded differently. The value is
-/// the format: 2 for lists of words, or [`FORMAT`].
+/// the format: 2 for lists of words, or that of [`current_format`].
 const FORMAT_KEY: &[u8] = b"search format 2";
-/// The format with dictionaries.
-const FORMAT: [u8; 1] = [3];
+
 /// The cluster version since which posts are indexed. An older process would misread the index.
 const SINCE: u16 = limits::VERSION_8;
 
@@ -55,17 +55,23 @@ impl SearchState {
 
     /// Whether the rows of the index are in the current format. They are replaced otherwise.
     pub(crate) fn is_current(rows: &dyn Rows) -> bool {
-        rows.get(Table::Meta, FORMAT_KEY).is_some_and(|format| format == FORMAT)
+        rows.get(Table::Meta, FORMAT_KEY).is_some_and(|format| format == current_format(rows))
     }
 
     /// Starts over in the current format, after all older rows were deleted.
     pub(crate) fn restart(&mut self, rows: &mut dyn RowsMut) {
         *self = Self::default();
-        rows.put(Table::Meta, FORMAT_KEY, &FORMAT);
+        let format = current_format(rows);
+        rows.put(Table::Meta, FORMAT_KEY, &format);
     }
 
     /// Whether posts wait to be indexed.
     pub(super) fn is_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
         version >= SINCE && (entries >= Self::load(rows).due || !Self::is_current(rows))
     }
+}
+
+/// Format 3 has dictionaries. In format 4 they also have alt texts, polls and the whole text of remote posts.
+fn current_format(rows: &dyn Rows) -> [u8; 1] {
+    [if meta::version(rows) >= limits::VERSION_13 { 4 } else { 3 }]
 }

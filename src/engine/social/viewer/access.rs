@@ -161,6 +161,23 @@ impl<'a> Viewer<'a> {
         self.may_know(author, audience) && !self.is_blocked_by(author)
     }
 
+    /// [`Self::may_read`] for a rendered post, which may be a followers-only boost.
+    pub(super) fn may_see(&self, details: &PostDetails) -> bool {
+        let restricted_by =
+            details.boosted_by.as_ref().filter(|_| details.boost_visibility.is_some_and(Visibility::is_restricted));
+        let is_followed = |name: &String| {
+            names::resolve_name(self.view.rows, name).is_some_and(|user| self.scope == Scope::All && self.follows(user))
+        };
+        self.may_read(details.user, details.audience.as_ref()) && restricted_by.is_none_or(is_followed)
+    }
+
+    /// Whether the viewer may know of an account's boost of a post. A remote boost has a visibility only if it is restricted.
+    pub(crate) fn may_know_boost(&self, by: UserId, post: &RecordKey) -> bool {
+        self.view.value(by, Collection::BoostVisibility, post).into_text().is_none()
+            || !names::is_remote(self.view.rows, by)
+            || self.follows(by)
+    }
+
     /// Whether the viewer may quote a post that it may read.
     pub(crate) fn may_quote(&self, author: UserId, visibility: Visibility, policy: QuotePolicy) -> bool {
         match (visibility, policy) {

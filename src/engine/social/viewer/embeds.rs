@@ -1,16 +1,18 @@
 //! What a post shows besides its text: the results of its poll, its quote policy, and its link preview. Like the other
 //! counts, none of it depends on the viewer.
 
+use super::consent;
 use crate::replica::rows::Rows;
 use crate::social::counts::Counter;
 use crate::social::model::collection::Collection;
-use crate::social::model::poll::PollView;
+use crate::social::model::poll::{PollView, Vote};
 use crate::social::model::post::PostId;
 use crate::social::model::preview::LinkPreview;
 use crate::social::model::quote::QuotePolicy;
 use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::model::remote::RemoteTally;
-use crate::social::tables::{records, remote};
+use crate::social::tables::records;
+use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 
 /// Whether the end of a post's poll has been recorded.
@@ -23,14 +25,31 @@ pub(super) fn count_votes(rows: &dyn Rows, counter: &Counter<'_>, post: &PostId,
     let (voters, counts) = counter.votes(post, &view.poll);
     (view.voters, view.votes, view.closed) = (voters, counts.iter().sum(), is_poll_closed(rows, post));
     view.counts = (view.closed || !view.poll.hide_totals).then_some(counts);
-    // Only the server of a remote poll knows all votes.
-    let tally = remote::value(rows, post.author, Collection::RemoteTally, &RecordKey::Post(post.clone()));
-    if let Some(RemoteTally { counts, voters }) =
-        tally.get().filter(|tally: &RemoteTally| tally.counts.len() == view.poll.options.len())
-    {
+    if let Some(RemoteTally { counts, voters }) = remote_tally(rows, post, view) {
         (view.voters, view.votes) = (voters, counts.iter().fold(0, |sum, count| count.saturating_add(sum)));
         view.counts = Some(counts);
     }
+}
+
+/// The results of a remote poll: those that its server has last reported, and the local votes since.
+fn remote_tally(rows: &dyn Rows, post: &PostId, view: &PollView) -> Option<RemoteTally> {
+    let key = RecordKey::Post(post.clone());
+    let (reported, row) = records::last(rows, post.author, Collection::RemoteTally, &key)?;
+    let mut tally =
+        row.record.value.get::<RemoteTally>().filter(|tally| tally.counts.len() == view.poll.options.len())?;
+    let writes = records::owners(rows, &[Collection::Vote], &key)
+        .into_iter()
+        .filter_map(|voter| records::last(rows, voter, Collection::Vote, &key));
+    let later = writes.filter(|(at, _)| *at > reported).filter_map(|(_, row)| row.record.value.get::<Vote>());
+    for vote in later.filter(|vote| vote.poll == view.poll.fingerprint()) {
+        tally.voters = tally.voters.saturating_add(1);
+        for choice in vote.choices {
+            if let Some(count) = tally.counts.get_mut(to_usize(choice)) {
+                *count = count.saturating_add(1);
+            }
+        }
+    }
+    Some(tally)
 }
 
 /// Who may quote an unrestricted post: as its author set it later, or as the post says, or else by the author's setting.
@@ -42,7 +61,7 @@ pub(crate) fn quote_policy(rows: &dyn Rows, post: &PostId, written: Option<Quote
         serde_json::from_value::<QuotePolicy>(preferences.get("quote_policy")?.clone()).ok()
     };
     let changed = value(Collection::QuotePolicy, RecordKey::Post(post.clone())).and_then(|value| value.get());
-    changed.or(written).or_else(setting).unwrap_or_default()
+    changed.or(written).or_else(|| consent::quote_policy(rows, post)).or_else(setting).unwrap_or_default()
 }
 
 /// Whether the author of a quoted post has withdrawn it from a quote.

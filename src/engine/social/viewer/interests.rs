@@ -72,7 +72,11 @@ impl<'a> Interests<'a> {
 
     /// Whether [`Self::wants`] holds for every follower who does not hide the author. Streams then skip the call.
     pub(crate) fn all_followers_want(post: &Rendered) -> bool {
-        post.details().boosted_by.is_none() && post.details().reply_to.is_none()
+        let details = post.details();
+        details.boosted_by.is_none()
+            && details.reply_to.is_none()
+            && !details.has_unknown_parent()
+            && details.mentioned_ids().next().is_none()
     }
 
     /// Whether a post belongs in the home timeline, given that it came by a followed account (`by`, who wrote or boosted
@@ -92,10 +96,18 @@ impl<'a> Interests<'a> {
         };
         !self.hides(by)
             && !self.hides(details.user)
+            && (self.is_involved(details) || !details.mentioned_ids().any(|user| self.hides(user)))
             && (details.boosted_by.is_some() || (self.wants_reply(details) && is_listed()))
     }
 
+    fn is_involved(&self, details: &PostDetails) -> bool {
+        details.user == self.user || details.mentioned_ids().any(|user| user == self.user)
+    }
+
     fn wants_reply(&self, details: &PostDetails) -> bool {
+        if details.has_unknown_parent() {
+            return self.is_involved(details);
+        }
         let is_for_user = || details.user == self.user || details.recipients().contains(&self.user);
         details.reply_to.as_ref().is_none_or(|parent| is_for_user() || self.is_own_or_followed(parent.author))
     }
@@ -134,7 +146,7 @@ impl<'a> Interests<'a> {
                 && self
                     .view
                     .registration(id.author)
-                    .is_some_and(|(at, _)| is_near(at) && !backdated::contains(rows, at))
+                    .is_some_and(|(at, row)| is_near(at) && !row.is_remote() && !backdated::contains(rows, at))
                 && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
         };
         let original = || build!(PostDetails { boosted_by: None, ..boost.details().clone() });

@@ -8,6 +8,7 @@
 //! or an approval counts only once readers see it. The simulator checks this in `tests/sim`.
 
 mod access;
+pub(crate) mod consent;
 pub(crate) mod embeds;
 mod interests;
 pub(crate) mod mutes;

@@ -122,7 +122,10 @@ impl<'a> Preferences<'a> {
         };
         let fits = match details.boosted_by {
             Some(_) => !mutes::hides_posts(self.view, self.user, details.user),
-            None => details.reply_to.as_ref().is_none_or(|parent| admits_reply_to(parent.author)),
+            None => {
+                !details.has_unknown_parent()
+                    && details.reply_to.as_ref().is_none_or(|parent| admits_reply_to(parent.author))
+            }
         };
         fits && details.visibility() != Visibility::Direct && self.follow_admits(by, details)
     }
@@ -166,6 +169,8 @@ impl<'a> Preferences<'a> {
         let descriptions = post.attachments().iter().filter_map(|one| one.description.as_deref());
         let descriptions =
             descriptions.chain(post.details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str));
+        let remote = Vec::from_iter(post.details.remote().into_iter().flat_map(|content| content.texts()));
+        let descriptions = descriptions.chain(remote.iter().map(String::as_str));
         let text = FilteredText::new(post.warning().into_iter().chain([post.text.as_str()]).chain(descriptions));
         let post_id = post.post_id();
         let matching = |(id, filter, rules): &LoadedFilter| {

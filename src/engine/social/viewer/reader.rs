@@ -107,7 +107,7 @@ impl<'a> Reader<'a> {
     }
 
     fn accepts(&self, item: &Item, details: &PostDetails) -> bool {
-        self.viewer.may_read(details.user, details.audience.as_ref())
+        self.viewer.may_see(details)
             && match self.filter {
                 Filter::Nothing | Filter::Boosts => true,
                 Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),

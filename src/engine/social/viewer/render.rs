@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::access::Viewer;
-use super::{embeds, mutes};
+use super::{consent, embeds, mutes};
 use crate::replica::keys::Timestamp;
 use crate::replica::memo::{Cached, Memo};
 use crate::replica::meta;
@@ -116,7 +116,7 @@ impl Viewer<'_> {
 
     /// Whether the viewer may read a post. Removes the root of its exclusions, which would reveal when its author blocks.
     fn admit(&self, details: &mut PostDetails) -> bool {
-        let may_read = self.may_read(details.user, details.audience.as_ref());
+        let may_read = self.may_see(details);
         details.audience.iter_mut().for_each(|audience| audience.exclusions = None);
         may_read
     }
@@ -222,7 +222,9 @@ impl<'a> Renderer<'a> {
             details.boosted_by = Some(self.name(item.user));
             let chosen = self.view.value(item.user, Collection::BoostVisibility, &record.key).into_text();
             let chosen = chosen.and_then(|name| name.as_str().parse::<Visibility>().ok());
-            details.boost_visibility = chosen.filter(|chosen| !chosen.is_restricted() && details.audience.is_none());
+            // Only other servers have followers-only boosts of public posts.
+            let is_allowed = |chosen: &Visibility| !chosen.is_restricted() || names::is_remote(rows, item.user);
+            details.boost_visibility = chosen.filter(|chosen| is_allowed(chosen) && details.audience.is_none());
         }
         Some(post)
     }
@@ -296,6 +298,12 @@ impl<'a> Renderer<'a> {
             let state = if is_revoked { QuoteState::Revoked } else { QuoteState::Deleted };
             post.details.quote = Some(Quote::from_parts(state));
             let quoted = self.uncounted(&view.post(&id).filter(|_| !is_revoked)?)?;
+            if post.details.federated.is_some() && consent::is_pending(view.rows, &post, &id) {
+                // Released clients cannot decode a further state.
+                post.details.quote.as_mut()?.state = QuoteState::Unauthorized;
+                post.details.federated.as_mut()?.pending_quote = Some(quoted.0.details.federated?.uri);
+                return None;
+            }
             Some(Box::new(self.with_quotes(quoted, depth - 1)))
         });
         let parent_audience = self.add_counts_and_parent(&mut post);
@@ -317,7 +325,10 @@ impl<'a> Renderer<'a> {
         if !is_upgraded {
             return;
         }
-        let link = post.text.contains("://").then(|| first_link(&post.parts())).flatten();
+        let link = match post.details.remote() {
+            Some(content) => content.link.as_deref(),
+            None => post.text.contains("://").then(|| first_link(&post.parts())).flatten(),
+        };
         post.details.preview = link.and_then(|link| embeds::link_preview(rows, &id, link)).map(Box::new);
         let details = &mut post.details;
         details.quote_policy = Some(match details.audience {
@@ -332,6 +343,12 @@ impl<'a> Renderer<'a> {
         let PostCounts { likes, boosts, replies, quotes } =
             *self.counts.entry(post.post_id()).or_insert_with_key(|id| self.counter.post(id));
         (post.details.likes, post.details.boosts, post.details.replies) = (likes, boosts, replies);
+        if post.details.remote().is_some() {
+            let origin = remote::state(rows, &post.post_id());
+            post.details.likes = likes.saturating_add(origin.likes.unwrap_or(0));
+            post.details.boosts = boosts.saturating_add(origin.boosts.unwrap_or(0));
+            post.details.replies = replies.max(origin.replies.unwrap_or(0));
+        }
         post.details.quotes = (quotes > 0).then_some(quotes);
         let parent = post.details.reply_to.as_ref()?;
         if let Some(request) = posts::request(rows, parent) {

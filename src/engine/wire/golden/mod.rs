@@ -11,6 +11,7 @@ mod v10_values;
 mod v11;
 mod v12;
 mod v13;
+mod v13_federation;
 mod v5;
 mod v6;
 mod v7;

@@ -74,6 +74,8 @@ fn profile() -> Profile {
         discoverable: false,
         outbox: Some("o".into()),
         featured: Some("f".into()),
+        username: None,
+        details: None,
         migration: migration(),
     };
     build!(Profile { remote: Some(Box::new(remote)), ..Profile::default() })
@@ -81,7 +83,7 @@ fn profile() -> Profile {
 
 fn outgoing() -> Outgoing {
     let (activity, to, servers) = (Activity::Accept, vec![user()], Some(vec![ServerId::of("https://a.example")]));
-    Outgoing { actor: user(), activity, to, to_followers: true, written: Wall(5), servers }
+    Outgoing { actor: user(), activity, to, to_followers: true, written: Wall(5), servers, visibility: None }
 }
 
 fn tally() -> RemoteTally {
@@ -98,6 +100,7 @@ fn posts() -> Vec<Sample> {
         description: Some("d".into()),
         blurhash: Some("b".into()),
         size: Some((3, 4)),
+        focus: None,
     };
     let content = RemoteContent {
         uri: "u".into(),
@@ -107,9 +110,15 @@ fn posts() -> Vec<Sample> {
         media: vec![media],
         emojis: emojis(),
         replies: Some("r".into()),
+        ..RemoteContent::default()
     };
     let split = Body::split("u", &content, 4).unwrap();
-    let view = FederatedView { uri: "u".into(), mentions: vec![(user(), "ann".into())], remote: Some(content) };
+    let view = FederatedView {
+        uri: "u".into(),
+        mentions: vec![(user(), "ann".into())],
+        remote: Some(content),
+        pending_quote: None,
+    };
     vec![
         value(
             "NewPost",
@@ -174,6 +183,7 @@ fn actions() -> Vec<Action> {
         quote: Some(post_id()),
         poll: Some((Poll::new(&["a".into(), "b".into()], 300), Some(Wall(6)), tally())),
         backdated: Some(Wall(7)),
+        state: None,
     };
     let account = ActorDraft { actor: actor(), display_name: Some(text()), about: Some(text()), indexable: true };
     let classification = Classification::default();
@@ -218,6 +228,7 @@ fn responses() -> Vec<Sample> {
         is_suspended: true,
         is_deleted: false,
         is_followed: true,
+        version: None,
         migration: migration(),
     };
     let (suspension, silence) = (SanctionState::ByDomain, SanctionState::ByModerator);

@@ -1,6 +1,6 @@
 //! Creates and updates remote accounts.
 
-use super::steps::{Sender, remove_parts};
+use super::steps::{Sender, remove_parts, update};
 use crate::replica::meta;
 use crate::social::auth::credentials::derived_id;
 use crate::social::context::bad_request;
@@ -17,7 +17,8 @@ use gaggle_base::limits;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// Writes what differs from the stored account.
-pub(super) fn store(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> Result<(), Refusal> {
+pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> Result<(), Refusal> {
+    let Sender { view, user, .. } = sender;
     let ActorDraft { actor, display_name, about, indexable } = draft;
     let name = actor.handle.split_once('@').filter(|_| actor.handle.len() <= limits::HANDLE_BYTES_MAX);
     let Some(name) = name.and_then(|(name, _)| registered_name(name)).filter(|_| remote_id(&actor.uri) == user) else {
@@ -45,10 +46,7 @@ pub(super) fn store(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, draf
     let renamed = before.as_ref().filter(|before| before.handle != actor.handle);
     records.extend(renamed.map(|before| (Collection::RemoteHandle, handle(&before.handle), Value::Off)));
     for (collection, key, value) in records {
-        if view.value(user, collection, &key) != value {
-            let key = key.try_map(|_| Err(bad_request("these records name no account")))?;
-            plan.push_erasable(Operation::set(collection, key, value), Condition::UnlessDone);
-        }
+        update(sender, plan, collection, key, value);
     }
     let old_parts = before.into_iter().flat_map(|before| before.profile.parts);
     remove_parts(plan, old_parts.filter(|key| !actor.profile.parts.contains(key)));

@@ -6,13 +6,14 @@
 //! `service/tests/privacy/federation` tests all orders.
 
 mod accounts;
+mod consent;
 mod posts;
 mod steps;
 
 use std::convert::Infallible;
 
 pub(crate) use steps::Sender;
-use steps::name;
+use steps::{name, update};
 
 use crate::replica::rows;
 use crate::social::context::bad_request;
@@ -21,8 +22,11 @@ use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
+use crate::social::model::post::{PostId, Visibility};
 use crate::social::model::record::{RecordKey, Value, key_of};
+use crate::social::moderation;
 use crate::social::tables::{names, records};
+use crate::social::viewer::consent::quote_with_stamp;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
@@ -38,8 +42,26 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
     match received {
         Received::Actor(draft) => accounts::store(sender, &mut plan, draft)?,
         Received::Post(draft) => posts::store(sender, &mut plan, draft),
-        Received::Delete(uri) => posts::delete(sender, &mut plan, key_of(uri)),
-        Received::Toggle(uri, toggle) => turn_on(sender, &mut plan, uri, toggle)?,
+        Received::Delete(uri) => match quote_with_stamp(sender.view, sender.user, uri) {
+            Some(quote) => consent::revoke(sender, &mut plan, &quote),
+            None => posts::delete(sender, &mut plan, key_of(uri)),
+        },
+        Received::Toggle(uri, toggle) => {
+            prepare(sender, &mut plan, toggle);
+            turn_on(sender, &mut plan, uri, toggle)?;
+        }
+        Received::PrivateBoost(uri, post) => {
+            restrict_boost(
+                sender,
+                &mut plan,
+                post,
+                Value::Text(Visibility::Private.name().parse().map_err(|_| bad_request("no such visibility"))?),
+            );
+            turn_on(sender, &mut plan, uri, &Toggle::Boost(post.clone()))?;
+        }
+        Received::Approve(post, interaction, stamp) => consent::approve(sender, &mut plan, post, *interaction, stamp),
+        Received::RejectQuote(quote) => consent::revoke(sender, &mut plan, quote),
+        Received::Return(_) => return Err(bad_request("an account can only restore itself")),
         Received::Undo(uri, toggle) => undo(sender, &mut plan, key_of(uri), toggle.as_ref()),
         Received::Accept(follower) => {
             // A request that this host does not know is an error, because another host may.
@@ -74,6 +96,27 @@ fn set(toggle: &Toggle, value: Value) -> Operation {
     let (collection, key) = record(toggle);
     let Ok(key) = key.try_map(|user| Ok::<_, Infallible>(name(user)));
     Operation::set(collection, key, value)
+}
+
+/// Writes the records that qualify a new follow or boost. They come first, so that no host has the toggle without them.
+fn prepare(sender: Sender<'_>, plan: &mut Plan, toggle: &Toggle) {
+    let (Sender { view, user, .. }, (collection, key)) = (sender, record(toggle));
+    match toggle {
+        Toggle::Follow(_) if sender.has_version_13() && !view.is_on(user, collection, &key) => {
+            let value = if moderation::is_silenced(view.rows, user) { Value::On } else { Value::Off };
+            update(sender, plan, Collection::ScreenedFollow, key, value);
+        }
+        Toggle::Boost(post) => restrict_boost(sender, plan, post, Value::Off),
+        Toggle::Follow(_) | Toggle::Block(_) | Toggle::Like(_) => {}
+    }
+}
+
+/// Sets the visibility of a new boost. One that is in effect is never widened, because the activity may be a late retry.
+fn restrict_boost(sender: Sender<'_>, plan: &mut Plan, post: &PostId, value: Value) {
+    let key = RecordKey::Post(post.clone());
+    if value != Value::Off || !sender.view.is_on(sender.user, Collection::Boost, &key) {
+        update(sender, plan, Collection::BoostVisibility, key, value);
+    }
 }
 
 fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> Result<(), Refusal> {

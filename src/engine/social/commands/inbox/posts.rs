@@ -2,18 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::steps::{Sender, name, remove_parts};
+use super::steps::{Sender, name, remove_parts, update};
 use crate::replica::payload::KnownRevision;
 use crate::social::auth::credentials::derived_id;
+use crate::social::counts::Counter;
 use crate::social::federation::expiry;
 use crate::social::model::activity_id::Purpose;
 use crate::social::model::collection::Collection;
-use crate::social::model::federation::RemoteDraft;
+use crate::social::model::federation::{Arrival, RemoteDraft};
 use crate::social::model::operation::Operation;
+use crate::social::model::payload::Payload;
 use crate::social::model::poll::{Poll, Vote};
 use crate::social::model::post::{Change, NewPost, PostId, Revision};
 use crate::social::model::record::{RecordKey, Value, key_of};
-use crate::social::model::remote::Federated;
+use crate::social::model::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteState};
 use crate::social::polls;
 use crate::social::tables::{names, posts, remote};
 use gaggle_base::build;
@@ -36,7 +38,55 @@ fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
 }
 
 pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
-    let (rows, id) = (sender.view.rows, post_id(sender, draft.post.key));
+    let (id, mut draft) = (post_id(sender, draft.post.key), draft.clone());
+    let stored = remote::federated(sender.view.rows, &id).and_then(|federated| federated.remote);
+    if let Some((state, arrival)) = draft.state.take() {
+        // Some servers date their edits in whole seconds. Each further one of a second is stored a microsecond later.
+        let latest = stored.as_ref().and_then(|stored| stored.updated);
+        let lead = latest.zip(draft.post.updated).and_then(|(latest, own)| latest.0.checked_sub(own.0));
+        let is_same_second = lead.is_some_and(|lead| lead <= limits::POST_EDITS_MAX as u64);
+        if arrival == Arrival::Update && is_same_second && !is_known_version(sender, &id, &draft) {
+            draft.post.updated = latest.map(|latest| Wall(latest.0 + 1));
+        }
+        // A `Create` of a stored post is a retry, with the counts and the policy of its first attempt.
+        if stored.is_none() || (arrival != Arrival::Create && (is_same_second || draft.post.updated >= latest)) {
+            store_state(sender, plan, &id, state);
+        }
+    }
+    store_version(sender, plan, id, &draft);
+}
+
+fn is_known_version(sender: Sender<'_>, id: &PostId, draft: &RemoteDraft) -> bool {
+    let rows = sender.view.rows;
+    let Some(row) = posts::request(rows, id).map(|row| row.with_payload(rows, id.author)) else { return false };
+    let Some(Payload::Post(first)) = &row.payload else { return false };
+    let edits = row.revisions.iter().map(|known| (&known.change.federated, &known.change.presentation));
+    edits.chain([(&first.extension.federated, &first.presentation)]).any(|(federated, presentation)| {
+        let remote = federated.as_ref().and_then(|federated| federated.remote.as_ref());
+        remote.is_some_and(|one| one.body == draft.post.body && one.updated >= draft.post.updated)
+            && presentation.as_deref() == Some(&draft.presentation)
+    })
+}
+
+/// A count that the document omits keeps its last value.
+fn store_state(sender: Sender<'_>, plan: &mut Plan, id: &PostId, state: RemoteState) {
+    let (before, known) = (remote::state(sender.view.rows, id), Counter::new(sender.view.rows).post(id));
+    let count = |total: Option<u32>, known, before| {
+        total.map(|total| total.saturating_sub(known)).or(before).filter(|count| *count > 0)
+    };
+    let state = RemoteState {
+        likes: count(state.likes, known.likes, before.likes),
+        boosts: count(state.boosts, known.boosts, before.boosts),
+        replies: count(state.replies, 0, before.replies),
+        rules: state.rules,
+    };
+    if state != before {
+        update(sender, plan, Collection::RemoteState, RecordKey::Post(id.clone()), Value::of(&state));
+    }
+}
+
+fn store_version(sender: Sender<'_>, plan: &mut Plan, id: PostId, draft: &RemoteDraft) {
+    let rows = sender.view.rows;
     let (mentions, presentation) = (mentions(sender, draft), Some(Box::new(draft.presentation.clone())));
     let federated =
         |fetched| Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(draft.post.clone()), fetched }));
@@ -98,11 +148,11 @@ fn mentions(sender: Sender<'_>, draft: &RemoteDraft) -> Vec<UserId> {
     kept
 }
 
-/// The poll of a post with this date. One without an end stays open for as long as ours may.
+/// The poll of a post with this date.
 fn poll(draft: &RemoteDraft, created: Wall) -> Option<Box<Poll>> {
     let (poll, end, _) = draft.poll.as_ref()?;
     let seconds = end.map(|end| u32::try_from(end.0.saturating_sub(created.0) / 1_000_000).unwrap_or(u32::MAX));
-    Some(Box::new(build!(Poll { seconds: seconds.unwrap_or(limits::POLL_SECONDS_MAX), ..poll.clone() })))
+    Some(Box::new(build!(Poll { seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS), ..poll.clone() })))
 }
 
 pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: UserId) {

@@ -1,10 +1,12 @@
 //! What the plans of all activities share.
 
+use crate::replica::meta;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
@@ -16,6 +18,20 @@ pub(crate) struct Sender<'a> {
     pub(crate) now: Wall,
     /// Whether another host is unreachable.
     pub(crate) is_cut_off: bool,
+}
+
+impl Sender<'_> {
+    pub(super) fn has_version_13(&self) -> bool {
+        meta::version(self.view.rows) >= limits::VERSION_13
+    }
+}
+
+/// Writes one of the sender's records, unless it has that value.
+pub(super) fn update(sender: Sender<'_>, plan: &mut Plan, collection: Collection, key: RecordKey, value: Value) {
+    if sender.view.value(sender.user, collection, &key) != value {
+        let Ok(key) = key.try_map(|user| Ok::<_, std::convert::Infallible>(name(user)));
+        plan.push_erasable(Operation::set(collection, key, value), Condition::UnlessGone);
+    }
 }
 
 /// An account as operations name it.

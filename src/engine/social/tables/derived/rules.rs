@@ -210,6 +210,9 @@ pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span
                 counted.map(|&collection| Span::new(Table::Settings, records::collection_prefix(user, collection)));
             own.chain([followers(user), Span::new(Table::Topics, Topic::By(user).key())]).collect()
         }
+        (Kind::Record, Some(Collection::ScreenedFollow), Some(followee)) => {
+            one(Some(Source::record(effect.user, Collection::Follow, &RecordKey::Account(followee))))
+        }
         (Kind::Record, Some(Collection::Locked), _) => vec![followers(effect.user)],
         (Kind::Record, Some(Collection::Block | Collection::FollowApproval), Some(follower)) => {
             one(Some(Source::record(follower, Collection::Follow, &RecordKey::Account(effect.user))))

@@ -114,6 +114,7 @@ impl Notification {
             NotificationKind::Like => v1::NotificationKind::Like,
             NotificationKind::Boost => v1::NotificationKind::Boost,
             NotificationKind::FollowRequest
+            | NotificationKind::Update
             | NotificationKind::Status
             | NotificationKind::Poll
             | NotificationKind::Warning => return None,

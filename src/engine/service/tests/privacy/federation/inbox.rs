@@ -169,7 +169,8 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
     for (visibility, path) in [(Visibility::Direct, "direct"), (Visibility::Public, "public")] {
         for version in 0..2 {
             let mut draft = EVE.note(path, "short");
-            draft.text = text(&"語".repeat((limits::REMOTE_TEXT_BYTES_MAX - 300) / 3));
+            let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - limits::REMOTE_POLL_BYTES_MAX;
+            draft.text = text(&"語".repeat((space - 300) / 3));
             draft.presentation.warning = Some(text(&"語".repeat(100)));
             (draft.visibility, draft.poll, draft.backdated) = (visibility, Some(poll.clone()), Some(Wall(NOW - DAY)));
             (draft.parent, draft.quote) = (Some(parent.clone()), Some(quote.clone()));

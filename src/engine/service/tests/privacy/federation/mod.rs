@@ -5,6 +5,8 @@ mod erasure;
 mod expiry;
 mod inbox;
 mod outbox;
+mod reach;
+mod reading;
 mod simulation;
 mod stored;
 mod undo;
@@ -78,6 +80,7 @@ impl Remote<'_> {
             quote: None,
             poll: None,
             backdated: None,
+            state: None,
         };
         assert_eq!(draft.set_content(&self.content(path, words)), Some(Vec::new()));
         draft
@@ -122,6 +125,17 @@ pub(crate) fn connected() -> Host {
     host.receive(EVE, Received::Toggle(EVE.url("follow"), Toggle::Follow(user(ANN))));
     assert_eq!(host.drain(), [(Activity::Accept, vec![EVE.url("inbox")])]);
     host
+}
+
+/// [`connected`] at version 13.
+fn connected_at_13() -> Host {
+    let mut host = connected();
+    host.write(Write::RaiseVersion(limits::VERSION_13));
+    indexed(host)
+}
+
+fn inboxes(all: &[Remote<'_>]) -> Vec<String> {
+    all.iter().map(|remote| remote.url("inbox")).collect()
 }
 
 /// A snapshot with one request in each part.

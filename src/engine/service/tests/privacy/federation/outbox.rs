@@ -4,10 +4,6 @@ use super::*;
 use crate::social::model::post::{Change, Revision};
 use gaggle_base::build;
 
-fn inboxes(all: &[Remote<'_>]) -> Vec<String> {
-    all.iter().map(|remote| remote.url("inbox")).collect()
-}
-
 fn can_fetch(host: &Host, reader: UserId, post: &PostId) -> bool {
     let response =
         host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(reader, post.clone())));
@@ -86,6 +82,7 @@ fn a_block_an_unfollow_or_a_suspension_stops_a_private_post_that_waits() {
 fn a_request_to_follow_a_locked_account_gets_nothing_until_it_is_approved() {
     let mut host = connected();
     host.run(BOB, lock(Value::On));
+    host.drain();
     host.receive(FAY, Received::Toggle(FAY.url("follow"), Toggle::Follow(user(BOB))));
     let post = host.publish(BOB, new_post(Visibility::Private, "hello"));
     assert_eq!(host.drain(), [(Activity::Create(post), Vec::new())]);

@@ -1,0 +1,44 @@
+//! Commits the [restoration] of a deleted remote account. This passes no admission, because that account cannot write.
+
+use super::Writer;
+use crate::replica::{request_age, rows};
+use crate::social::admission::Accepted;
+use crate::social::commands::stored::Performed;
+use crate::social::federation::{reach, restoration};
+use crate::social::model::command::Outcome;
+use crate::social::model::payload::Payload;
+use crate::social::model::record::key_of;
+use crate::social::model::remote::{RemoteActor, remote_id};
+use crate::social::tables::view::View;
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::{build, limits};
+
+impl Writer<'_> {
+    /// Writes one batch. The outcome says whether another is needed.
+    pub(super) fn restore_account(&mut self, actor: &RemoteActor) -> Result<Performed, Refusal> {
+        let (commit, user) = (&mut self.commit, remote_id(&actor.uri));
+        if commit.meta().version < limits::VERSION_13 {
+            return Err(Reason::OldCluster.into());
+        }
+        commit.shorten_dependencies()?;
+        let remaining = restoration::remaining(View::new(&commit.rows, &commit.meta().vector), user, actor);
+        let (has_more, before, mut accepted) =
+            (remaining.len() > limits::DELETED_AT_ONCE, commit.meta().entries(), None);
+        for (owner, record) in remaining.into_iter().take(limits::DELETED_AT_ONCE) {
+            let former = reach::former_follower(&commit.rows, owner, &record, commit.wall);
+            for (owner, record) in former.into_iter().chain([(owner, record)]) {
+                let entry = commit
+                    .next_id()
+                    .ok_or_else(|| Refusal::new(ErrorCode::NotServing, "this host cannot write yet"))?;
+                commit.create_own(
+                    owner,
+                    request_age::timed(commit.wall, key_of(rows::encode(&entry))),
+                    Payload::Record(record),
+                )?;
+                accepted = Some(Accepted { entry, hlc: commit.meta().hlc, user, name: String::new() });
+            }
+        }
+        let outcome = Box::new(build!(Outcome { has_more, ..Outcome::default() }));
+        Ok(Performed { accepted, created: commit.meta().entries() - before, outcome })
+    }
+}

@@ -1,0 +1,114 @@
+//! Carries what users have chosen about an account over to its successor.
+
+use crate::social::model::account::FollowState;
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::Page;
+use crate::social::model::numbered::member_key;
+use crate::social::model::operation::Operation;
+use crate::social::model::personal::{ListMember, MuteOptions};
+use crate::social::model::query::Scope;
+use crate::social::model::record::{RecordKey, Value};
+use crate::social::tables::names;
+use crate::social::tables::scan::Ids;
+use crate::social::tables::view::View;
+use crate::social::viewer::{Follows, Viewer, mutes};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+
+/// The writes for the users after an id. Each item succeeds or fails on its own, so a rejected follow costs no mute.
+pub(super) fn writes(
+    view: View<'_>,
+    old: UserId,
+    new: UserId,
+    after: Option<UserId>,
+) -> Page<(UserId, Vec<Operation>)> {
+    let mut items = Vec::new();
+    // No index lists who has a note on an account, and moves are rare.
+    for (scanned, user) in Ids::accounts(view.rows).descending(after).enumerate() {
+        if user != new && !names::is_remote(view.rows, user) {
+            let one = Move { view, user, old, new };
+            let notes = one.copies(&[
+                Collection::AccountNote,
+                Collection::NotificationRequest,
+                Collection::SuggestionDismissal,
+            ]);
+            items.extend(
+                [one.block(), one.mute(), notes, one.follow()]
+                    .into_iter()
+                    .filter(|ops| !ops.is_empty())
+                    .map(|ops| (user, ops)),
+            );
+        }
+        if scanned == limits::FEDERATION_ACCOUNTS_SCANNED || items.len() >= limits::ANSWER_PEOPLE_MAX {
+            return Page { items, next: Some(user) };
+        }
+    }
+    Page { items, next: None }
+}
+
+/// A move, for one user.
+struct Move<'a> {
+    view: View<'a>,
+    user: UserId,
+    old: UserId,
+    new: UserId,
+}
+
+impl Move<'_> {
+    fn set(&self, collection: Collection, value: Value) -> Operation {
+        Operation::set_account(collection, format!("~{}", self.new), value)
+    }
+
+    /// Copies records, unless the successor has a value of its own, or the user has removed that since.
+    fn copies(&self, collections: &[Collection]) -> Vec<Operation> {
+        let copy = |collection: &Collection| {
+            let last = |account| {
+                self.view
+                    .record(self.user, *collection, &RecordKey::Account(account))
+                    .map(|(at, row)| (at, row.record.value))
+            };
+            let (chosen, value) = last(self.old).filter(|(_, value)| *value != Value::Off)?;
+            last(self.new)
+                .is_none_or(|(at, own)| own == Value::Off && at < chosen)
+                .then(|| self.set(*collection, value))
+        };
+        collections.iter().filter_map(copy).collect()
+    }
+
+    fn block(&self) -> Vec<Operation> {
+        if self.copies(&[Collection::Block]).is_empty() {
+            Vec::new()
+        } else {
+            Operation::block(format!("~{}", self.new)).into()
+        }
+    }
+
+    fn mute(&self) -> Vec<Operation> {
+        let mut ops = self.copies(&[Collection::Mute]);
+        if ops.is_empty() || mutes::has_expired(self.view, self.user, self.old) {
+            return Vec::new();
+        }
+        let options = mutes::options(self.view, self.user, self.old);
+        ops.extend((options != MuteOptions::default()).then(|| self.set(Collection::MuteOptions, Value::of(&options))));
+        ops
+    }
+
+    /// The unfollow comes last, so that a retry finds what an interrupted move has left.
+    fn follow(&self) -> Vec<Operation> {
+        if Follows::new(self.view).state(self.user, self.old) == FollowState::None {
+            return Vec::new();
+        }
+        let mut ops = vec![self.set(Collection::Follow, Value::On)];
+        ops.extend(self.copies(&[Collection::FollowOptions, Collection::NotifyOfPosts, Collection::FeaturedAccount]));
+        let (viewer, member) = (Viewer::new(self.view, self.user, Scope::All), ListMember { account: self.new });
+        let lists =
+            viewer.preferences.lists().into_iter().filter(|(list, _)| viewer.preferences.is_member(*list, self.old));
+        ops.extend(
+            lists.map(|(list, _)| {
+                Operation::set(Collection::ListMember, member_key(list, self.new), Value::of(&member))
+            }),
+        );
+        ops.push(Operation::unfollow(format!("~{}", self.old)));
+        ops
+    }
+}

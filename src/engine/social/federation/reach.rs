@@ -1,0 +1,240 @@
+//! Decides which servers get an activity.
+//!
+//! Something new goes to its audience. A change or a deletion also goes to every server that was sent the object, or that
+//! we know to hold it. This is read again before each attempt, so a block or an unfollow also stops what waits (P12).
+
+use std::collections::{BTreeSet, BinaryHeap};
+
+use crate::replica::rows::{self, Rows};
+use crate::social::model::collection::Collection;
+use crate::social::model::federation::{Activity, Outgoing, Page, Toggle};
+use crate::social::model::payload::Kind;
+use crate::social::model::post::PostId;
+use crate::social::model::query::Scope;
+use crate::social::model::record::{Record, RecordKey, Value};
+use crate::social::tables::follows::Follows;
+use crate::social::tables::item::Item;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::scan::Ids;
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use crate::social::tables::{names, records, remote};
+use crate::social::viewer::Viewer;
+use crate::social::{blocks, moderation};
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
+
+const SCANNED: usize = limits::FEDERATION_ACCOUNTS_SCANNED;
+
+/// A set of accounts that may be too large for one query.
+enum List {
+    Followers(UserId),
+    /// Those who have stopped following an account after a timestamp.
+    FormerFollowers(UserId, Hlc),
+    /// Those about whom an account has a record, or about whose posts.
+    Named(UserId, Collection),
+    /// Those who have liked or boosted a post, or voted in it.
+    Marking(PostId, Collection),
+    Everybody,
+}
+
+impl List {
+    fn candidates<'a>(&self, rows: &'a dyn Rows) -> Ids<'a> {
+        match self {
+            Self::Followers(user) => Ids::owners_of(rows, Collection::Follow, &RecordKey::Account(*user)),
+            Self::FormerFollowers(user, _) => Ids::keys_of(rows, *user, Collection::FormerFollower),
+            Self::Named(user, collection) => Ids::keys_of(rows, *user, *collection),
+            Self::Marking(post, collection) => Ids::owners_of(rows, *collection, &RecordKey::Post(post.clone())),
+            Self::Everybody => Ids::accounts(rows),
+        }
+    }
+
+    fn has(&self, view: View<'_>, candidate: UserId) -> bool {
+        match self {
+            Self::Followers(user) => Follows::new(view).is_following(candidate, *user),
+            Self::FormerFollowers(user, since) => has_left_since(view.rows, candidate, *user, *since),
+            Self::Named(..) | Self::Marking(..) | Self::Everybody => true,
+        }
+    }
+}
+
+/// The accounts whose servers an activity is meant for.
+struct Reach<'a> {
+    view: View<'a>,
+    accounts: BTreeSet<UserId>,
+    lists: Vec<List>,
+}
+
+impl<'a> Reach<'a> {
+    fn of(view: View<'a>, outgoing: &Outgoing) -> Self {
+        let (actor, mut reach) =
+            (outgoing.actor, Self { view, accounts: outgoing.to.iter().copied().collect(), lists: Vec::new() });
+        match &outgoing.activity {
+            _ if !outgoing.to_followers => {}
+            Activity::Update(post)
+            | Activity::Delete(post)
+            | Activity::PollCounts(post)
+            | Activity::RevokeQuote(post) => reach.add_holders_of_post(post),
+            Activity::Undo(_, Toggle::Boost(post)) | Activity::Unpin(post) => {
+                reach.add_followers(actor, created(view.rows, post))
+            }
+            Activity::UpdateProfile | Activity::Move => reach.add_holders_of_account(actor),
+            Activity::DeleteAccount => reach.lists.push(List::Everybody),
+            Activity::Create(_)
+            | Activity::Toggle(..)
+            | Activity::Undo(..)
+            | Activity::Pin(_)
+            | Activity::Vote(_)
+            | Activity::Accept
+            | Activity::Reject
+            | Activity::Report(_)
+            | Activity::QuoteRequest(_)
+            | Activity::QuoteDecision(_) => reach.lists.push(List::Followers(actor)),
+        }
+        reach
+    }
+
+    fn newest(&self, topic: Topic) -> Vec<Item> {
+        Merged::new(self.view, &[Source::all(topic)], None).take(SCANNED).collect()
+    }
+
+    fn add_followers(&mut self, user: UserId, since: Hlc) {
+        self.lists.extend([List::Followers(user), List::FormerFollowers(user, since)]);
+    }
+
+    fn add_holders_of_post(&mut self, post: &PostId) {
+        use Collection::{Boost, Like, Vote};
+        let (rows, key, since) = (self.view.rows, RecordKey::Post(post.clone()), created(self.view.rows, post));
+        self.lists.extend([Boost, Like, Vote].map(|collection| List::Marking(post.clone(), collection)));
+        // The server of a follower gets a post with its boost, and fetches it for a reply or a quote.
+        let responses =
+            [Topic::RepliesTo, Topic::DeletedReplies, Topic::QuotesOf].map(|of| self.newest(of(post.clone())));
+        let mut spreaders = BTreeSet::from_iter(responses.iter().flatten().map(|item| item.user).chain([post.author]));
+        spreaders.extend(Ids::owners_of(rows, Boost, &key).descending(None).take(SCANNED));
+        // Only the author's inbox still has the likes and boosts that were undone.
+        let [boost, like] = [Boost, Like].map(|collection| key.subject(collection));
+        for item in Merged::rising(self.view, &[Source::all(Topic::Inbox(post.author))], since).take(SCANNED) {
+            spreaders.extend((item.subject == boost).then_some(item.user));
+            self.accounts.extend((item.subject == like).then_some(item.user));
+        }
+        for user in spreaders {
+            if names::is_remote(rows, user) {
+                self.accounts.insert(user);
+            } else {
+                self.add_followers(user, since);
+            }
+        }
+    }
+
+    fn add_holders_of_account(&mut self, user: UserId) {
+        use Collection::{Block, Boost, Follow, Like, Vote};
+        let rows = self.view.rows;
+        self.lists.extend([Follow, Block, Like, Boost, Vote].map(|collection| List::Named(user, collection)));
+        let received = self.newest(Topic::Inbox(user));
+        self.accounts.extend(received.iter().map(|item| item.user));
+        let boosts = received
+            .iter()
+            .filter(|item| item.kind == Kind::Record && rows::decode_first(&item.subject) == Some(Boost));
+        let spreaders = boosts.map(|item| item.user).filter(|user| !names::is_remote(rows, *user));
+        BTreeSet::from_iter(spreaders.chain([user])).into_iter().for_each(|user| self.add_followers(user, Hlc::ZERO));
+        for row in
+            self.newest(Topic::By(user)).iter().filter(|item| item.kind == Kind::Post).filter_map(|item| item.row(rows))
+        {
+            if let Some(PostRow { reply_to, extension, .. }) = PostRow::decode(&row)
+                && let Some(federated) = &extension.federated
+            {
+                self.accounts.extend(reply_to.iter().chain(&extension.quote).map(|other| other.author));
+                self.accounts.extend(&federated.mentions);
+            }
+        }
+    }
+
+    /// The accounts below an id, and where to continue. All lists are read as one, by descending id.
+    fn page(self, after: Option<UserId>) -> (BTreeSet<UserId>, Option<UserId>) {
+        let mut found = if after.is_none() { self.accounts } else { BTreeSet::new() };
+        let mut runs = Vec::from_iter(self.lists.iter().map(|list| list.candidates(self.view.rows).descending(after)));
+        let mut heads =
+            BinaryHeap::from_iter(runs.iter_mut().enumerate().filter_map(|(index, run)| Some((run.next()?, index))));
+        let (mut scanned, mut last) = (0, None);
+        while let Some((user, index)) = heads.pop() {
+            if scanned >= SCANNED && last != Some(user) {
+                return (found, last);
+            }
+            found.extend(self.lists[index].has(self.view, user).then_some(user));
+            heads.extend(runs[index].next().map(|next| (next, index)));
+            (scanned, last) = (scanned + 1, Some(user));
+        }
+        (found, None)
+    }
+}
+
+/// The inboxes that get an activity now, for the accounts after an id.
+pub(super) fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<String> {
+    let (accounts, next) = Reach::of(view.unbounded(), outgoing).page(after);
+    let inbox = |user| Some(remote::actor(view.rows, user).filter(|_| may_get(view, outgoing, user))?.inbox);
+    Page { items: BTreeSet::from_iter(accounts.into_iter().filter_map(inbox)).into_iter().collect(), next }
+}
+
+/// A blocked or suspended account gets nothing new, but its server must still remove what it has.
+fn may_get(view: View<'_>, Outgoing { actor, activity, .. }: &Outgoing, user: UserId) -> bool {
+    let (rows, viewer) = (view.rows, Viewer::new(view, user, Scope::All));
+    let is_active = || !moderation::is_suspended(rows, user);
+    match activity {
+        Activity::Create(post)
+        | Activity::Update(post)
+        | Activity::PollCounts(post)
+        | Activity::QuoteRequest(post)
+        | Activity::Toggle(_, Toggle::Boost(post)) => {
+            is_active()
+                && viewer.may_know_post(post)
+                && !is_for_predecessor(rows, user, post)
+                && !blocks::is_blocking(view.unbounded(), *actor, user)
+        }
+        Activity::Delete(post) | Activity::RevokeQuote(post) | Activity::Undo(_, Toggle::Boost(post)) => {
+            viewer.may_know_post(post) || has_left_since(rows, user, post.author, created(rows, post))
+        }
+        // A decision names the latest request, and a waiting `Reject` is older than that.
+        Activity::Reject => Follows::new(view.unbounded()).requested_at(user, *actor).is_none(),
+        Activity::Undo(..) | Activity::Unpin(_) | Activity::DeleteAccount => true,
+        Activity::Toggle(..)
+        | Activity::Accept
+        | Activity::Vote(_)
+        | Activity::Pin(_)
+        | Activity::UpdateProfile
+        | Activity::Move
+        | Activity::Report(_)
+        | Activity::QuoteDecision(_) => is_active(),
+    }
+}
+
+/// The timestamp of a post, also of a deleted one. No former follower has had a post that this host does not know.
+fn created(rows: &dyn Rows, post: &PostId) -> Hlc {
+    posts::request(rows, post).and_then(|row| Some(row.entries.first()?.hlc)).unwrap_or(Hlc(u64::MAX))
+}
+
+/// Whether a restricted post is older than an account's [return](super::restoration), and so perhaps for somebody else.
+pub(super) fn is_for_predecessor(rows: &dyn Rows, user: UserId, post: &PostId) -> bool {
+    let returned = records::last(rows, user, Collection::Suspend, &RecordKey::Account(user));
+    returned.is_some_and(|(at, _)| names::is_remote(rows, user) && user != post.author && created(rows, post) < at.hlc)
+        && posts::audience(rows, post).is_some()
+}
+
+fn has_left_since(rows: &dyn Rows, follower: UserId, followee: UserId, since: Hlc) -> bool {
+    records::last(rows, followee, Collection::FormerFollower, &RecordKey::Account(follower))
+        .is_some_and(|(at, _)| at.hlc > since)
+}
+
+/// The record, with its owner, that must accompany a write if that ends the follow of a remote account.
+pub(crate) fn former_follower(rows: &dyn Rows, owner: UserId, record: &Record, now: Wall) -> Option<(UserId, Record)> {
+    let (Collection::Follow, RecordKey::Account(followee), Value::Off) =
+        (record.collection, &record.key, &record.value)
+    else {
+        return None;
+    };
+    let is_ending = names::is_remote(rows, owner) && Follows::new(View::of_all(rows)).is_following(owner, *followee);
+    is_ending.then(|| {
+        (*followee, Record::from_parts(Collection::FormerFollower, RecordKey::Account(owner), Value::of(&now)))
+    })
+}

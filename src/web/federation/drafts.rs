@@ -1,0 +1,185 @@
+//! Turns a remote post into what the engine stores.
+
+use std::time::Duration;
+
+use url::Url;
+
+use super::accounts::{self, Remote, cut};
+use super::policies;
+use super::site::{Site, unavailable};
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::id::{Hashtag, PostText, UserId};
+use gaggle_base::time::{Wall, micros};
+use gaggle_base::{build, limits};
+use gaggle_client::v2::federation_model::{Arrival, RemoteDraft};
+use gaggle_client::v2::remote::{Body, BodyPart, RemoteContent, RemoteMedia, RemotePost, RemoteState, RemoteTally};
+use gaggle_client::v2::{Poll, PostId, Presentation, Visibility};
+use gaggle_client::{Part, parts};
+use gaggle_federation::{AttachmentKind, Audience, Document, Note, Reference, authority, html};
+use gaggle_protocol::model::preview::first_link;
+
+/// A fetched post that is older than this is not news.
+const NEWS_AGE: Duration = Duration::from_secs(3_600);
+/// The shares of a content warning and of all hashtags in an entry. A longer warning is in the content too.
+const WARNING_CHARS_MAX: usize = 200;
+const HASHTAG_BYTES_MAX: usize = 300;
+
+const _: () = assert!(
+    limits::REMOTE_POLL_BYTES_MAX + 3 * WARNING_CHARS_MAX + 2 * HASHTAG_BYTES_MAX
+        < limits::REMOTE_TEXT_AND_POLL_BYTES_MAX
+);
+
+/// What a post refers to, as far as that is stored.
+pub(super) struct References {
+    pub(super) parent: Option<PostId>,
+    pub(super) quote: Option<PostId>,
+    pub(super) accounts: Vec<UserId>,
+}
+
+/// The draft of a post, and the parts that must be stored before it.
+pub(super) fn of(
+    site: &Site,
+    author: &Remote,
+    (note, known): (&Note, References),
+    arrival: Arrival,
+) -> ApiResult<(RemoteDraft, Vec<BodyPart>)> {
+    let followers = author.actor.followers.as_deref().and_then(|url| url.parse().ok());
+    let visibility = match note.audience(followers.as_ref()) {
+        Audience::Public => Visibility::Public,
+        Audience::Unlisted => Visibility::Unlisted,
+        Audience::Followers => Visibility::Private,
+        Audience::Direct => Visibility::Direct,
+    };
+    let warning = note.warning.as_deref().and_then(|text| cut(text, WARNING_CHARS_MAX, 3 * WARNING_CHARS_MAX));
+    let is_old = |date: &Wall| arrival == Arrival::Fetch && date.0.saturating_add(micros(NEWS_AGE)) < site.now().0;
+    let poll = poll(note, site.now());
+    let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
+    let mut draft = RemoteDraft {
+        state: author.has_version_13().then(|| (state(site, author, note), arrival)),
+        post: RemotePost { key: UserId::NOBODY, updated: note.updated.map(Wall), body: Body::default() },
+        text: plain_text(note, warning.as_ref().map_or("", PostText::as_str), space)
+            .ok_or_else(|| unavailable("No text"))?,
+        presentation: Presentation {
+            sensitive: note.sensitive || warning.is_some(),
+            warning,
+            unlisted: visibility == Visibility::Unlisted,
+            language: note.language.as_deref().and_then(|language| language.parse().ok()),
+        },
+        visibility,
+        mentions: known.accounts,
+        parent: known.parent,
+        quote: known.quote,
+        poll,
+        backdated: note.published.map(Wall).filter(is_old),
+    };
+    let content = content(site, note, &draft);
+    let parts = draft.set_content(&content).ok_or_else(|| ApiError::unprocessable("The post is too large"))?;
+    Ok((draft, parts))
+}
+
+fn state(site: &Site, author: &Remote, note: &Note) -> RemoteState {
+    let replies = if let Some(Document::Collection(all)) = note.replies.as_ref().and_then(Reference::embedded) {
+        all.total
+    } else {
+        None
+    };
+    RemoteState {
+        likes: note.likes,
+        boosts: note.shares,
+        replies: replies.and_then(|total| total.try_into().ok()),
+        rules: policies::rules(site, author, &note.policy),
+    }
+}
+
+/// The text for the CLI. Hashtags are indexed from it, so those that it lacks are appended.
+fn plain_text(note: &Note, warning: &str, space: usize) -> Option<PostText> {
+    let chars = limits::POST_CHARS_MAX - warning.chars().count();
+    let bytes = space.min(limits::REMOTE_TEXT_BYTES_MAX) - warning.len();
+    let missing = |text: &str| {
+        let (text, mut tags) = (text.to_lowercase(), String::new());
+        let all = note.hashtags.iter().filter_map(|tag| Hashtag::fold(tag).parse::<Hashtag>().ok());
+        for tag in all.map(|tag| format!("#{tag}")).filter(|tag| !text.contains(tag)) {
+            if tags.len() + tag.len() < HASHTAG_BYTES_MAX {
+                tags = tags + " " + &tag;
+            }
+        }
+        tags
+    };
+    let whole = format!("{}{}", note.text, missing(&note.text));
+    let link = format!(" {}", note.url.as_ref().unwrap_or(&note.id));
+    if whole.len() <= bytes && whole.chars().count() <= chars {
+        return cut(&whole, chars, bytes).or_else(|| cut(&link, chars, bytes));
+    }
+    let link = if link.len() < HASHTAG_BYTES_MAX { link } else { String::new() };
+    let reserved = HASHTAG_BYTES_MAX + link.len();
+    let start = cut(&note.text, chars - reserved, bytes - reserved).map(String::from).unwrap_or_default();
+    cut(&format!("{start}{link}{}", missing(&start)), chars, bytes)
+}
+
+/// The poll, if an entry can hold it.
+fn poll(note: &Note, now: Wall) -> Option<(Poll, Option<Wall>, RemoteTally)> {
+    let remote = note.poll.as_ref()?;
+    let (options, counts): (Vec<String>, Vec<u32>) = remote.options.iter().cloned().unzip();
+    let poll = build!(Poll { options, multiple: remote.multiple, ..Poll::default() });
+    let voters = remote.voters.unwrap_or_else(|| counts.iter().fold(0, |sum, count| count.saturating_add(sum)));
+    let end = remote.ends.map(Wall).filter(|end| !remote.closed || *end < now).or(remote.closed.then_some(now));
+    let fits = poll.check().is_ok() && poll.content_bytes() <= limits::REMOTE_POLL_BYTES_MAX;
+    fits.then_some((poll, end, RemoteTally { counts, voters }))
+}
+
+/// A poll that no entry can hold is appended as a list.
+fn content(site: &Site, note: &Note, draft: &RemoteDraft) -> RemoteContent {
+    let mut html = note.html.clone();
+    if let Some(poll) = note.poll.as_ref().filter(|_| draft.poll.is_none()) {
+        let items = poll.options.iter().map(|(option, votes)| format!("<li>{} ({votes})</li>", html::escape(option)));
+        html += &format!("<ul>{}</ul>", items.collect::<String>());
+    }
+    let has_media = site.rules.of(authority(&note.id)).is_none_or(|rule| !rule.rejects_media);
+    let media = note.attachments.iter().map(|file| RemoteMedia {
+        url: file.url.to_string(),
+        kind: match file.kind {
+            AttachmentKind::Image if has_media => "image",
+            AttachmentKind::Video if has_media => "video",
+            AttachmentKind::Audio if has_media => "audio",
+            AttachmentKind::Image | AttachmentKind::Video | AttachmentKind::Audio | AttachmentKind::Other => "unknown",
+        }
+        .to_owned(),
+        description: file.description.clone(),
+        blurhash: file.blurhash.clone(),
+        size: file.size,
+        focus: file.focus,
+    });
+    let is_own =
+        |parent: &Url| parent.as_str().strip_prefix(note.author.as_str()).is_some_and(|rest| rest.starts_with('/'));
+    RemoteContent {
+        warning: note
+            .warning
+            .clone()
+            .filter(|whole| draft.presentation.warning.as_ref().is_some_and(|start| start.as_str() != whole)),
+        link: previewed(note).filter(|_| has_media),
+        option_names: draft
+            .poll
+            .as_ref()
+            .filter(|(poll, ..)| poll.options != note.option_names)
+            .map(|_| note.option_names.clone()),
+        replies_to_other: note.in_reply_to.as_ref().filter(|parent| !is_own(parent)).map(|_| true),
+        asks_consent: (note.quote.is_some() && draft.state.is_some()).then_some(note.asks_consent),
+        uri: note.id.to_string(),
+        url: note.url.as_ref().filter(|url| **url != note.id).map(Url::to_string),
+        html,
+        published: note.published.map(Wall).map(|date| date.min(site.now())),
+        media: media.collect(),
+        emojis: accounts::emojis(&note.emojis),
+        replies: note.replies.as_ref().and_then(|replies| replies.id()).map(Url::to_string),
+    }
+}
+
+/// The link that gets a preview. The text of a quote links to the quoted post, which is shown in its place.
+fn previewed(note: &Note) -> Option<String> {
+    match &note.link {
+        Some(link) => first_link(&[Part::Link(link.as_str())]),
+        None if note.quote.is_some() => None,
+        None => first_link(&parts(&note.text)),
+    }
+    .map(str::to_owned)
+}

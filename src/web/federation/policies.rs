@@ -1,0 +1,74 @@
+//! Reads what a remote post says about consent: who may interact with it, and whether its quote is approved.
+
+use url::Url;
+
+use super::accounts::{self, Remote};
+use super::fetch::Fetcher;
+use super::site::{Site, unless_permanent};
+use crate::error::{ApiError, ApiResult};
+use gaggle_base::limits;
+use gaggle_client::v2::PostId;
+use gaggle_client::v2::consent::{Group, Interaction, InteractionRule};
+use gaggle_client::v2::federation_model::{Object, Received, remote_post_id};
+use gaggle_federation::{Document, Note, PUBLIC, Policy, Rule, same_origin};
+
+/// The groups in one list of a rule. The eight lists of a policy then fit in a record.
+const GROUPS_MAX: usize = limits::RECORD_BYTES_MAX / 8 / 32;
+
+/// The rules as far as they concern local accounts. That for quotes is kept even if it is open, because it shows that
+/// the server issues stamps.
+pub(super) fn rules(site: &Site, author: &Remote, policy: &Policy) -> Vec<InteractionRule> {
+    let group = |url: &Url| match url.as_str() {
+        PUBLIC => Some(Group::Everybody),
+        uri if author.actor.followers.as_deref() == Some(uri) => Some(Group::Followers),
+        uri if uri.strip_prefix(&author.actor.uri) == Some("/following") => Some(Group::Followed),
+        uri => Object::of_local_uri(site.base(), uri)?.into_account().map(Group::Account),
+    };
+    let groups = |urls: &[Url]| urls.iter().filter_map(group).take(GROUPS_MAX).collect();
+    let convert = |(interaction, rule): (Interaction, &Option<Rule>)| {
+        rule.as_ref().map(|rule| InteractionRule {
+            interaction,
+            automatic: groups(&rule.automatic),
+            manual: groups(&rule.manual),
+        })
+    };
+    let all = [
+        (Interaction::Like, &policy.like),
+        (Interaction::Reply, &policy.reply),
+        (Interaction::Boost, &policy.boost),
+        (Interaction::Quote, &policy.quote),
+    ];
+    all.into_iter()
+        .filter_map(convert)
+        .filter(|rule| rule.interaction == Interaction::Quote || !rule.automatic.contains(&Group::Everybody))
+        .collect()
+}
+
+/// Asks the quoted author's server for the stamp that a quote names, and stores the result. If that server is
+/// unreachable, the quote stays as it is until somebody opens it.
+pub(super) async fn verify_stamp(
+    fetcher: &mut Fetcher<'_>,
+    author: &Remote,
+    note: &Note,
+    quoted: &PostId,
+) -> ApiResult<()> {
+    let site = fetcher.site;
+    let Some((uri, target)) =
+        note.stamp.as_ref().zip(note.quote.as_ref()).filter(|(uri, target)| same_origin(uri, target))
+    else {
+        return Ok(());
+    };
+    let approver = site.client.uri_of(Object::Account(quoted.author)).await?.unwrap_or_default();
+    let Some(approver) = accounts::stored(site, &approver).await? else { return Ok(()) };
+    let quote = remote_post_id(author.user, note.id.as_str());
+    let received = match fetcher.document(uri).await {
+        Ok(Document::Stamp(stamp))
+            if stamp.author.as_str() == approver.actor.uri && stamp.quoting == note.id && stamp.quoted == *target =>
+        {
+            Received::Approve(quote, Interaction::Quote, stamp.id.into())
+        }
+        Err(error) if error.is_not_found() => Received::RejectQuote(quote),
+        Ok(_) | Err(_) => return Ok(()),
+    };
+    unless_permanent(approver.client.receive(received).await.map_err(ApiError::from)).map(drop)
+}

@@ -1,0 +1,197 @@
+//! Another server on loopback: it serves what a test puts there, records its inbox, and signs activities.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, LazyLock, Mutex};
+
+use axum::http::{Method, StatusCode, Uri};
+use axum::response::IntoResponse;
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+use super::{id_of, resolve, send, until};
+use gaggle_federation::PUBLIC;
+use gaggle_federation::signature::{SigningKey, sign};
+use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::app::text;
+
+static KEY: LazyLock<SigningKey> = LazyLock::new(|| SigningKey::from_pkcs8(&SigningKey::generate().unwrap()).unwrap());
+
+/// The response at a path.
+#[derive(Clone)]
+pub(super) enum Served {
+    Document(Value),
+    Page(String),
+    Redirect(String),
+    Missing,
+    /// The request waits until the test serves something else.
+    Later,
+}
+
+#[derive(Default)]
+struct State {
+    served: BTreeMap<String, Served>,
+    inbox: Vec<Value>,
+}
+
+pub(super) struct Peer {
+    pub(super) domain: String,
+    /// An anonymous client of the site under test.
+    site: App,
+    state: Arc<Mutex<State>>,
+    ids: AtomicU32,
+    _server: JoinSet<std::io::Result<()>>,
+}
+
+/// An object with further properties.
+pub(super) fn with(mut object: Value, more: Value) -> Value {
+    object.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    object
+}
+
+/// The URI of a local user.
+pub(super) fn uri(user: &App) -> Value {
+    user.get("/api/v1/accounts/verify_credentials")["uri"].clone()
+}
+
+/// The site's copy of a remote post.
+pub(super) fn copy(user: &App, note: &Value) -> Value {
+    resolve(user, "statuses", &text(&note["id"])).unwrap()
+}
+
+/// The API's path of a status, with an ending.
+pub(super) fn path(status: &Value, end: &str) -> String {
+    format!("/api/v1/statuses/{}{end}", text(&status["id"]))
+}
+
+async fn respond(state: Arc<Mutex<State>>, method: Method, uri: Uri, body: String) -> axum::response::Response {
+    if method == Method::POST {
+        state.lock().unwrap().inbox.push(serde_json::from_str(&body).unwrap());
+        return StatusCode::ACCEPTED.into_response();
+    }
+    loop {
+        let served = state.lock().unwrap().served.get(&uri.to_string()[1..]).cloned();
+        match served.unwrap_or(Served::Missing) {
+            Served::Document(json) => {
+                return ([("content-type", "application/activity+json")], json.to_string()).into_response();
+            }
+            Served::Page(html) => return axum::response::Html(html).into_response(),
+            Served::Redirect(url) => return axum::response::Redirect::to(&url).into_response(),
+            Served::Missing => return StatusCode::NOT_FOUND.into_response(),
+            Served::Later => tokio::time::sleep(gaggle_testkit::processes::LOOK).await,
+        }
+    }
+}
+
+impl Peer {
+    pub(super) async fn start(gateway: String) -> Self {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (domain, state, mut server) =
+            (listener.local_addr().unwrap().to_string(), Arc::<Mutex<State>>::default(), JoinSet::new());
+        let shared = Arc::clone(&state);
+        let routes = axum::Router::new().fallback(move |method, uri, body| respond(shared, method, uri, body));
+        server.spawn(axum::serve(listener, routes).into_future());
+        Self { domain, site: App::at(vec![gateway], ""), state, ids: AtomicU32::new(0), _server: server }
+    }
+
+    pub(super) fn url(&self, path: &str) -> String {
+        format!("http://{}/{path}", self.domain)
+    }
+
+    pub(super) fn handle(&self, name: &str) -> String {
+        format!("{name}@{}", self.domain)
+    }
+
+    fn new_id(&self, name: &str) -> String {
+        self.url(&format!("{name}/{}", self.ids.fetch_add(1, Ordering::Relaxed)))
+    }
+
+    /// Sets the response at a path or a URL.
+    pub(super) fn serve(&self, at: &str, served: Served) {
+        self.state.lock().unwrap().served.insert(at.trim_start_matches(&self.url("")).to_owned(), served);
+    }
+
+    /// Serves a document at its id.
+    pub(super) fn put(&self, document: Value) -> Value {
+        self.serve(&text(&document["id"]), Served::Document(document.clone()));
+        document
+    }
+
+    /// Makes WebFinger lead from a handle to an account of this server.
+    pub(super) fn finger(&self, handle: &str, subject: &str, name: &str) {
+        let link = json!({"rel": "self", "type": "application/activity+json", "href": self.url(name)});
+        self.serve(
+            &format!(".well-known/webfinger?resource=acct:{handle}"),
+            Served::Document(json!({"subject": format!("acct:{subject}"), "links": [link]})),
+        );
+    }
+
+    pub(super) fn actor(&self, name: &str, more: Value) -> Value {
+        let id = self.url(name);
+        self.finger(&self.handle(name), &self.handle(name), name);
+        let actor = json!({
+            "id": id, "type": "Person", "preferredUsername": name, "inbox": self.url("inbox"), "indexable": true,
+            "followers": format!("{id}/followers"), "outbox": format!("{id}/outbox"),
+            "publicKey": {"id": format!("{id}#key"), "publicKeyPem": KEY.public_pem()},
+        });
+        self.put(with(actor, more))
+    }
+
+    /// Serves a public post.
+    pub(super) fn note(&self, name: &str, words: &str, more: Value) -> Value {
+        let (id, author, content) = (self.new_id(name), self.url(name), format!("<p>{words}</p>"));
+        self.put(with(
+            json!({"id": id, "type": "Note", "attributedTo": author, "to": PUBLIC, "content": content}),
+            more,
+        ))
+    }
+
+    /// Serves and delivers a public post.
+    pub(super) fn create(&self, name: &str, words: &str, more: Value) -> Value {
+        let note = self.note(name, words, more);
+        self.act(name, "Create", &note);
+        note
+    }
+
+    pub(super) fn act(&self, name: &str, kind: &str, object: &Value) -> Value {
+        self.deliver(name, json!({"type": kind, "object": object}))
+    }
+
+    /// Completes, signs and delivers an activity.
+    pub(super) fn deliver(&self, name: &str, activity: Value) -> Value {
+        let activity = with(json!({"id": self.new_id(name), "actor": self.url(name), "to": PUBLIC}), activity);
+        let (inbox, body) = (format!("http://{}/inbox", self.site.gateways[0]), activity.to_string());
+        let now = jiff::Timestamp::now().as_second().unsigned_abs();
+        let headers =
+            sign(&KEY, &self.url(&format!("{name}#key")), "POST", &inbox.parse().unwrap(), Some(body.as_bytes()), now);
+        let request =
+            headers.into_iter().fold(self.site.agent.post(inbox), |request, (name, value)| request.header(name, value));
+        let mut response = request.send(body).unwrap();
+        assert_eq!(response.status().as_u16(), 202, "{activity}: {:?}", response.body_mut().read_to_string());
+        activity
+    }
+
+    /// Waits for an activity of this type, and removes it from the inbox with all earlier ones.
+    #[track_caller]
+    pub(super) fn take(&self, kind: &str) -> Value {
+        let position = || self.state.lock().unwrap().inbox.iter().position(|activity| activity["type"] == kind);
+        until(Some(kind), || position().map(|_| kind));
+        let at = position().unwrap();
+        self.state.lock().unwrap().inbox.drain(..=at).next_back().unwrap()
+    }
+
+    /// A document of the site.
+    pub(super) fn fetch(&self, url: &Value) -> Value {
+        let mut response = self.site.agent.get(text(url)).header("accept", "application/activity+json").call().unwrap();
+        serde_json::from_str(&response.body_mut().read_to_string().unwrap()).unwrap()
+    }
+
+    /// Makes a user follow an account, and returns that account's id in the API.
+    pub(super) fn followed_by(&self, name: &str, user: &App) -> String {
+        let id = id_of(user, &self.handle(name));
+        let response = send(user, &format!("accounts/{id}/follow"), json!({}));
+        assert_eq!([&response["following"], &response["requested"]], [true, false]);
+        self.act(name, "Accept", &self.take("Follow"));
+        id
+    }
+}
