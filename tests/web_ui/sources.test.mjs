@@ -108,7 +108,9 @@ test("a list of domains is sent in pieces of whole rows, each with the header", 
   const parts = pieces([header, ...rows].join("\r\n"));
   assert(parts.length > 1 && parts.every((part) => part.startsWith(`${header}\nspam`) && JSON.stringify(part).length < 50_000));
   assert.equal(parts.map((part) => part.slice(header.length + 1)).join(""), `${rows.join("\n")}\n`);
-  assert.deepEqual(pieces("domain.example\n\nb.example"), ["#domain\ndomain.example\nb.example\n"]);
+  assert.deepEqual(pieces("domain.example\n\nb.example"), ["domain.example\nb.example\n"]);
+  assert.deepEqual(pieces("Ours\nDomain;Severity\na.example;noop"), ["Ours\nDomain;Severity\na.example;noop\n"]);
+  assert.deepEqual(pieces('[\n{"domain": "a.example"},\n"b.example"]'), ['[{"domain":"a.example"},"b.example"]']);
   assert.deepEqual(domainsIn('#domain\n"A.example"\na.example,x\nb.example'), ["a.example", "b.example"]);
 });
 
@@ -122,4 +124,13 @@ test("the server still says each phrase that the web UI translates", () => {
   const blank = (text) => text.replace(/\{[\w:#]*\}|\b(primary|relay|director|ahead|behind)\b/g, "{}");
   const all = blank(sources.join());
   assert.deepEqual(modules.get("status/phrases.js").messages.filter((message) => !all.includes(blank(message))), []);
+});
+
+test("a visitor names a server by its domain, a handle or a URL", async () => {
+  const { interactionUrl, publishedName } = await load("federation/addresses.js");
+  for (const server of ["Pond.example ", "@kit@pond.example", "https://pond.example/@kit"]) {
+    assert.equal(interactionUrl(server, "a&b"), "https://pond.example/authorize_interaction?uri=a%26b");
+  }
+  assert.deepEqual(["kit", "javascript:a.b", ""].map((server) => interactionUrl(server, "a")), [null, null, null]);
+  assert.deepEqual(["kit-", "-", "kit~3f2a"].map(publishedName), ["kit-._", "_.-._", "kit.3f2a"]);
 });

@@ -19,8 +19,8 @@ export function plain(html) {
     .body.textContent.trim();
 }
 
-/** The elements that are copied. None keeps an attribute, so a remote post cannot use the UI's classes or actions. */
-const ELEMENTS = /^(p|span|ul|ol|li|blockquote|pre|code|strong|b|em|i|u|s|del|ruby|rt|rp)$/;
+/** The elements that are copied. None keeps an attribute but its language, so a remote post cannot use the UI's classes or actions. */
+const ELEMENTS = /^(p|span|ul|ol|li|blockquote|pre|code|strong|b|em|i|u|s|del|ruby|rt|rp|sub|sup)$/;
 
 function convert(node, emojis, status) {
   if (node.nodeType === Node.TEXT_NODE) return node.parentElement.closest("pre, code") ? node.data : withEmoji(unwrapped(node), emojis);
@@ -33,7 +33,7 @@ function convert(node, emojis, status) {
   // Mastodon shortens links with these classes. Elsewhere they could hide text from moderators.
   if (node.closest("a") && classes.contains("invisible")) return null;
   if (node.closest("a") && classes.contains("ellipsis")) return [children(), "…"];
-  return ELEMENTS.test(name) ? h(name, name === "ol" ? { start: node.start } : null, children()) : node.textContent;
+  return ELEMENTS.test(name) ? h(name, { ...(node.lang && { lang: node.lang }), ...(name === "ol" && { start: node.start }) }, children()) : node.textContent;
 }
 
 /** Paragraphs keep their white space, but a newline in HTML is not a line break. */

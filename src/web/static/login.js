@@ -3,6 +3,7 @@
 import { html, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { PasswordField } from "./components/password.js";
+import { federates } from "./lib/federation.js";
 import { rich, t } from "./lib/i18n.js";
 import { logIn, loggedOut, signUp } from "./me.js";
 import { go, place } from "./router.js";
@@ -35,6 +36,9 @@ export function Login({ children }) {
   const [hasApplied, setApplied] = useState(false);
   const instance = useSignal(service);
   const reason = useSignal(loggedOut);
+  const privacy = useSignal(federates)
+    ? t("Log in to read here. Profiles and posts are also shared with other servers, unless a post is local-only.")
+    : t("This site is private. Only its members can see posts and profiles.");
   const rules = instance?.registrations;
   const needsApproval = Boolean(rules?.approval_required) && !invite;
   const needsInvite = Boolean(rules?.invites_enabled) && !needsApproval;
@@ -82,7 +86,7 @@ export function Login({ children }) {
         instance &&
         !isNew &&
         (isDeepLink || !isPublic(instance)) &&
-        html`<p data-about="why">${isPublic(instance) ? t("Log in to see this page.") : t("This site is private. Only its members can see posts and profiles.")}</p>`
+        html`<p data-about="why">${isPublic(instance) ? t("Log in to see this page.") : privacy}</p>`
       }
       ${canRegister && html`<${Choice} options=${{ [t("Log in")]: false, [t("Create account")]: true }} chosen=${isNew} onChoose=${choose} />`}
       ${isNew && !invite && rules && !rules.enabled && html`<p>${rules.message}</p>`}

@@ -44,6 +44,7 @@ const About = view(() => import("./site/about.js"));
 const Administration = view(() => import("./admin/view.js"));
 const Explore = view(() => import("./explore/view.js"));
 const Filters = view(() => import("./personal/filters.js"));
+const Interaction = view(() => import("./federation/visitors.js"), "Interaction");
 const Lists = view(() => import("./personal/lists.js"));
 const Mesh = view(() => import("./mesh.js"), "Mesh");
 const Messages = view(() => import("./messages/view.js"));
@@ -53,6 +54,8 @@ const Profile = view(() => import("./profile.js"), "Profile");
 const ScheduledPosts = view(() => import("./composer/scheduled.js"));
 const Search = view(() => import("./search.js"), "Search");
 const Settings = view(() => import("./access.js"), "Settings");
+const Policy = view(() => import("./site/about.js"), "Policy");
+const Share = view(() => import("./federation/visitors.js"), "Share");
 const Tag = view(() => import("./tag.js"), "Tag");
 const Thread = view(() => import("./thread.js"), "Thread");
 const Incidents = onDemand(() => import("./status/banner.js"));
@@ -121,6 +124,7 @@ const MARKED = {
 function open({ path, query, key }, account, mayRead, isKnown) {
   if (!isKnown) return [t("Welcome"), html`<${ViewPlaceholder} />`];
   if (path === "/about") return [t("About"), html`<${About} />`];
+  if (path === "/privacy-policy" || path === "/terms-of-service") return [t("About"), html`<${Policy} key=${path} path=${path} />`];
   if (!mayRead) return [t("Welcome"), html`<${Login} />`];
   const [, name, part] = /^\/@([^/]+)(?:\/(.+))?$/.exec(path.toLowerCase()) ?? [];
   // A permanent link has a case-sensitive slug instead of a numeric id.
@@ -157,6 +161,10 @@ function open({ path, query, key }, account, mayRead, isKnown) {
       return [t("Follow requests"), html`<${FollowRequests} />`];
     case "/scheduled":
       return [t("Scheduled posts"), html`<${ScheduledPosts} />`];
+    case "/authorize_interaction":
+      return [t("Search"), html`<${Interaction} query=${query} />`];
+    case "/share":
+      return [t("New post"), html`<${Share} query=${query} />`];
     case "/mesh":
       return [t("Cluster status"), html`<${Mesh} />`];
     case "/settings":

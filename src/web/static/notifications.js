@@ -26,6 +26,7 @@ const KINDS = {
   reblog: { sign: "boost", text: (values) => rich("{name} boosted your post|{name} boosted your post", values) },
   follow: { sign: "user", text: (values) => rich("{name} followed you", values) },
   follow_request: { sign: "user", text: (values) => rich("{name} requested to follow you", values) },
+  update: { sign: "edit", text: (values) => rich("{name} edited a post that you boosted", values) },
   poll: { sign: "poll", text: (values) => rich("{name} ran a poll that has ended", values) },
 };
 

@@ -33,7 +33,14 @@ export const addressOf = (status) => `/@${status.account.acct}/${status.id}`;
 const count = new Intl.NumberFormat(locale, { notation: "compact" });
 
 /** Whoever is not logged in does that first, and stays where the post is. */
-const asMe = (act) => () => (me.value ? act() : openDialog(t("Log in"), () => html`<${Login} />`));
+const asMe = (act) => (event) => {
+  if (me.value) return act();
+  const shown = signalOf(event.currentTarget.closest("[data-post]").dataset.post).value;
+  const status = shown?.reblog ?? shown;
+  openDialog(t("Log in"), () => html`${status?.local_only === false && html`<${OnOwnServer} uri=${status.uri} />`}<${Login} />`);
+};
+
+const OnOwnServer = onDemand(() => import("./federation/visitors.js"), "OnOwnServer");
 
 function Action({ name, label, isOn, number, act }) {
   const pressed = isOn === undefined ? {} : { "aria-pressed": String(isOn) };

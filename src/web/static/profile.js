@@ -9,6 +9,7 @@ import { write } from "./compose.js";
 import { content } from "./content.js";
 import { Menu, closeDialog, confirm, openAnswer, useForm } from "./dialog.js";
 import { findAccount } from "./federation/remote.js";
+import { FullHandle, VisitorFollow } from "./federation/visitors.js";
 import { icon } from "./icons.js";
 import { federates, isRemote, serverOf } from "./lib/federation.js";
 import { locale, rich, t } from "./lib/i18n.js";
@@ -172,10 +173,11 @@ function Head({ account, setAccount, relation, setRelation }) {
         </button>`
       }
       <${FollowButton} account=${account} relation=${relation} onChange=${setRelation} />
+      <${VisitorFollow} account=${account} />
     </div>
     <h2>${richNameOf(account)}<${LockMark} of=${account} /></h2>
     <p class="acct">
-      <bdi>@${account.acct}</bdi> ${relation?.followed_by && html`<span class="tag">${t("Follows you")}</span>`}
+      <${FullHandle} account=${account} /> ${relation?.followed_by && html`<span class="tag">${t("Follows you")}</span>`}
       ${relation?.requested && isRemote(account) && html`<span class="tag" data-about="requested">${t("Follow requested")}</span>`}
       ${relation?.muting && html`<span class="tag">${t("Muted")}</span>`}
       <${BotMark} of=${account} />
@@ -187,10 +189,10 @@ function Head({ account, setAccount, relation, setRelation }) {
       account.fields.length > 0 &&
       html`<dl>
         ${account.fields.map(
-          ({ name, value }) =>
+          ({ name, value, verified_at }) =>
             html`<div>
               <dt>${withEmoji(name, account.emojis)}</dt>
-              <dd dir="auto">${content(value, account.emojis)}</dd>
+              <dd dir="auto">${content(value, account.emojis)}${verified_at && html` <span class="tag" data-about="verified">${t("Verified link")}</span>`}</dd>
             </div>`,
         )}
       </dl>`

@@ -66,6 +66,7 @@ const UI_PATHS: &[&str] = &[
     "/",
     "/about",
     "/admin",
+    "/authorize_interaction",
     "/bookmarks",
     "/conversations",
     "/everybody",
@@ -77,10 +78,13 @@ const UI_PATHS: &[&str] = &[
     "/mesh",
     "/notifications",
     "/notifications/requests",
+    "/privacy-policy",
     "/scheduled",
     "/search",
     "/settings",
+    "/share",
     "/signup",
+    "/terms-of-service",
 ];
 
 /// Files that also have a fixed URL, because browsers and apps refer to them by it.

@@ -217,6 +217,29 @@ fn move_away(ann: &Page, cat: &App, gateway: &str) {
     ann.wait_for_element(&format!("[data-about=moved] a[href='/@{}']", handle(cat)));
 }
 
+/// The pages to which other sites link, and what a visitor from another server gets.
+fn arrive_from_elsewhere(ann: &Page, visitor: &Page, cat: &App, gateway: &str) {
+    let open = |page: &Page, path: &str| page.open(&format!("{gateway}{path}"));
+    open(ann, &format!("/authorize_interaction?uri=acct:{}", handle(cat)));
+    ann.wait_for(".profile [data-action=follow]");
+    open(ann, "/share?title=Thaw&text=%3Cb%3E");
+    ann.wait_until("document.querySelector('dialog textarea')?.value === 'Thaw\\n\\n<b>'");
+    ann.click("dialog [data-action=send]");
+    ann.wait_until("!document.querySelector('dialog textarea')");
+
+    open(visitor, "/privacy-policy");
+    visitor.wait_for_element("main .prose p");
+    open(visitor, "/@ann");
+    visitor.wait_for_text(&format!("@ann@{gateway}"));
+    visitor.click("[data-action=follow-from-elsewhere]");
+    visitor.write("dialog [name=server]", "nonsense\n");
+    visitor.wait_for_text("Enter a domain");
+    visitor.check_accessibility("federation-visitor");
+    visitor.click("dialog [aria-label=Close]");
+    visitor.click("main article [data-action=reply]");
+    visitor.wait_for("dialog [name=server]");
+}
+
 /// The queue of a server that is down names the cause, and offers a block.
 fn check_dead_server(ann: &Page, bob: &App) {
     super::answer(ann, "", &format!("@{} are you there?", handle(bob)));
@@ -249,6 +272,7 @@ async fn a_user_finds_follows_and_answers_a_user_of_another_site() {
         write_message(&ann, &cat);
         find_post(&ann, &cat);
         administer(&ann, &bob, &here.path(""));
+        arrive_from_elsewhere(&ann, &Page::new(&driver, "visitor"), &cat, &gateway);
         move_away(&ann, &cat, &gateway);
         (ann, bob)
     });

@@ -3,30 +3,32 @@
 /** The most bytes of one request, with room for JSON's escapes. */
 const PIECE_BYTES_MAX = 30_000;
 
-/** @type {(text: string) => { header: string, rows: string[] }} A quoted field may span lines. A plain list of domains gets a header. */
+/** @type {(text: string) => { header: string, rows: string[] }} A quoted field may span lines. */
 function parse(text) {
   const rows = (text.match(/(?:"[^"]*"|[^\r\n])+/g) ?? []).filter((row) => row.trim());
-  const hasHeader = /(^|,)"?#?domain"?(,|$)/.test(rows[0]?.trim() ?? "");
-  return hasHeader ? { header: rows[0], rows: rows.slice(1) } : { header: "#domain", rows };
+  const at = rows.findIndex((row) => /(^|[,;\t|])\s*"?#?domain"?\s*([,;\t|]|$)/i.test(row) && !row.includes("."));
+  // A title may precede the header.
+  return { header: rows.slice(0, at + 1).join("\n"), rows: rows.slice(at + 1) };
 }
 
 /** @type {(text: string) => string[]} Files of whole rows that each fit a request and start with the header. */
 export function pieces(text) {
-  const { header, rows } = parse(text);
+  const isJson = /^\s*\[\s*[{"]/.test(text);
+  const { header, rows } = isJson ? { header: "", rows: JSON.parse(text).map((/** @type {unknown} */ item) => JSON.stringify(item)) } : parse(text);
   /** @type {string[][]} */
   const all = [];
   let bytes = Infinity;
   for (const row of rows) {
     const size = new TextEncoder().encode(row).length + 1;
     if (bytes + size > PIECE_BYTES_MAX) {
-      all.push([header]);
+      all.push(header ? [header] : []);
       bytes = 0;
     }
     all[all.length - 1].push(row);
     bytes += size;
   }
-  return all.map((lines) => `${lines.join("\n")}\n`);
+  return all.map((lines) => (isJson ? `[${lines}]` : `${lines.join("\n")}\n`));
 }
 
 /** @type {(text: string) => string[]} The distinct values of the first column. */
-export const domainsIn = (text) => [...new Set(parse(text).rows.map((row) => row.split(",")[0].replaceAll('"', "").trim().toLowerCase()))];
+export const domainsIn = (text) => [...new Set(parse(text).rows.map((row) => row.split(/[,;\t|]/)[0].replaceAll('"', "").trim().toLowerCase()))];

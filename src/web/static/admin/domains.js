@@ -52,28 +52,41 @@ function BlockForm({ block = {}, onChange }) {
 /** @type {(block: Partial<Block>, onChange: () => unknown) => void} */
 export const editBlock = (block, onChange) => openDialog(t("Block a domain"), () => html`<${BlockForm} block=${block} onChange=${onChange} />`);
 
+/** @typedef {{ weakened: string[], ignored_columns: string[] }} Remarks */
+
+/** @type {(text: string) => Promise<string[]>} The pieces of a block list, once the site has checked that all its rules fit. */
+async function checkedPieces(text) {
+  const all = pieces(text);
+  let added = 0;
+  for (const csv of all) added += (await post(BLOCKS_CSV, { csv, check_after: added }, {}, undefined)).added;
+  return all;
+}
+
 /**
  * Imports a file in parts. If one fails, the earlier ones stay, and importing the file again is harmless.
- * @param {{ split: (text: string) => string[], send: (part: string) => Promise<Partial<Counts>>, onChange: () => unknown }} props
+ * @param {{ split: (text: string) => string[] | Promise<string[]>, send: (part: string) => Promise<Partial<Counts & Remarks>>, onChange: () => unknown }} props
  */
 function ImportForm({ split, send, onChange }) {
   const [counts, setCounts] = useState(null);
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
-    const parts = split(await /** @type {File} */ (new FormData(form).get("file")).text());
-    let sum = { added: 0, changed: 0, skipped: 0 };
+    const parts = await split(await /** @type {File} */ (new FormData(form).get("file")).text());
+    /** @type {Counts & Remarks} */
+    let sum = { added: 0, changed: 0, skipped: 0, weakened: [], ignored_columns: [] };
     setCounts(sum);
     try {
       for (const part of parts) {
-        const { added = 0, changed = 0, skipped = 0 } = await send(part);
-        setCounts((sum = { added: sum.added + added, changed: sum.changed + changed, skipped: sum.skipped + skipped }));
+        const { added = 0, changed = 0, skipped = 0, weakened = [], ignored_columns = [] } = await send(part);
+        setCounts((sum = { added: sum.added + added, changed: sum.changed + changed, skipped: sum.skipped + skipped, weakened: [...sum.weakened, ...weakened], ignored_columns }));
       }
     } finally {
       onChange();
     }
   });
   return html`<form class="form admin-form" onSubmit=${onSubmit}>
-    <label>${t("CSV file in Mastodon's format")} <input type="file" name="file" required accept=".csv,.txt" /></label>
+    <label>${t("CSV file in Mastodon's format")} <input type="file" name="file" required accept=".csv,.txt,.json" /></label>
     ${counts && html`<p role="status">${t("Added: {added}. Changed: {changed}. Skipped: {skipped}.", counts)}</p>`}
+    ${counts?.weakened.length > 0 && html`<p role="alert">${t("Now blocked less strictly: {names}", { names: counts.weakened.join(", ") })}</p>`}
+    ${counts?.ignored_columns.length > 0 && html`<p role="alert">${t("Ignored columns: {names}", { names: counts.ignored_columns.join(", ") })}</p>`}
     ${error && html`<p role="alert">${error}</p>`}
     <button class="quiet-button" data-action="import-domains" disabled=${isBusy}>${t("Import")}</button>
   </form>`;
@@ -97,7 +110,7 @@ export const Blocks = ({ version, onChange }) =>
       <a class="quiet-button" href=${gateway.value + BLOCKS_CSV} target="_self" download="domain_blocks.csv">${t("Export")}</a>
       <button class="button" data-action="add-block" onClick=${() => editBlock({}, onChange)}>${t("Block a domain")}</button>
     </p>
-    <${ImportForm} split=${pieces} send=${(/** @type {string} */ csv) => post(BLOCKS_CSV, { csv }, {}, undefined)} onChange=${onChange} />
+    <${ImportForm} split=${checkedPieces} send=${(/** @type {string} */ csv) => post(BLOCKS_CSV, { csv }, {}, undefined)} onChange=${onChange} />
     <${Listing} key=${version} path="${BLOCKS}?limit=40" empty=${t("No domains are blocked.")} render=${blockRow} />
   </section>`;
 

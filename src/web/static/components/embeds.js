@@ -12,6 +12,7 @@ import { Thumbnails, attachmentSummary } from "./gallery.js";
 
 /** @type {Record<string, string>} */
 const MISSING = {
+  pending: t("This quote is waiting for approval."),
   revoked: t("The author has removed their post from this quote."),
   blocked_account: t("This quotes an account that you have blocked."),
   muted_account: t("This quotes an account that you have muted."),

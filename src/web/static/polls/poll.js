@@ -54,12 +54,13 @@ export function Poll({ status: { id, poll } }) {
   const [chosen, setChosen] = useState(/** @type {number[]} */ ([]));
   const [isBusy, setBusy] = useState(false);
   const [isPeeking, setPeeking] = useState(false);
-  const refresh = () => get(`/api/v1/statuses/${id}`).then((status) => (keepPost(status), status), () => null);
+  // Reading the poll makes the site ask its server for the counts.
+  const refresh = () => get(`/api/v1/polls/${poll.id}`).then(() => get(`/api/v1/statuses/${id}`)).then((status) => (keepPost(status), status), () => null);
   // After an edit, the same indexes may mean other options.
   useEffect(() => setChosen([]), [JSON.stringify([poll.multiple, poll.options.map(({ title }) => title)])]);
   useEffect(() => {
     const wait = Math.max(0, Date.parse(poll.expires_at) - Date.now()) + END_DELAY;
-    const timer = poll.expired || wait >= 2 ** 31 ? undefined : setTimeout(refresh, wait);
+    const timer = poll.expired || !poll.expires_at || wait >= 2 ** 31 ? undefined : setTimeout(refresh, wait);
     return () => clearTimeout(timer);
   }, [poll.expires_at, poll.expired]);
   /** @param {SubmitEvent & { target: HTMLFormElement }} event */
@@ -91,7 +92,7 @@ export function Poll({ status: { id, poll } }) {
     ${isVoting ? choices : html`<${Results} poll=${poll} />`}
     <p>
       ${isVoting && html`<button class="quiet-button" data-action="vote" disabled=${isBusy || chosen.length === 0}>${t("Vote")}</button>`}
-      <span>${t("{count} person|{count} people", { count: poll.voters_count })} · ${poll.expired ? t("Closed") : timeLeft(poll.expires_at)}</span>
+      <span>${t("{count} person|{count} people", { count: poll.voters_count })} · ${poll.expired ? t("Closed") : poll.expires_at ? timeLeft(poll.expires_at) : t("No end date")}</span>
       ${isHidden && html`<span>${t("Results are shown at the end")}</span>`}
       ${isOpen && !isHidden && html`<button type="button" class="link" onClick=${() => setPeeking(!isPeeking)}>${isPeeking ? t("Back to voting") : t("See results")}</button>`}
       ${!isVoting && (isHidden || !poll.expired) && html`<button type="button" class="link" onClick=${refresh}>${t("Refresh")}</button>`}

@@ -28,6 +28,11 @@ function Document({ title, name }) {
   return found && html`<section class="settings prose"><h2 dir="auto">${title}</h2><div dir="auto">${[...new DOMParser().parseFromString(found.content, "text/html").body.childNodes].map(convert)}</div></section>`;
 }
 
+/** @param {{ path: string }} props Apps link to these paths. */
+export const Policy = ({ path }) =>
+  html`<${Top} title=${t("About")} hasBack />
+    <${Document} title=${path === "/privacy-policy" ? t("Privacy") : t("Terms of service")} name=${path.slice(1).replaceAll("-", "_")} />`;
+
 export default function About() {
   const [instance, , error] = useLoaded("/api/v2/instance");
   /** @type {import("./announcements.js").Announcement[]} */
