@@ -16,16 +16,17 @@ import sys
 import tempfile
 import time
 import urllib.parse
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, closing
 from pathlib import Path
 
 from api import CLIENTS, FOLLOWED, REQUESTS, Site, prepare_cluster
 from federation_peers import Peers, actor_at
-from servers import Cluster, start_cluster, wait_until
+from servers import Cluster, environment, start_cluster, wait_until
 
 DOMAIN = "bench.example"
+REPLIES = 500
 FEDERATING = """
 [outbound]
 allow_private = true
@@ -57,8 +58,13 @@ def deliver(cluster: Cluster, requests: Iterable[bytes]) -> None:
     def send(request: bytes) -> None:
         with socket.create_connection(("127.0.0.1", cluster.port), timeout=120) as connection:
             connection.sendall(request)
-            if not (response := connection.recv(4096)).startswith(b"HTTP/1.1 202"):
-                sys.exit(f"the inbox returned {response!r}")
+            response = connection.recv(4096)
+        # A relay's actor expires like any other, and only a few requests may fetch its key again.
+        if response.startswith(b"HTTP/1.1 429"):
+            time.sleep(0.2)
+            send(request)
+        elif not response.startswith(b"HTTP/1.1 202"):
+            sys.exit(f"the inbox returned {response!r}")
 
     with ThreadPoolExecutor(16) as pool:
         list(pool.map(send, requests))
@@ -170,15 +176,48 @@ def measure_delivery(cluster: Cluster, peers: Peers, options: argparse.Namespace
     print(f"or {statistics.median(delayed):.2f} s when {len(hanging)} more hang, {spread(delayed, times)}", flush=True)
 
 
-def measure_growth(cluster: Cluster, peers: Peers, options: argparse.Namespace) -> None:
+def measure_thread(cluster: Cluster, peers: Peers) -> None:
+    """Opens a thread whose replies are each by another unknown account."""
+    token, ports, replies = cluster.register("reader"), peers.ports[:FOLLOWED], list[str]()
+    actor_of(cluster, "reader")
+    root = peers.serve_post(ports[0], {"replies": {"type": "Collection", "items": replies}})
+    replies += [peers.serve_post(ports[number % len(ports)], {"inReplyTo": root}) for number in range(REPLIES)]
+    post = cluster.request(f"/api/v2/search?resolve=true&q={root}", token=token)["statuses"][0]
+    path, start = f"/api/v1/statuses/{post['id']}", time.monotonic()
+    shown = len(cluster.request(f"{path}/context", token=token)["descendants"])
+    print(f"a thread of {REPLIES} replies: {shown} after {time.monotonic() - start:.2f} s", flush=True)
+    wait_until("all replies", lambda: cluster.request(path, token=token)["replies_count"] == REPLIES)
+    print(f"  all after {time.monotonic() - start:.1f} s", flush=True)
+
+
+def measure_followed(cluster: Cluster, peers: Peers, options: argparse.Namespace) -> None:
+    ports = peers.ports[:FOLLOWED]
+    token = follow_peers(cluster, peers, ports)
+    measure_growth(cluster, token, lambda number: peers.post(ports[number % len(ports)]), options)
+
+
+def measure_relayed(cluster: Cluster, peers: Peers, options: argparse.Namespace) -> None:
+    """Each post is by a new account, which must expire too."""
+    token, relay = cluster.register("reader"), peers.ports[0]
+    cluster.request("/api/v1/tags/bench/follow", {"name": "bench"}, token)
+    command = [cluster.binary, "federation", "relay", "add", actor_at(relay), "--topology", "topology/lenss.toml"]
+    subprocess.run(command, cwd=cluster.folder, env=environment(cluster.folder), stdout=subprocess.DEVNULL, check=True)
+    wait_until("the subscription", lambda: bool(peers.subscription))
+    deliver(cluster, [peers.signed(relay, "Accept", peers.subscription)])
+
+    def announce(number: int) -> bytes:
+        return peers.signed(relay, "Announce", peers.serve_post(peers.ports[number % len(peers.ports)], {}))
+
+    measure_growth(cluster, token, announce, options)
+
+
+def measure_growth(cluster: Cluster, token: str, post: Callable[[int], bytes], options: argparse.Namespace) -> None:
     def store_bytes() -> int:
         return max(file.stat().st_blocks * 512 for file in cluster.folder.glob("data/**/data.mdb"))
 
-    ports = peers.ports[:FOLLOWED]
-    token = follow_peers(cluster, peers, ports)
     sizes, start = [store_bytes()], time.monotonic()
     for second in range(1, options.ages * options.max_age + 1):
-        deliver(cluster, [peers.post(ports[number % len(ports)]) for number in range(options.rate)])
+        deliver(cluster, [post(number) for number in range(options.rate)])
         time.sleep(max(0, start + second - time.monotonic()))
         if second % options.max_age == 0:
             sizes.append(store_bytes())
@@ -194,7 +233,7 @@ def measure_growth(cluster: Cluster, peers: Peers, options: argparse.Namespace) 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("gaggle", type=Path, help="an optimised build")
-    parser.add_argument("--only", choices=["rates", "delivery", "growth"], help="run one part")
+    parser.add_argument("--only", choices=["rates", "delivery", "growth", "relay", "thread"], help="run one part")
     parser.add_argument("--users", type=int, default=CLIENTS, help=f"local and remote authors, more than {FOLLOWED}")
     parser.add_argument("--times", type=int, default=3, help="turns of each comparison")
     parser.add_argument("--seconds", type=int, default=2, help="the length of a turn")
@@ -232,9 +271,13 @@ def main() -> None:
         if options.only in [None, "delivery"]:
             with start(FEDERATING) as cluster:
                 measure_delivery(cluster, peers, options)
-        if options.only in [None, "growth"]:
-            with start(FEDERATING + EXPIRING.format(seconds=options.max_age)) as cluster:
-                measure_growth(cluster, peers, options)
+        for part, measure in [("growth", measure_followed), ("relay", measure_relayed)]:
+            if options.only in [None, part]:
+                with start(FEDERATING + EXPIRING.format(seconds=options.max_age)) as cluster:
+                    measure(cluster, peers, options)
+        if options.only in [None, "thread"]:
+            with start(FEDERATING) as cluster:
+                measure_thread(cluster, peers)
 
 
 main()

@@ -60,6 +60,8 @@ class Peers:
         # The time at which each port first got the awaited post.
         self.awaited, self.arrivals = b"", dict[int, float]()
         self.accepts = 0
+        # Further documents by their lowercase paths, and the site's request to a relay.
+        self.documents, self.subscription = dict[str, dict[str, Any]](), ""
         # These ports do not respond to a post until `release` is called.
         self.hanging, self.held = set[int](), list[asyncio.StreamWriter]()
         sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
@@ -76,6 +78,8 @@ class Peers:
             head = (first + await reader.readuntil(b"\r\n\r\n")).lower()
             if head.startswith(b"get /peer "):
                 return respond(writer, "200 OK", json.dumps(self.actor(port)))
+            if head.startswith(b"get ") and (document := self.documents.get(head.split()[1].decode())):
+                return respond(writer, "200 OK", json.dumps(document))
             if head.startswith(b"get "):
                 return respond(writer, "404 Not Found")
             body = await reader.readexactly(int(head.partition(b"content-length:")[2].split()[0]))
@@ -83,6 +87,8 @@ class Peers:
             return writer.close()
         if b'"Accept"' in body:
             self.accepts += 1
+        elif b"/actor/relays/" in body:
+            self.subscription = json.loads(body)["id"]
         elif port in self.hanging:
             return self.held.append(writer)
         elif self.awaited and self.awaited in body:
@@ -115,3 +121,14 @@ class Peers:
         actor, name = actor_at(port), uuid.uuid4().hex
         note = {"id": f"{actor}/{name}", "type": "Note", "attributedTo": actor, "to": [PUBLIC]}
         return self.signed(port, "Create", note | {"content": f"<p>{name:0>70}</p>"})
+
+    def serve_post(self, port: int, more: dict[str, Any]) -> str:
+        """Serves a post by a new account, with counts and a policy as Mastodon states them. Returns its URI."""
+        name = uuid.uuid4().hex
+        actor = f"http://127.0.0.1:{port}/{name}"
+        key = {"id": f"{actor}#main-key", "publicKeyPem": self.key.public_pem}
+        self.documents[f"/{name}"] = self.actor(port) | {"id": actor, "preferredUsername": name, "publicKey": key}
+        note = {"id": f"{actor}/1", "type": "Note", "attributedTo": actor, "to": PUBLIC, "content": f"{name} #bench"}
+        state = {"likes": {"totalItems": 3}, "interactionPolicy": {"canQuote": {"automaticApproval": PUBLIC}}}
+        self.documents[f"/{name}/1"] = note | state | more
+        return note["id"]
