@@ -14,7 +14,7 @@ const NOT_MESSAGES = {
   "keys.js": ["Enter", "Ctrl Enter", "Esc", "Key"],
   "lib/i18n.js": ["English", "Deutsch"],
   "login.js": ["Gaggle"],
-  "main.js": ["Gaggle", "Mesh", "Notifications", "Profile", "Search", "Settings", "Tag", "Thread"],
+  "main.js": ["Gaggle", "Interaction", "Mesh", "Notifications", "Policy", "Profile", "Search", "Settings", "Share", "Tag", "Thread"],
   "settings/push.js": ["Notification"],
 };
 
