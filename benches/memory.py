@@ -2,19 +2,21 @@
 """Checks that a site fits machines with 1 GB: under load, with three large uploads at once, a backup and a catch-up.
 
 It samples the memory that the kernel could not reclaim, over all processes of each host, including decoders and
-backups. It fails above the 80% that the package's service allows. The page cache is not limited. It needs curl and ffmpeg.
+backups. It fails above the 80% that the package's service allows. The page cache is not limited.
+It needs curl and ffmpeg.
 """
 
 import argparse
 import json
 import random
 import re
+import select
+import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
-import urllib.request
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
@@ -82,7 +84,7 @@ class Site:
         wait_until("a healthy cluster", is_healthy, PATIENCE)
 
     def sample(self) -> None:
-        while not self.is_over.wait(0.1):
+        while not self.is_over.wait(0.25):
             self.peaks |= Counter({host: round(megabytes(up.pid)) for host, up in list(self.hosts.items())})
 
     def end_phase(self, name: str) -> int:
@@ -106,14 +108,19 @@ class Site:
             follow = {"kind": "set", "setting": "join", "value": True, "person": users[n]["user"]}
             self.import_lines([follow | {"by": by} for by in users[each:]])
 
-    def load(self, token: str, accounts: int) -> int:
+    def load(self, token: str, accounts: int, pause: float) -> int:
         """Reads and writes with streams open until the end, and returns the number of requests."""
-        count, url = 0, f"http://127.0.0.1:{self.gateway.port}/api/v1/streaming/user?access_token={token}"
-        with ExitStack() as streams:
-            for _ in range(STREAMS_PER_CLIENT):
-                stream = streams.enter_context(urllib.request.urlopen(url, timeout=PATIENCE))
-                threading.Thread(target=drain, args=[stream, self.is_over], daemon=True).start()
-            while not self.is_over.wait(1):
+        count, address = 0, ("127.0.0.1", self.gateway.port)
+        head = f"GET /api/v1/streaming/user?access_token={token} HTTP/1.1\r\nHost: bench.example\r\n\r\n"
+        with ExitStack() as stack:
+            streams = [stack.enter_context(socket.create_connection(address)) for _ in range(STREAMS_PER_CLIENT)]
+            for stream in streams:
+                stream.sendall(head.encode())
+                if not stream.recv(4_096).startswith(b"HTTP/1.1 200"):
+                    sys.exit("a stream was rejected")
+            while not self.is_over.wait(pause):
+                if not all(stream.recv(1 << 20) for stream in select.select(streams, [], [], 0)[0]):
+                    sys.exit("a stream has ended")
                 other = self.gateway.request(f"/api/v1/accounts/lookup?acct=u{random.randrange(accounts)}", None, token)
                 self.gateway.send(f"/api/v1/accounts/{other['id']}/follow", {}, token)
                 self.gateway.send("/api/v1/timelines/home", None, token)
@@ -128,13 +135,7 @@ class Site:
         self.gateway.send("/api/v1/statuses", {"media_ids[]": media.get("id") or sys.exit(f"{name}: {media}")}, token)
 
 
-def drain(stream: Any, is_over: threading.Event) -> None:
-    with suppress(OSError, ValueError):
-        while not is_over.is_set() and stream.read1():
-            pass
-
-
-def measure(site: Site, pool: ThreadPoolExecutor, accounts: int, each: int) -> int:
+def measure(site: Site, pool: ThreadPoolExecutor, accounts: int, each: int, pause: float) -> int:
     """Returns the highest peak."""
     for host in "abc":
         site.start(host)
@@ -145,7 +146,7 @@ def measure(site: Site, pool: ThreadPoolExecutor, accounts: int, each: int) -> i
     site.hosts.pop("c").wait()
     site.seed(accounts, each)
     peaks = [site.end_phase("import")]
-    clients = [pool.submit(site.load, token, accounts) for token in tokens]
+    clients = [pool.submit(site.load, token, accounts, pause) for token in tokens]
     time.sleep(15)
     peaks.append(site.end_phase("load"))
     list(pool.map(site.upload, UPLOADS, tokens))
@@ -166,6 +167,7 @@ def main() -> None:
     parser.add_argument("binary", type=Path)
     parser.add_argument("--accounts", type=int, default=10_000)
     parser.add_argument("--each", type=int, default=10, help="posts and follows of each account")
+    parser.add_argument("--pause", type=float, default=0.5, help="seconds between the rounds of each client")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(2 * CLIENTS) as pool, ExitStack() as stack:
         for name, arguments in UPLOADS.items():
@@ -173,7 +175,7 @@ def main() -> None:
             print(f"{name} has {Path(folder, name).stat().st_size / 1e6:.1f} MB", flush=True)
         site = Site(options.binary.resolve(), Path(folder), stack)
         stack.callback(site.is_over.set)
-        if (peak := measure(site, pool, options.accounts, options.each)) > LIMIT_MB:
+        if (peak := measure(site, pool, options.accounts, options.each, options.pause)) > LIMIT_MB:
             sys.exit(f"a host needed {peak} MB, which is over {LIMIT_MB}")
 
 
