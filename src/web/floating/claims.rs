@@ -24,6 +24,9 @@ const RESTART_WAIT: Duration = Duration::from_secs(10);
 /// How often the holder repeats the command, and how soon after it has met a rival.
 const CONFIRM_PAUSE: Duration = Duration::from_secs(60);
 const RIVAL_PAUSE: Duration = Duration::from_secs(2);
+/// Without a majority it repeats it rarely, because the sides of a partition then take turns. But the other side may have
+/// taken the address and died.
+const MINORITY_CONFIRM_PAUSE: Duration = Duration::from_secs(300);
 /// The pause after a failure, in which another gateway may try. It doubles up to [`CONFIRM_PAUSE`].
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// The claim of a host that reaches no majority.
@@ -116,14 +119,14 @@ impl Claims {
         self.bid.priority = if is_paused { 0 } else { view.priority };
         // A gateway that returns may have taken the address, and dropped its claim before that was seen.
         let has_new_peer = std::mem::replace(&mut self.peer_count, view.peers.len()) < view.peers.len();
+        let confirm_pause = if view.has_majority { CONFIRM_PAUSE } else { MINORITY_CONFIRM_PAUSE };
         if self.bid.claim == 0 {
             self.consider(now, view, rival.map(|(_, bid)| bid), hearsay);
         } else if rival.is_some() || has_new_peer {
             self.due.get_or_insert(now + RIVAL_PAUSE);
         } else if view.has_majority && self.bid.claim == MINORITY_CLAIM {
             self.claim(now, view);
-        } else if view.has_majority && self.is_holder && now.since(self.last_run) >= CONFIRM_PAUSE {
-            // Only a majority insists, or the two sides of a partition would take turns.
+        } else if self.is_holder && now.since(self.last_run) >= confirm_pause {
             self.due.get_or_insert(now);
         }
     }
@@ -252,14 +255,22 @@ mod tests {
     }
 
     #[test]
-    fn the_majority_takes_it_back_from_an_isolated_host_for_good() {
+    fn the_majority_takes_it_back_from_an_isolated_host() {
         let mut world = World { cut: vec![[0, 2], [1, 2]], ..World::new() };
-        assert_eq!(world.run(600), [2, 0]);
+        assert_eq!(world.run(290), [2, 0]);
         world.assert_settled();
         let mut world = World { cut: vec![[0, 2], [1, 2]], ..World::new() };
         assert_eq!(world.run(5), [2]);
         world.cut.clear();
         assert_eq!(world.run(3), [0]);
+    }
+
+    #[test]
+    fn a_lone_holder_takes_it_back_from_a_host_that_has_died_unseen() {
+        let mut world = World { cut: vec![[0, 1], [0, 2], [1, 2]], failing: vec![2], ..World::new() };
+        assert_eq!(world.run(10), [1]);
+        world.failing.push(1);
+        assert_eq!(world.run(300), [0]);
     }
 
     #[test]
