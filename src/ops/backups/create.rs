@@ -277,7 +277,8 @@ fn settings_of(file: &TopologyFile) -> Result<Inventory, Error> {
     // A host without a gateway lacks some of them. That must not stop its backups.
     let read = |path: &Path| read_file(&file.base().join(path), limits::BACKUP_TEXT_BYTES_MAX).ok();
     let layers = Layers::read(&file.path).map_err(|error| Error::failed(format!("{}: {error}", file.shown())))?;
-    let (overrides, network) = (layers.overrides(), KEYS.iter().filter(|key| key.scope == Scope::Network));
+    let overrides = layers.overrides();
+    let network = KEYS.iter().filter(|key| key.scope == Scope::Network || key.name == "failover.command");
     Ok(Inventory {
         topology: layers.text().to_owned(),
         network: network

@@ -134,7 +134,8 @@ impl Manifest {
 pub(crate) struct Inventory {
     /// The text of the host's topology file.
     pub(crate) topology: String,
-    /// TOML that replaces keys of that file: the URL, ACME and DNS, as far as `gaggle config set` has changed them.
+    /// TOML that replaces keys of that file: the URL, ACME, DNS and the failover command, as far as `gaggle config set`
+    /// has changed them.
     pub(crate) network: String,
     /// The content of the files that the settings name, by keys such as `acme.ca`.
     pub(crate) files: BTreeMap<String, String>,

@@ -126,11 +126,12 @@ impl NewMachine {
         if changes.host.is_some_and(|wanted| wanted != host) {
             return Err(Error::invalid(format!("the backup {id} is of the host {host}")).hint("leave out --host"));
         }
+        let is_new_site = changes.site.is_some();
         let prefix = format!("restored-{}", unix_time().as_micros());
         let (configuration, secrets) = configuration(&fetched.inventory, changes, &prefix)?;
         // The other tables may be valid only together with the cluster's settings, which are in the rows.
         let mut network = parse(&configuration.settings)?;
-        network.retain(|key, _| ["cluster", "web", "acme", "dns"].contains(&key));
+        network.retain(|key, _| ["cluster", "web", "acme", "dns", "failover"].contains(&key));
         let plan =
             self.plan_with(Configuration { settings: network.to_string(), acme_ca: None }, host).map_err(|error| {
                 error.hint(
@@ -139,11 +140,16 @@ impl NewMachine {
             })?;
         let text = render(&plan.configuration.settings_for(host), &[self.draft(host)]).map_err(Error::invalid)?;
         let (topology, settings) = parse_topology(&text, "").map_err(Error::invalid)?;
+        let command = settings.failover.as_ref().map(|failover| failover.command.clone());
         let place = TopologyFile { path: self.path.clone(), topology, settings }.place(host);
 
         let mut warnings = restore_data(fetched, &place, &prefix, scratch, cancel)?;
         if let Some(url) = set_media_bucket(&fetched.inventory, &place, &prefix)? {
             warnings.push(format!("{MEDIA_BUCKET} is now {url}; the old cluster's files stay until you delete them"));
+        }
+        if is_new_site {
+            // The rows have the old command, which names the old servers.
+            set(&place, &[("failover.command", command.as_deref())])?;
         }
         if is_drill {
             set(&place, &[("backup.drill", Some("true"))])?;

@@ -371,6 +371,29 @@ async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose
     assert!(has_mail());
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_keeps_the_failover_command_unless_it_gets_a_url() {
+    let (ports, a, floating) = (Ports::reserve(), Machine::new(1), "203.0.113.9");
+    let addresses = format!("--address 127.0.0.1 --port {} --http 127.0.0.1:{}", ports.get(1), ports.get(8));
+    let site = "--url https://club.example --behind-proxy";
+    a.gaggle(&format!("init club {site} {addresses}")).await.json();
+    let (path, to) = (a.path("topology.toml"), a.home.path().join("to").display().to_string());
+    let web = format!("[web]\nfloating_address = '{floating}'");
+    fs::write(&path, fs::read_to_string(&path).unwrap().replacen("[web]", &web, 1)).unwrap();
+    a.gaggle("config set failover.command true --offline").await.json();
+    let up = a.up();
+    a.wait_for("events", "moved it to a").await;
+    a.gaggle(&format!("config set backup.to {to}")).await.json();
+    a.wait_for("events", "saved and verified").await;
+    drop(up);
+    let moved = format!("{site} --http 0.0.0.0:1 --floating-address {floating} --failover-command new");
+    for (flags, command) in [("--http 0.0.0.0:1", json!("true")), (&moved, json!("new")), (site, Value::Null)] {
+        let new = Machine::new(1);
+        new.restore(&ports, &format!("{to} {flags}")).await.json();
+        assert_eq!(new.gaggle("config get failover.command").await.json()["value"], command, "{flags}");
+    }
+}
+
 /// The recorded cluster had a hand-written topology.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recorded_destination_is_restored_under_another_url() {
