@@ -17,21 +17,18 @@ jobs:
       - name: Install the toolchains
         run: |
           sudo apt-get update
-          sudo apt-get install --yes gcc-aarch64-linux-gnu qemu-user
+          sudo apt-get install --yes gcc-aarch64-linux-gnu
           rust=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
           rustup toolchain install "$rust" --profile minimal --target aarch64-unknown-linux-gnu
           rustup default "$rust"
       - run: packaging/build
-      - name: Start a cluster from each file
-        run: |
-          for file in target/packages/*amd64*; do packaging/check "$file"; done
-          for file in target/packages/*arm64*; do packaging/check "$file" qemu-aarch64 -L /usr/aarch64-linux-gnu; done
       - uses: actions/upload-artifact@v4
         with:
           name: packages
           path: target/packages/
 
   image:
+    needs: packages
     strategy:
       matrix:
         include:
@@ -40,6 +37,12 @@ jobs:
     runs-on: ${{ matrix.runner }}
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+          path: target/packages
+      - name: Start a cluster from each file
+        run: for file in target/packages/*${{ matrix.arch }}*; do sudo packaging/check "$file"; done
       - name: Build the image
         run: |
           docker build --file packaging/Containerfile --build-arg "GAGGLE_BUILD=$(packaging/build-id)" --tag localhost/gaggle .

@@ -214,7 +214,8 @@ class Site:
         headers |= {"Idempotency-Key": key} if key else {}
         connection.request("POST" if body else "GET", path, body and json.dumps(body), headers)
         response = connection.getresponse()
-        expect(response.status == 200, f"200 from {path}, not {response.status} {response.read()}")
+        if response.status != 200:
+            raise Failure(f"{path} returned {response.status} {response.read()}")
         return response
 
     def register(self, address):
