@@ -10,7 +10,7 @@ use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::federation_model::{
     DomainRule, FederationQuery, FederationSite, Outgoing, Page, ServerStatus, Severity,
 };
-use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of, operator_id};
+use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
 use gaggle_federation::domain_list::{self, DomainBlock};
 
 /// The characters of a comment. Two such comments and a domain fit in a record.
@@ -70,8 +70,8 @@ impl Status {
         if pinned_url.is_some() {
             is_federating =
                 client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? == Value::On;
-            outbox = count(client, FederationQuery::Outbox).await?;
-            delayed = count(client, FederationQuery::Delayed).await?;
+            outbox = count(client, reads::federation::outbox).await?;
+            delayed = count(client, reads::federation::delayed).await?;
         }
         let state = match settings.federation {
             None => State::Off,
@@ -86,10 +86,13 @@ impl Status {
     }
 }
 
-async fn count(client: &Client, query: fn(Option<UserId>) -> FederationQuery) -> Result<usize, Error> {
+async fn count(
+    client: &Client,
+    query: fn(Option<UserId>) -> reads::Read<reads::federation::Queue>,
+) -> Result<usize, Error> {
     let (mut count, mut after) = (0, None);
     loop {
-        let page: Page<(UserId, Outgoing)> = client.federation(query(after)).await?;
+        let page: Page<(UserId, Outgoing)> = client.read(query(after)).await?;
         (count, after) = (count + page.items.len(), page.next);
         if after.is_none() {
             return Ok(count);

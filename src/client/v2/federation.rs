@@ -11,6 +11,7 @@ use gaggle_protocol::model::post::PostId;
 use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::remote::remote_key;
 use gaggle_protocol::model::response::{PostView, QueryResponse};
+use gaggle_protocol::reads;
 
 #[doc(hidden)]
 impl Client {
@@ -24,32 +25,25 @@ impl Client {
         self.perform(Action::Receive(received)).await.map(drop)
     }
 
-    /// Sends a query whose response is a value of type `T`.
-    pub async fn federation<T: for<'a> Decode<'a, ()>>(&self, query: FederationQuery) -> Result<T, ClientError> {
-        let take = |response| if let QueryResponse::Value(value) = response { value.get() } else { None };
-        self.query(Query::Federation(query), take).await
-    }
-
     /// What a URI names, if that is stored.
     pub async fn lookup_uri(&self, uri: &str) -> Result<Option<Object>, ClientError> {
-        let mut found: Vec<Option<Object>> = self.federation(FederationQuery::Lookup(vec![uri.to_owned()])).await?;
+        let mut found = self.read(reads::federation::lookup(vec![uri.to_owned()])).await?;
         Ok(found.pop().flatten())
     }
 
     /// The URI of an account or a federated post.
     pub async fn uri_of(&self, object: Object) -> Result<Option<String>, ClientError> {
-        let mut found: Vec<Option<String>> = self.federation(FederationQuery::Uris(vec![object])).await?;
+        let mut found = self.read(reads::federation::uris(vec![object])).await?;
         Ok(found.pop().flatten())
     }
 
     /// A local or remote account, even if it is suspended.
     pub async fn account_state(&self, user: UserId) -> Result<Option<AccountState>, ClientError> {
-        self.federation(FederationQuery::Account(user)).await
+        self.read(reads::federation::account(user)).await
     }
 
     /// A federated post, if `reader` may read it.
     pub async fn federated_post(&self, reader: UserId, post: PostId) -> Result<Option<PostView>, ClientError> {
-        let take = |response| if let QueryResponse::Posts { posts, .. } = response { Some(posts) } else { None };
-        Ok(self.query(Query::Federation(FederationQuery::Post(reader, post)), take).await?.pop())
+        self.read(reads::federation::post(reader, post)).await
     }
 }

@@ -13,7 +13,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::{Classification, Report};
 use gaggle_client::v2::federation_model::{Arrival, FederationQuery, Object, Received, Toggle};
-use gaggle_client::v2::{PageOf, PostView, Timeline};
+use gaggle_client::v2::{PageOf, PostView, Timeline, reads};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};
 
@@ -267,7 +267,7 @@ async fn report(site: &Site, sender: &Remote, objects: &[Url], comment: &str) ->
         .take(limits::REPORT_POSTS_MAX)
         .map(Url::to_string)
         .collect();
-    let found: Vec<Option<Object>> = site.client.federation(FederationQuery::Lookup(uris)).await?;
+    let found = site.client.read(reads::federation::lookup(uris)).await?;
     let account = match found.iter().flatten().next().ok_or_else(ApiError::not_found)? {
         Object::Account(user) => *user,
         Object::Post(post) => post.author,
@@ -281,7 +281,7 @@ async fn report(site: &Site, sender: &Remote, objects: &[Url], comment: &str) ->
     }
     if !is_local {
         let accounts = addressed.into_iter().take(limits::ANSWER_PEOPLE_MAX).map(Object::Account).collect();
-        let uris: Vec<Option<String>> = site.client.federation(FederationQuery::Uris(accounts)).await?;
+        let uris = site.client.read(reads::federation::uris(accounts)).await?;
         if !uris.iter().flatten().any(|uri| Object::of_local_uri(site.base(), uri).is_some()) {
             return Ok(None);
         }

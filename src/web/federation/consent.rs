@@ -9,7 +9,7 @@ use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_client::v2::consent::{Interaction, QuoteDecision, Stamps};
 use gaggle_client::v2::federation_model::{self, Arrival, FederationQuery, Object, Outgoing, Received};
-use gaggle_client::v2::{Collection, Operation, PostId, RecordKey, Value};
+use gaggle_client::v2::{Collection, Operation, PostId, RecordKey, Value, reads};
 use gaggle_federation::{Activity, Document, Kind, Reference};
 
 /// What follows the URI of a quote in the id of its request.
@@ -84,8 +84,7 @@ pub(super) async fn apply_response(
     let (local, is_accept) = (|uri| Object::of_local_uri(site.base(), uri), matches!(response.kind, Kind::Accept(_)));
     if let Some((actor, id)) = uri.split_once("/announces/").or_else(|| uri.split_once("/likes/")) {
         let (Some(Object::Account(user)), Ok(id), false) = (local(actor), id.parse(), is_accept) else { return Ok(()) };
-        let op: Option<Operation> =
-            site.client.federation(FederationQuery::Retraction { user, author: sender.user, id }).await?;
+        let op = site.client.read(reads::federation::retraction(user, sender.user, id)).await?;
         return Ok(site.client.as_account(user).write_all(vec![op.ok_or_else(ApiError::not_found)?]).await?);
     }
     let (uri, interaction) = uri
@@ -109,8 +108,7 @@ pub(super) async fn apply_forwarded_revocation(fetcher: &mut Fetcher<'_>, author
     let Some(author) = accounts::stored(fetcher.site, author.as_str()).await?.filter(Remote::has_version_13) else {
         return Ok(());
     };
-    let quote: Option<PostId> =
-        fetcher.site.client.federation(FederationQuery::Stamped(author.user, stamp.to_string())).await?;
+    let quote = fetcher.site.client.read(reads::federation::stamped(author.user, stamp.to_string())).await?;
     if let Some(quote) = quote
         && fetcher.document(stamp).await.is_err_and(|error| error.is_not_found())
     {

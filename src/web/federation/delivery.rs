@@ -77,15 +77,11 @@ pub(super) async fn run(gateway: &Arc<Gateway>) -> ApiResult<()> {
 }
 
 impl Sender {
-    async fn page(&self, query: FederationQuery) -> ApiResult<Page<(UserId, Outgoing)>> {
-        Ok(self.site.client.federation(query).await?)
-    }
-
     async fn read(&mut self) -> ApiResult<()> {
         self.prepared.retain(|_, (at, _)| at.elapsed() < PREPARED_TTL);
         let mut after = None;
         while Instant::now() >= self.next_rescan {
-            let Page { items, next } = self.page(FederationQuery::Delayed(after)).await?;
+            let Page { items, next } = self.site.client.read(reads::federation::delayed(after)).await?;
             items.into_iter().for_each(|(key, outgoing)| self.deliveries.add_delayed(key, outgoing));
             after = next;
             if after.is_none() {
@@ -94,7 +90,7 @@ impl Sender {
         }
         let (mut added, mut settled) = (0, BTreeMap::new());
         loop {
-            let Page { items, next } = self.page(FederationQuery::Outbox(after)).await?;
+            let Page { items, next } = self.site.client.read(reads::federation::outbox(after)).await?;
             for (index, (key, outgoing)) in items.iter().enumerate() {
                 let is_known = self.deliveries.get(*key).is_some();
                 if !is_known
@@ -174,8 +170,7 @@ impl Sender {
 async fn inboxes(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeMap<ServerId, Vec<Url>>> {
     let (mut all, mut after) = (BTreeMap::<ServerId, Vec<Url>>::new(), None);
     loop {
-        let page: Page<String> =
-            site.client.federation(FederationQuery::Inboxes(Box::new(outgoing.clone()), after)).await?;
+        let page = site.client.read(reads::federation::inboxes(Box::new(outgoing.clone()), after)).await?;
         for inbox in page.items.iter().filter_map(|url| url.parse::<Url>().ok()).filter(|url| site.check(url).is_ok()) {
             let of_server = all.entry(ServerId::of(&inbox.origin().ascii_serialization())).or_default();
             if !of_server.contains(&inbox) {

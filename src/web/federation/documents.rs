@@ -12,7 +12,7 @@ use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::PostId;
 use gaggle_client::v2::federation_model::{AccountState, FederationQuery, Object, post_uri};
-use gaggle_client::v2::{Attachment, MediaFiles, PollView, PostView, QuotePolicy, Visibility};
+use gaggle_client::v2::{Attachment, MediaFiles, PollView, PostView, QuotePolicy, Visibility, reads};
 use gaggle_federation::discovery::published_name;
 use gaggle_federation::outgoing::{
     self, ActorType, LocalActor, LocalAttachment, LocalEmoji, LocalNote, LocalPoll, LocalTag,
@@ -120,7 +120,7 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
     let [to, cc] =
         addressing(site, details.user, post.visibility(), mentions.iter().map(|one| one.href.clone()).collect());
     let parent = details.reply_to.iter().cloned().map(Object::Post).collect();
-    let parent: Vec<Option<String>> = site.client.federation(FederationQuery::Uris(parent)).await?;
+    let parent = site.client.read(reads::federation::uris(parent)).await?;
     let hashtags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
     let (pictures, id) = (site.gateway.site().await, post.post_id());
     let options = details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str);

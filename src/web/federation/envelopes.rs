@@ -13,7 +13,7 @@ use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
 use gaggle_client::v2::consent::QuoteDecision;
 use gaggle_client::v2::federation_model::{Activity, FederationQuery, Object, Outgoing, Toggle, post_uri};
-use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility};
+use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, reads};
 use gaggle_federation::outgoing;
 
 /// One activity that is being turned into documents.
@@ -109,7 +109,7 @@ impl Envelope<'_> {
     /// The URIs of the accounts that the activity addresses.
     async fn addressed(&self) -> ApiResult<Vec<String>> {
         let accounts = self.outgoing.to.iter().copied().map(Object::Account).collect();
-        let uris: Vec<Option<String>> = self.site.client.federation(FederationQuery::Uris(accounts)).await?;
+        let uris = self.site.client.read(reads::federation::uris(accounts)).await?;
         Ok(uris.into_iter().flatten().collect())
     }
 
@@ -192,7 +192,7 @@ impl Envelope<'_> {
         let report = client.account_record(self.outgoing.actor, Collection::Report, RecordKey::Id(key)).await?;
         let Some(Report { account, posts, comment, .. }) = report.get() else { return Ok(None) };
         let objects = [Object::Account(account)].into_iter().chain(posts.into_iter().map(Object::Post)).collect();
-        let uris: Vec<Option<String>> = client.federation(FederationQuery::Uris(objects)).await?;
+        let uris = client.read(reads::federation::uris(objects)).await?;
         let uris = uris.into_iter().flatten().collect();
         let mut flag = outgoing::activity("Flag", &self.id("Flag", self.key), &self.actor, uris, &[], &[]);
         flag["content"] = comment.into();

@@ -3,10 +3,11 @@
 use super::accounts;
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
+use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{AccountState, FederationQuery, Page};
-use gaggle_client::v2::{Collection, Operation, Query, Related, if_upgraded};
+use gaggle_client::v2::{Collection, Operation, Query, Related, if_upgraded, reads};
 
 /// The followers that one query returns.
 const PAGE: u32 = 100;
@@ -39,7 +40,7 @@ pub async fn carry_over(site: &Site, old: UserId, new: UserId) -> ApiResult<()> 
     let mut after = None;
     loop {
         let page: Option<Page<(UserId, Vec<Operation>)>> =
-            if_upgraded(site.client.federation(FederationQuery::Move(old, new, after)).await)?;
+            compat::try_read(&site.client, reads::federation::carry_over(old, new, after)).await?;
         let Some(page) = page else { return only_follows(site, old, new).await };
         for (user, ops) in page.items {
             unless_permanent(site.client.as_account(user).write_in_batches(ops).await.map_err(ApiError::from))?;

@@ -14,6 +14,7 @@ use crate::error::{ApiError, ApiResult};
 use gaggle_base::limits;
 use gaggle_client::v2::PostId;
 use gaggle_client::v2::federation_model::{Arrival, FederationQuery, Object, Received};
+use gaggle_client::v2::reads;
 use gaggle_client::v2::remote::remote_id;
 use gaggle_federation::{Document, Note};
 use gaggle_protocol::model::text::{FilteredText, Keyword};
@@ -32,7 +33,7 @@ pub(super) async fn references(site: &Site, note: &Note) -> ApiResult<References
     let posts = [&note.in_reply_to, &note.quote].map(|uri| uri.as_ref().map(Url::to_string).unwrap_or_default());
     let accounts = accounts.into_iter().take(limits::POST_RECIPIENTS_MAX).map(Url::to_string);
     let uris = posts.into_iter().chain(accounts.filter(|uri| uri.len() < 500)).collect();
-    let mut found = site.client.federation::<Vec<Option<Object>>>(FederationQuery::Lookup(uris)).await?.into_iter();
+    let mut found = site.client.read(reads::federation::lookup(uris)).await?.into_iter();
     let [parent, quote] = [found.next(), found.next()].map(|one| one.flatten().and_then(Object::into_post));
     Ok(References { parent, quote, accounts: found.flatten().filter_map(Object::into_account).collect() })
 }

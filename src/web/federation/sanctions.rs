@@ -10,13 +10,13 @@ use gaggle_client::v2::federation_model::{
     DOMAIN_SANCTION, FederationQuery, Page, RemoteAccount, SanctionState, Severity,
 };
 use gaggle_client::v2::remote::RemoteActor;
-use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::v2::{Collection, Operation, Value, reads};
 
 /// Applies the rules to all remote accounts.
 pub(super) async fn apply_to_all(site: &Site) -> ApiResult<()> {
     let mut after = None;
     loop {
-        let page: Page<RemoteAccount> = site.client.federation(FederationQuery::RemoteAccounts(after)).await?;
+        let page = site.client.read(reads::federation::remote_accounts(after)).await?;
         for account in &page.items {
             apply(site, account).await?;
         }

@@ -31,7 +31,7 @@ use crate::server::state::{Gateway, Routes};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{FederationQuery, Object};
 use gaggle_client::v2::remote::RemoteActor;
-use gaggle_client::v2::{PostId, key_of};
+use gaggle_client::v2::{PostId, key_of, reads};
 use gaggle_federation::{authority, http_url};
 use gaggle_media::{Purpose, Rendition};
 
@@ -79,7 +79,7 @@ impl Source {
             (None, Err(_)) => return Ok(None),
         };
         let (client, is_post) = (gateway.client(), matches!(owner, Object::Post(_)));
-        let url: Option<String> = client.federation(FederationQuery::Media(owner, key)).await?;
+        let url = client.read(reads::federation::media(owner, key)).await?;
         let Some((text, state)) = url.zip(client.account_state(author).await?) else { return Ok(None) };
         let purpose = match state.profile.remote {
             _ if is_post => Purpose::Attachment,

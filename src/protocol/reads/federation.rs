@@ -1,0 +1,72 @@
+//! What gateways and operators read in order to federate.
+
+use super::read::{Read, decoder};
+use crate::model::federation::{AccountState, FederationQuery, Object, Outgoing, Page, RemoteAccount};
+use crate::model::operation::Operation;
+use crate::model::post::PostId;
+use crate::model::query::Query;
+use crate::model::response::PostView;
+use gaggle_base::id::UserId;
+
+/// What each of up to 100 URIs names, if it is stored.
+pub fn lookup(uris: Vec<String>) -> Read<Vec<Option<Object>>> {
+    Read::tagged(Query::Federation(FederationQuery::Lookup(uris)))
+}
+
+/// The URI of each of up to 100 accounts and federated posts.
+pub fn uris(objects: Vec<Object>) -> Read<Vec<Option<String>>> {
+    Read::tagged(Query::Federation(FederationQuery::Uris(objects)))
+}
+
+/// A local or remote account, even if it is suspended.
+pub fn account(user: UserId) -> Read<Option<AccountState>> {
+    Read::tagged(Query::Federation(FederationQuery::Account(user)))
+}
+
+/// The remote accounts after an id.
+pub fn remote_accounts(after: Option<UserId>) -> Read<Page<RemoteAccount>> {
+    Read::tagged(Query::Federation(FederationQuery::RemoteAccounts(after)))
+}
+
+/// The new activities after a key, the oldest first.
+pub fn outbox(after: Option<UserId>) -> Read<Queue> {
+    Read::tagged(Query::Federation(FederationQuery::Outbox(after)))
+}
+
+/// The activities after a key that some servers did not take at once.
+pub fn delayed(after: Option<UserId>) -> Read<Queue> {
+    Read::tagged(Query::Federation(FederationQuery::Delayed(after)))
+}
+
+/// The inboxes that may get an activity now, for the accounts after an id.
+pub fn inboxes(outgoing: Box<Outgoing>, after: Option<UserId>) -> Read<Page<String>> {
+    Read::tagged(Query::Federation(FederationQuery::Inboxes(outgoing, after)))
+}
+
+/// A federated post, if `reader` may read it.
+pub fn post(reader: UserId, post: PostId) -> Read<Option<PostView>> {
+    Read::new(Query::Federation(FederationQuery::Post(reader, post)), decoder!(Posts { mut posts, .. } => posts.pop()))
+}
+
+/// The URL of a file of a remote post or profile, by the hash of that URL.
+pub fn media(owner: Object, key: UserId) -> Read<Option<String>> {
+    Read::tagged(Query::Federation(FederationQuery::Media(owner, key)))
+}
+
+/// The writes that carry users' choices about an account over to its new one, for the users after an id.
+pub fn carry_over(old: UserId, new: UserId, after: Option<UserId>) -> Read<Page<(UserId, Vec<Operation>)>> {
+    Read::tagged(Query::Federation(FederationQuery::Move(old, new, after)))
+}
+
+/// The write that ends a user's like or boost of an author's post, by the id of its activity.
+pub fn retraction(user: UserId, author: UserId, id: UserId) -> Read<Option<Operation>> {
+    Read::tagged(Query::Federation(FederationQuery::Retraction { user, author, id }))
+}
+
+/// The quote that an account has approved with a stamp.
+pub fn stamped(author: UserId, stamp: String) -> Read<Option<PostId>> {
+    Read::tagged(Query::Federation(FederationQuery::Stamped(author, stamp)))
+}
+
+/// A page of activities that wait for delivery, with their keys.
+pub type Queue = Page<(UserId, Outgoing)>;
