@@ -3,6 +3,7 @@
 //! This crate is internal. Programs use it through `gaggle` or `gaggle-client`.
 
 pub mod budget;
+pub mod capability;
 pub mod convert;
 pub mod error;
 pub mod id;

@@ -23,6 +23,7 @@ use crate::session::{
     CallId, ConnId, FeedKey, Input, Login, Output, Outputs, Session, SessionConfig, StreamId, Trouble, TroubleKind,
 };
 use crate::streams::{self, Connection, Dialing};
+use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::time::{Now, micros};
@@ -242,7 +243,7 @@ impl Driver {
                 if let Input::Frame { conn, frame: ServerFrame::Hello { versions, .. } } = &input
                     && let Some(task) = self.conns.get_mut(conn)
                 {
-                    task.may_multiplex = versions.knows(limits::VERSION_10);
+                    task.may_multiplex = versions.knows(capability::MULTIPLEXING);
                 }
                 if let Input::ConnectFailed { conn, .. } | Input::Disconnected { conn, .. } = &input {
                     self.conns.remove(conn);

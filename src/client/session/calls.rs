@@ -7,6 +7,7 @@ use crate::error::ClientError;
 use crate::session::connections::{CallKey, Purpose};
 use crate::session::context::Context;
 use crate::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::limits;
@@ -205,7 +206,7 @@ impl Calls {
         };
         let Some(id) = to else { return };
         let Ask { key: asker, body, terms } = call.ask.clone();
-        let mut terms = terms.filter(|_| cx.connections.knows(id, limits::VERSION_13));
+        let mut terms = terms.filter(|_| cx.connections.knows(id, capability::ACTS));
         if let Some(terms) =
             terms.as_mut().filter(|terms| terms.attempt == Attempt::First && call.outcome == Outcome::Unknown)
         {

@@ -12,6 +12,7 @@ use crate::wire::VERSION_OLDEST;
 use crate::wire::client::{HostStatus, ProcessStatus};
 use crate::wire::heartbeat::{Fitness, HostView, Life};
 use crate::wire::report::{DiskSpace, HeardHost, HostHealth};
+use gaggle_base::capability;
 use gaggle_base::error::REPLACE_DATA;
 use gaggle_base::id::{EntryId, HostId, ProcessId, Seq};
 use gaggle_base::limits;
@@ -299,7 +300,7 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
     let days = 0.clamp(*low, *high) / i64::try_from(DAY.as_micros()).unwrap_or(i64::MAX);
     let (by, next) = (days.abs(), "check each machine's clock with `timedatectl`");
     let mut versions = statuses.iter().filter_map(|host| host.report.as_ref()).map(|report| report.wire);
-    let has_older = versions.any(|wire| wire > VERSION_OLDEST && wire < limits::VERSION_10);
+    let has_older = versions.any(|wire| wire > VERSION_OLDEST && wire < capability::CALENDAR);
     let credible = hosts.iter().filter(|view| view.up && view.record.wall >= CREDIBLE_SINCE).count();
     if days >= DATE_OFF_DAYS && (has_older || credible * 2 <= statuses.len().max(hosts.len())) {
         Some(format!(

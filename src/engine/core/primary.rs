@@ -40,6 +40,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, Wall};
 use gaggle_base::topology::AckLevel;
 
+use gaggle_base::capability;
 pub(crate) use settings::PrimarySettings;
 
 /// A request whose write is at the store.
@@ -290,7 +291,7 @@ impl Primary {
 
     /// Persists a step of compaction, if one is due.
     pub(crate) fn compact(&mut self, now: Now, agreement: Agreement, out: &mut Outputs) {
-        if agreement == Agreement::All && self.can_make_room() && self.store_state.version >= limits::VERSION_10 {
+        if agreement == Agreement::All && self.can_make_room() && self.store_state.version >= capability::COMPACTION {
             self.compaction.on_tick(now, &self.progress, |step| self.writer.persist(Write::Compact(step), out));
         }
     }
@@ -480,7 +481,7 @@ impl Primary {
             // Their relays ask again.
             return self.receiver.close_all(out);
         }
-        if self.store_state.version >= limits::VERSION_10 {
+        if self.store_state.version >= capability::REPAIR {
             self.forks.on_message(now, (relay, host), &message, &self.store_state.vector, out);
         }
         self.receiver.handle_message(now, (relay, host), stream, message, &mut self.writer, out);

@@ -14,6 +14,7 @@ use crate::wire::health::{
 };
 use crate::wire::heartbeat::Life;
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits::{self, VERSION_5};
 use gaggle_base::time::Instant;
@@ -159,7 +160,7 @@ impl ProcessReports {
         if process.life != Life::Up {
             return Some(Alarm::new(DOWN, format_args!("{} is not running", process.id), "start it"));
         }
-        let is_old = self.versions(status, host.name).any(|wire| (1..VERSION_5).contains(&wire));
+        let is_old = self.versions(status, host.name).any(|wire| (1..capability::PROCESS_REPORTS).contains(&wire));
         (!is_old).then(|| Alarm::new(UNREPORTED, "it has not reported its state", "if this lasts, read its log"))
     }
 
@@ -174,8 +175,8 @@ impl ProcessReports {
     pub(crate) fn alarms(&self, status: &ClusterStatus, health: &ClusterHealth) -> Vec<ActiveAlarm> {
         let gateways = health.gateways.iter().filter_map(|gateway| {
             let problem = gateway.problem.as_ref().filter(|problem| problem.code != DOWN)?;
-            let is_due =
-                problem.code != UNREPORTED || self.versions(status, gateway.host).all(|wire| wire >= VERSION_5);
+            let is_due = problem.code != UNREPORTED
+                || self.versions(status, gateway.host).all(|wire| wire >= capability::PROCESS_REPORTS);
             let text = format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host);
             is_due.then(|| ActiveAlarm { key: format!("gateway {}", problem.code), host: Some(gateway.host), text })
         });

@@ -4,6 +4,7 @@ use crate::replica::meta;
 use crate::replica::payload::{Carrier, Cause, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
+use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -23,7 +24,7 @@ pub(super) fn avoid<P: Payload>(rows: &dyn Rows, user: UserId, id: &RequestId, r
     while row.payload.as_ref().and_then(P::backdated).is_none()
         && let Some(first) = row.entries.first().filter(|first| !first.is_backdated)
         && is_taken(row)
-        && meta::version(rows) >= limits::VERSION_10
+        && meta::version(rows) >= capability::DISTINCT_IDS
         && let Some(earlier) = first.hlc.0.checked_sub(step(first.hlc))
     {
         row.entries.insert(0, Carrier { hlc: Hlc(earlier), ..first.clone() });

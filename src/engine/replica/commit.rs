@@ -20,6 +20,7 @@ use crate::replica::rows::{self, RowsMut, Table};
 use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::trim::{self, RetentionLimits};
 use crate::replica::{erasure, fork, keys, merge, request_age, sweep};
+use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -318,7 +319,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     /// Raises the cluster version. It never falls.
     pub(crate) fn raise_version(&mut self, version: u16) {
         // This is quick for a site that has not federated yet.
-        if self.meta.version < limits::VERSION_12 && version >= limits::VERSION_12 {
+        if self.meta.version < capability::ERASURE && version >= capability::ERASURE {
             self.index_erasable();
         }
         self.meta.version = self.meta.version.max(version);

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::replica::keys::Timestamp;
 use crate::replica::payload::{Action, Carrier, Payload};
+use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, RequestId, Seq, UserId, VersionVector};
@@ -69,7 +70,7 @@ pub(crate) fn backdated<P: Payload>(entry: &Entry<P>) -> Option<Hlc> {
 
 /// The cluster version since which every process understands an entry.
 pub(crate) fn since<P: Payload>(entry: &Entry<P>) -> u16 {
-    entry.payload.since().max(entry.backdated.map_or(0, |_| limits::VERSION_9))
+    entry.payload.since().max(entry.backdated.map_or(0, |_| capability::BACKDATING))
 }
 
 /// Decodes an entry without validating it. This is enough for the host's own log.

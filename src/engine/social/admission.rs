@@ -28,6 +28,7 @@ use crate::social::tables::names;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::{dated, graph, imported_ids, record_admission, scheduled, withdrawal};
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -99,7 +100,7 @@ pub(crate) fn admit(
 ) -> Result<Admitted, Refusal> {
     let is_import = request.rules.source == Source::Import;
     let dated = if let Operation::Dated(dated) = &request.op { Some(&**dated) } else { None };
-    if dated.is_some() && host.version < limits::VERSION_9 {
+    if dated.is_some() && host.version < capability::BACKDATING {
         return Err(needs_upgrade());
     }
     let mut request = Cow::Borrowed(request);
@@ -112,7 +113,7 @@ pub(crate) fn admit(
     let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
     let AdmissionContext { held, wall, version, .. } = *host;
     // Older processes would notify of a repeated like again.
-    let intent = if *intent == Intent::Act && version < limits::VERSION_13 { Intent::Change } else { *intent };
+    let intent = if *intent == Intent::Act && version < capability::ACTS { Intent::Change } else { *intent };
     let cx =
         Context { rows, held, user, key: *key, id, wall, rules, scope: *scope, readers: *readers, version, intent };
     let caller = caller(cx, op);

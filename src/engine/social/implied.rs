@@ -19,6 +19,7 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::{given_id, names, records, remote};
 use crate::social::uploads::redraft;
 use crate::social::{evidence, graph, withdrawal};
+use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
 
@@ -43,7 +44,9 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
             let part = |key| Record::from_parts(Collection::RemotePart, RecordKey::Id(key), Value::Off);
             (post.author, of_records(remote::parts_of(cx.rows, post).into_iter().map(part).collect()))
         }
-        (_, Payload::Record(report)) if report.collection == Collection::Report && cx.version >= limits::VERSION_9 => {
+        (_, Payload::Record(report))
+            if report.collection == Collection::Report && cx.version >= capability::EVIDENCE =>
+        {
             (operator_id(), of_records(evidence::capture(cx, report)))
         }
         // A server that learns of a block ends the follow, which would otherwise resume here after an unblock.
@@ -86,7 +89,7 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
 /// The records that an entry, and what it implies already, cause for other accounts: the notifications of an edit, and the
 /// notes of former followers.
 pub(super) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) -> Vec<Implied> {
-    if cx.version < limits::VERSION_13 || cx.is_import() {
+    if cx.version < capability::FULL_FEDERATION || cx.is_import() {
         return Vec::new();
     }
     let mut all = Vec::new();
@@ -127,7 +130,7 @@ fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
 pub(super) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
     let all = outbox::activities(cx, (entry.user, &entry.request), &entry.payload);
     let addressed = all.iter().flat_map(|outgoing| outgoing.to.iter().copied());
-    let may_hold = !cx.is_remote() && cx.version >= limits::VERSION_12;
+    let may_hold = !cx.is_remote() && cx.version >= capability::ERASURE;
     let holds = if may_hold { accounts::holds(cx.rows, &entry.payload, addressed) } else { Vec::new() };
     let records = (0..).zip(&all).map(|(index, outgoing)| outbox::record((entry.id, entry.hlc), index, outgoing));
     let records = records.map(|(request, payload)| (operator_id(), request, payload));
@@ -143,7 +146,7 @@ pub(super) fn exclusions(cx: Context<'_>, payload: &mut Payload) -> Vec<Implied>
 /// The record that marks a post's entry as a further attempt, or as the first that its author sends with a key. It decides
 /// which [id](given_id) a post keeps.
 pub(super) fn attempt(cx: Context<'_>, next: EntryId, payload: &Payload, attempt: Attempt) -> Option<Implied> {
-    if !matches!(payload, Payload::Post(_)) || cx.version < limits::VERSION_13 {
+    if !matches!(payload, Payload::Post(_)) || cx.version < capability::ACTS {
         return None;
     }
     let key = given_id::mark_key(cx.rows, PostId { author: cx.user, request: cx.id.clone() }, attempt)?;

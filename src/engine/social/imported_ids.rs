@@ -15,6 +15,7 @@ use crate::social::model::record::{Record, RecordKey, key_of};
 use crate::social::model::references;
 use crate::social::tables::posts;
 use crate::social::tables::view::View;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
@@ -133,7 +134,7 @@ fn check_target(rows: &dyn Rows, post: &PostId, created: Option<Wall>, deleted: 
     let reason = match created {
         Some(created) if has_date(rows, &row, created) => return Ok(()),
         Some(_) => "has another date than the one that this line deletes, and was kept",
-        None if is_generated(&post.request) || meta::version(rows) < limits::VERSION_10 => return Ok(()),
+        None if is_generated(&post.request) || meta::version(rows) < capability::DISTINCT_IDS => return Ok(()),
         None if item.is_imported(rows) && is_older() => return Ok(()),
         None => "may not be the one that this line deletes, and was kept: to delete it, import the line without `at`",
     };

@@ -13,6 +13,7 @@ use crate::social::posts::deleted;
 use crate::social::tables::names;
 use crate::social::viewer::{Viewer, mutes};
 use crate::social::{accounts, domain_blocks, notifications};
+use gaggle_base::capability;
 use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -24,7 +25,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryRe
     let (view, preferences) = (viewer.view, &viewer.preferences);
     // A revocation is known at any version.
     let needs_version_13 = query.is_for_apps() && !matches!(query, PersonalQuery::IsRevoked(_));
-    if needs_version_13 && meta::version(view.rows) < limits::VERSION_13 {
+    if needs_version_13 && meta::version(view.rows) < capability::ACTS {
         return Err(Reason::OldCluster.into());
     }
     Ok(QueryResponse::Value(match query {

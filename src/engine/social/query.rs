@@ -25,6 +25,7 @@ use crate::social::viewer::{PostCache, Viewer};
 use crate::social::{
     admin, conversations, export, federation, graph, jobs, notifications, records, site, timelines, uploads,
 };
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
@@ -81,7 +82,7 @@ impl QueryRequest {
             Query::Related { accounts, before, limit, .. } => graph::lists::read(viewer, accounts, *before, *limit)?,
             // A list must have one order at every host, or a client that fails over would lose its place.
             Query::RelatedByTime(..) | Query::FollowedTagsByTime(_) | Query::Directory { .. }
-                if meta::version(rows) < limits::VERSION_6 =>
+                if meta::version(rows) < capability::LISTS_BY_TIME =>
             {
                 return Err(needs_upgrade());
             }
@@ -91,7 +92,7 @@ impl QueryRequest {
             Query::AppToken(token) => QueryResponse::Value(view.value(*token, Collection::AppToken, &RecordKey::Own)),
             Query::Invites(now) => QueryResponse::Value(Value::of(&invites::open(view, *now))),
             Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
-            Query::Calendar if meta::version(rows) < limits::VERSION_10 => return Err(needs_upgrade()),
+            Query::Calendar if meta::version(rows) < capability::CALENDAR => return Err(needs_upgrade()),
             Query::Calendar => QueryResponse::Value(Value::of(&calendar::load(rows))),
             Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),

@@ -19,6 +19,7 @@ use crate::social::model::post::{Change, PostId};
 use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::posts::backdate::NextEntry;
 use crate::social::tables::posts;
+use gaggle_base::capability;
 use gaggle_base::id::{Origin, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -84,7 +85,7 @@ pub(super) fn post_id(cx: Context<'_>) -> RequestId {
 fn withdrawn_by<'a>(cx: Context<'a>, record: &Record) -> Option<Generations<'a>> {
     let (Collection::ScheduledPost, RecordKey::Id(key)) = (record.collection, &record.key) else { return None };
     let before: ScheduledPost = cx.view().value(cx.user, record.collection, &record.key).get()?;
-    let applies = cx.version >= limits::VERSION_10 && !cx.is_job() && !cx.is_import();
+    let applies = cx.version >= capability::WITHDRAWAL && !cx.is_job() && !cx.is_import();
     (applies && (record.value != Value::Off || cx.wall < before.at)).then(|| Generations::of(cx, *key))
 }
 
@@ -108,7 +109,7 @@ pub(super) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
 /// The timestamp of a move, or of a job's write to a scheduled post. A cancellation keeps its own, and so wins over both.
 pub(super) fn place(cx: Context<'_>, entry: NextEntry, payload: &Payload) -> Option<Hlc> {
     let Payload::Record(record) = payload else { return None };
-    if !record.collection.is_scheduled() || cx.version < limits::VERSION_10 {
+    if !record.collection.is_scheduled() || cx.version < capability::WITHDRAWAL {
         return None;
     }
     let last = cx.view().record(cx.user, record.collection, &record.key)?.0.hlc;

@@ -11,6 +11,7 @@ use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::repair::RepairMessage;
 use crate::wire::report::{HeardHost, HostReport};
 use crate::wire::{VERSION_OLDEST, Versions};
+use gaggle_base::capability;
 use gaggle_base::id::{Epoch, HostId, VersionVector};
 use gaggle_base::limits::{VERSION_5, VERSION_10};
 use gaggle_base::time::Hlc;
@@ -162,8 +163,8 @@ impl PeerMessage {
             | Self::VectorResponse { .. } => VERSION_OLDEST,
             Self::FromSender { message, .. } => message.since(),
             Self::Report(_) | Self::Heard(_) => 1,
-            Self::ProcessReports(_) => VERSION_5,
-            Self::Repair(_) => VERSION_10,
+            Self::ProcessReports(_) => capability::PROCESS_REPORTS,
+            Self::Repair(_) => capability::REPAIR,
         }
     }
 

@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use super::event::Event;
 use super::multiplex::Multiplexer;
 use super::shared::Shared;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId};
 use gaggle_base::limits;
@@ -122,7 +123,7 @@ async fn read_requests(
     loop {
         let (mut request, terms) = match reader.read_with(ClientFrame::decode, || ()).await {
             Ok(Some(ClientFrame::Request(request))) => (request, None),
-            Ok(Some(ClientFrame::Act(request, terms))) if version >= limits::VERSION_13 => (request, Some(terms)),
+            Ok(Some(ClientFrame::Act(request, terms))) if version >= capability::ACTS => (request, Some(terms)),
             Ok(Some(
                 ClientFrame::Hello { .. }
                 | ClientFrame::Act(..)
@@ -193,7 +194,7 @@ async fn serve_feed(
         Ok(ClientFrame::Subscribe { key, kind, token, since }) if version >= TAGGED_SINCE => {
             Input::StreamOpened { client, feed, key, kind, token, since }
         }
-        Ok(ClientFrame::Multiplex) if version >= limits::VERSION_10 && rank == Rank::Operator => {
+        Ok(ClientFrame::Multiplex) if version >= capability::MULTIPLEXING && rank == Rank::Operator => {
             drop(permit);
             return multiplexer.run(send, &shared.client_events, Event::FeedsWritten).await;
         }

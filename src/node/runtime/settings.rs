@@ -14,6 +14,7 @@ use super::place::HostPlace;
 use super::repair::host::is_writer;
 use crate::settings::{Loss, local, records};
 use crate::store::{DataFolder, LmdbStore, Store};
+use gaggle_base::capability;
 use gaggle_base::limits::VERSION_10;
 use gaggle_base::topology::PostsKept;
 use gaggle_base::topology::shared::{KEYS, Layers, LocalCopy, Location, Scope, Setting};
@@ -89,7 +90,7 @@ impl SettingsSync {
         }
         let after = local::read_unredacted(&location);
         record_changes(&before, &after);
-        Ok(if version >= VERSION_10 { records::unpublished(after, &stored) } else { Vec::new() })
+        Ok(if version >= capability::CLUSTER_SETTINGS { records::unpublished(after, &stored) } else { Vec::new() })
     }
 
     async fn publish(&self, settings: &[Setting]) -> Result<(), ClientError> {

@@ -28,6 +28,7 @@ use crate::wire::report::{HostHealth, HostReport};
 use crate::wire::v1::read::{Answer, FeedItem, LiveList, Question};
 use crate::wire::v1::write::WriteOp;
 use crate::wire::{TAGGED_SINCE, Versions};
+use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
 use gaggle_base::limits;
@@ -214,8 +215,10 @@ impl RequestBody {
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
         match self {
-            Self::Perform { command, .. } if matches!(*command.0, Action::UpdateFilter(..)) => limits::VERSION_13,
-            Self::Perform { .. } => limits::VERSION_9,
+            Self::Perform { command, .. } if matches!(*command.0, Action::UpdateFilter(..)) => {
+                capability::FILTER_UPDATES
+            }
+            Self::Perform { .. } => capability::COMMANDS,
             Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
             Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,
             Self::Write { .. } | Self::Ask(_) | Self::Import { .. } => 0,

@@ -14,6 +14,7 @@ use crate::social::query::{is_for_operators, reads_secrets};
 use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionVector};
 use gaggle_base::limits;
@@ -44,7 +45,7 @@ impl Node {
             RequestBody::Status => {
                 Ok(Response::Status(Box::new(self.cluster_health(now, self.rank_of(client, &request)).0)))
             }
-            RequestBody::Health if self.config.versions.knows(limits::VERSION_5) => {
+            RequestBody::Health if self.config.versions.knows(capability::PROCESS_REPORTS) => {
                 let (status, mut health) = self.cluster_health(now, self.rank_of(client, &request));
                 // These are users' addresses, which no client may learn.
                 health.processes.iter_mut().for_each(|report| report.floating_clients.clear());

@@ -17,6 +17,7 @@ use crate::wire::heartbeat::{
 use crate::wire::peer::PeerMessage;
 use crate::wire::report::HeardHost;
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant, Now};
@@ -98,7 +99,7 @@ impl Node {
         let heartbeat = Heartbeat { number: pulse.number, view, ..self.heartbeat(now) };
         for host in self.config.topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != self.host) {
             let known = self.members.view(host).filter(|view| view.up).and_then(|view| view.record.relaying);
-            if let Some(to) = known.filter(|to| is_repeat && self.reports.version_of(*to) >= limits::VERSION_8) {
+            if let Some(to) = known.filter(|to| is_repeat && self.reports.version_of(*to) >= capability::PULSES) {
                 out.push(Output::Pulse { to, pulse });
                 continue;
             }

@@ -7,6 +7,7 @@ use crate::service::repair::Finding;
 use crate::wire::heartbeat::{Duty, HostRecord};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::{Handover, RepairMessage};
+use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
@@ -39,7 +40,7 @@ impl Node {
 
     /// Passes a handover on to the primary. Its sender repeats what is dropped.
     pub(super) fn forward_handover(&self, handover: Handover, out: &mut Outputs) {
-        let understands = |to: &ProcessId| *to == self.config.me || self.reports.version_of(*to) >= limits::VERSION_10;
+        let understands = |to: &ProcessId| *to == self.config.me || self.reports.version_of(*to) >= capability::REPAIR;
         let message = PeerMessage::Repair(RepairMessage::Handover(handover));
         out.extend(self.duties.leader(Duty::Serve).filter(understands).map(|to| Output::Send { to, message }));
     }

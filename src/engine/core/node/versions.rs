@@ -9,6 +9,7 @@ use super::Node;
 use crate::core::io::Outputs;
 use crate::wire::client::ClusterStatus;
 use crate::wire::heartbeat::Life;
+use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_base::time::Now;
 
@@ -61,7 +62,7 @@ impl Node {
         let wait = if are_all_up { WAIT_ALL_UP } else { WAIT_PARTLY_DOWN };
         let primaries = status.hosts.iter().filter_map(|host| host.serving);
         let oldest = primaries.map(|primary| self.process_reports.store_version(now.mono, primary)).min().flatten();
-        self.config.versions.knows(limits::VERSION_9)
+        self.config.versions.knows(capability::COMMANDS)
             && oldest < Some(self.config.versions.newest.into())
             && now.mono.since(self.reports.started()) < wait
             && !self.reports.knows_older()

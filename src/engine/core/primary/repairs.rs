@@ -6,6 +6,7 @@ use crate::core::repair::{Finished, Pairing};
 use crate::service::commit::Write;
 use crate::service::repair::Finding;
 use crate::wire::repair::Handover;
+use gaggle_base::capability;
 use gaggle_base::id::{HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
@@ -19,7 +20,7 @@ impl Primary {
     /// Starts or continues a repair from a reachable host, if this store can take one.
     pub(crate) fn repair_from(&mut self, now: Instant, host: HostId, pairing: Pairing, out: &mut Outputs) {
         let state = &self.store_state;
-        if state.version >= limits::VERSION_10 && state.unheld.is_empty() && self.is_writable() {
+        if state.version >= capability::REPAIR && state.unheld.is_empty() && self.is_writable() {
             self.repairs.tick(now, host, pairing, out);
         }
     }
@@ -53,7 +54,7 @@ impl Primary {
             Handover::Entries(batches) => batches.into_iter().take(limits::BATCH_PARTS_MAX).map(Write::Batch).collect(),
             Handover::Rows(chunk) => vec![Write::Repair(chunk)],
         };
-        if self.store_state.version >= limits::VERSION_10 {
+        if self.store_state.version >= capability::REPAIR {
             self.commit_salvage(writes, out);
         }
     }

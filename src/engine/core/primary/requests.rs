@@ -15,6 +15,7 @@ use crate::social::model::record::operator_key;
 use crate::social::model::remote::is_remote_key;
 use crate::social::model::tagged;
 use crate::wire::client::{Request, RequestBody};
+use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{PublicKey, UserId};
@@ -55,7 +56,7 @@ impl Primary {
         } else {
             Ok(())
         };
-        if request.request.body.action().is_some() && self.store_state.version < limits::VERSION_9 {
+        if request.request.body.action().is_some() && self.store_state.version < capability::COMMANDS {
             self.refuse(client, number, Reason::OldCluster.into(), out);
         } else if let Err(refusal) = within_budget {
             self.refuse(client, number, refusal, out);

@@ -14,6 +14,7 @@ use crate::social::notifications::late::Inbox;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -22,7 +23,7 @@ use gaggle_base::time::Hlc;
 impl Writer<'_> {
     /// The outcome's `next` is the position up to which the inbox may be shown. It has none while further notices are due.
     pub(super) fn checkpoint_inbox(&mut self, user: UserId, stable: Hlc) -> Result<Performed, Refusal> {
-        if self.commit.meta().version < limits::VERSION_13 {
+        if self.commit.meta().version < capability::ACTS {
             return Err(Reason::OldCluster.into());
         }
         let before = self.commit.meta().entries();

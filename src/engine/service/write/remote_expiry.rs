@@ -8,6 +8,7 @@ use crate::social::federation::expiry::Expiry;
 use crate::social::model::activity_id;
 use crate::social::model::command::Outcome;
 use crate::social::tables::view::View;
+use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -21,7 +22,7 @@ impl Writer<'_> {
     pub(super) fn expire_remote(&mut self, before: Hlc, rules: &AdmissionRules) -> Result<Performed, Refusal> {
         let (commit, mut outcome) = (&mut self.commit, Outcome::default());
         let entries = commit.meta().entries();
-        if !rules.is_cut_off && commit.is_whole() && commit.meta().version >= limits::VERSION_12 {
+        if !rules.is_cut_off && commit.is_whole() && commit.meta().version >= capability::ERASURE {
             commit.index_erasable();
             let from = commit.rows.get(Table::Meta, POSITION).and_then(|row| rows::decode(&row));
             let view = View::new(&commit.rows, &commit.meta().vector);

@@ -10,6 +10,7 @@ use crate::social::model::payload::Payload;
 use crate::social::model::record::key_of;
 use crate::social::model::remote::{RemoteActor, remote_id};
 use crate::social::tables::view::View;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::{build, limits};
 
@@ -17,7 +18,7 @@ impl Writer<'_> {
     /// Writes one batch. The outcome says whether another is needed.
     pub(super) fn restore_account(&mut self, actor: &RemoteActor) -> Result<Performed, Refusal> {
         let (commit, user) = (&mut self.commit, remote_id(&actor.uri));
-        if commit.meta().version < limits::VERSION_13 {
+        if commit.meta().version < capability::FULL_FEDERATION {
             return Err(Reason::OldCluster.into());
         }
         commit.shorten_dependencies()?;

@@ -22,6 +22,7 @@ use crate::social::model::record::Value;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records;
 use crate::social::tables::records::RecordRow;
+use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -56,7 +57,7 @@ impl CompactionStep {
     pub(crate) fn perform(&self, commit: &mut Commit<'_, Payload>) -> Option<Self> {
         let meta = commit.meta();
         // During a snapshot, a record's history may have gaps.
-        if !commit.is_whole() || !meta.vector.covers(&self.stable) || meta.version < limits::VERSION_10 {
+        if !commit.is_whole() || !meta.vector.covers(&self.stable) || meta.version < capability::COMPACTION {
             return None;
         }
         let position = match &self.position {

@@ -30,6 +30,7 @@ use crate::social::tables::{names, posts, records};
 use crate::social::viewer::{Follows, Viewer};
 use crate::social::{dates, imported_ids, moderation, repair_notices, timelines, withdrawal};
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -89,7 +90,7 @@ fn without_remote(rows: &dyn Rows, (user, id): (UserId, &RequestId), mut payload
     if activity_id::parse(id).is_some() && names::registration(rows, user).is_none() {
         return None;
     }
-    if !records::is_in_use(rows, Collection::RemoteHandle) && payload.since() < limits::VERSION_11 {
+    if !records::is_in_use(rows, Collection::RemoteHandle) && payload.since() < capability::FEDERATION {
         return Some(payload);
     }
     let is_remote = |user: UserId| names::is_remote(rows, user);

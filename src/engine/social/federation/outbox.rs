@@ -22,6 +22,7 @@ use crate::social::tables::follows::Follows;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::{names, records, remote};
 use crate::social::withdrawal;
+use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
@@ -125,15 +126,16 @@ fn about(cx: Context<'_>, actor: UserId, post: &Post, activity: Activity) -> Opt
             authors.chain(federated.mentions.iter().copied()).chain(earlier).collect()
         }
     };
-    let visibility =
-        (matches!(activity, Activity::Delete(_)) && cx.version >= limits::VERSION_13).then(|| post.visibility());
+    let visibility = (matches!(activity, Activity::Delete(_)) && cx.version >= capability::FULL_FEDERATION)
+        .then(|| post.visibility());
     let outgoing = Outgoing { visibility, ..new(cx, actor, activity, to) };
     if post.visibility() == Visibility::Direct { addressed(outgoing) } else { broadcast(cx, outgoing) }
 }
 
 /// The activities with which a post first leaves the site.
 fn publication(cx: Context<'_>, id: &PostId, post: &Post) -> Vec<Outgoing> {
-    let may_ask = cx.version >= limits::VERSION_13 && post.extension.federated.is_some() && !post.extension.is_remote();
+    let may_ask =
+        cx.version >= capability::FULL_FEDERATION && post.extension.federated.is_some() && !post.extension.is_remote();
     let quoted = post.extension.quote.as_ref().filter(|_| may_ask);
     let request =
         quoted.and_then(|quoted| addressed(new(cx, id.author, Activity::QuoteRequest(id.clone()), [quoted.author])));
@@ -143,7 +145,7 @@ fn publication(cx: Context<'_>, id: &PostId, post: &Post) -> Vec<Outgoing> {
 /// The update of a poll's counts at the end of the current period, unless an earlier vote has caused it.
 fn poll_counts(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
     let shows_counts = |post: &Post| post.extension.poll.as_ref().is_some_and(|poll| !poll.hide_totals);
-    let post = stored(cx.rows, id).filter(|post| shows_counts(post) && cx.version >= limits::VERSION_13)?;
+    let post = stored(cx.rows, id).filter(|post| shows_counts(post) && cx.version >= capability::FULL_FEDERATION)?;
     let written = Wall((cx.wall.0 + 1).next_multiple_of(micros(limits::POLL_UPDATE_PERIOD)));
     let outgoing = Outgoing { written, ..about(cx, id.author, &post, Activity::PollCounts(id.clone()))? };
     records::last(cx.rows, operator_id(), Collection::Outbox, &RecordKey::Id(outgoing.own_key()?))
@@ -154,7 +156,7 @@ fn poll_counts(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
 /// The deletion of a quote's stamp. The server of a remote quote passes it on.
 fn revocation(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
     let (post, activity) =
-        (stored(cx.rows, id).filter(|_| cx.version >= limits::VERSION_13)?, Activity::RevokeQuote(id.clone()));
+        (stored(cx.rows, id).filter(|_| cx.version >= capability::FULL_FEDERATION)?, Activity::RevokeQuote(id.clone()));
     if post.extension.is_remote() {
         addressed(new(cx, cx.user, activity, [id.author]))
     } else {

@@ -24,6 +24,7 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
 use crate::social::viewer::{Filter, Reader, Viewer, consent};
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, UserId};
 use gaggle_base::limits;
@@ -32,7 +33,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
     if user != operator_id() {
         return Err(Refusal::new(ErrorCode::NotOperator, "only processes of the cluster may read for federation"));
     }
-    if meta::version(view.rows) < limits::VERSION_11 {
+    if meta::version(view.rows) < capability::FEDERATION {
         return Err(Reason::OldCluster.into());
     }
     let (base, max) = (remote::site_url(view.rows).unwrap_or_default(), limits::ANSWER_PEOPLE_MAX);
@@ -92,7 +93,7 @@ fn account(view: View<'_>, user: UserId) -> Option<AccountState> {
         None => view.value(user, Collection::Migration, &RecordKey::Own).get().unwrap_or_default(),
     };
     Some(AccountState {
-        version: Some(meta::version(rows)).filter(|version| *version >= limits::VERSION_13),
+        version: Some(meta::version(rows)).filter(|version| *version >= capability::FULL_FEDERATION),
         profile,
         registration: Registration(EntryId { origin: at.origin, seq: row.cause.entries.seq }, at.hlc),
         actor: remote::actor(rows, user),

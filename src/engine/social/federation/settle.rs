@@ -37,6 +37,7 @@ use crate::social::polls;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records::{self, RecordRow};
+use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 
@@ -100,7 +101,7 @@ fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Re
         }
     };
     let record = Record::from_parts(last.record.collection, last.record.key, value);
-    if commit.meta().version >= limits::VERSION_13
+    if commit.meta().version >= capability::FULL_FEDERATION
         && let Some((followee, former)) = reach::former_follower(&commit.rows, user, &record, commit.wall)
     {
         let request = request_age::timed(commit.wall, key_of(rows::encode(&commit.next_id())));

@@ -24,6 +24,7 @@ use crate::social::records::list;
 use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use crate::social::tables::{jobs, records};
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
@@ -45,7 +46,7 @@ fn check_operator(user: UserId) -> Result<(), Refusal> {
 pub fn read(view: View<'_>, user: UserId, scanned: &VersionVector, now: Wall) -> Result<JobPage, Refusal> {
     check_operator(user)?;
     let mut page = JobPage::default();
-    if meta::version(view.rows) >= limits::VERSION_7 {
+    if meta::version(view.rows) >= capability::JOBS {
         read_due(view, now, &mut page);
         read_misdated(view, now, &mut page);
         read_checkpoints(view, &mut page);

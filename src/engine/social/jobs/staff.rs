@@ -14,13 +14,14 @@ use crate::social::model::remote::is_remote_key;
 use crate::social::records::list;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_protocol::unknown_variant;
 
 /// One job for each recipient, so that a retry repeats nobody else's message.
 pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
-    let Some(topic) = topic(view, entry).filter(|_| meta::version(view.rows) >= limits::VERSION_10) else {
+    let Some(topic) = topic(view, entry).filter(|_| meta::version(view.rows) >= capability::STAFF_ALERTS) else {
         return Vec::new();
     };
     let incident = if let StaffTopic::Incident(key) = topic { Some(key) } else { None };

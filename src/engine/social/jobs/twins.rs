@@ -7,11 +7,12 @@ use crate::social::model::payload::Payload;
 use crate::social::tables::names;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
+use gaggle_base::capability;
 use gaggle_base::limits;
 
 /// The jobs of a registration. It may be the earlier one, if that arrives last.
 pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
-    if !matches!(entry.payload, Payload::Register(_)) || meta::version(view.rows) < limits::VERSION_10 {
+    if !matches!(entry.payload, Payload::Register(_)) || meta::version(view.rows) < capability::DISTINCT_IDS {
         return Vec::new();
     }
     let job = |twin| Job::new(Task::SuspendTwin(twin), dates::of(view.rows, entry.hlc));

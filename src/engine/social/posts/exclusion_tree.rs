@@ -35,6 +35,7 @@ use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::{exclusions, posts};
+use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::unknown_variant;
@@ -47,7 +48,7 @@ pub(crate) fn attach(cx: Context<'_>, payload: &mut Payload) -> Vec<(RequestId, 
     let mut nodes = Nodes::new();
     let mut root = |audience: &Audience| build(cx.user, current(cx, audience), 0, &mut nodes);
     match payload {
-        _ if cx.version < limits::VERSION_10 => {}
+        _ if cx.version < capability::EXCLUSIONS => {}
         Payload::Post(post) => post.extension.audience.iter_mut().for_each(|one| one.exclusions = root(one)),
         Payload::Revision(Revision { post, change, .. }) if !change.is_delete() => {
             change.exclusions = posts::audience(cx.rows, post).as_ref().and_then(root);

@@ -23,6 +23,7 @@ use crate::social::tables::{names, records};
 use crate::social::uploads;
 use crate::social::viewer::{Viewer, consent, unknown_post};
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::limits;
@@ -221,7 +222,7 @@ pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
     let keeps_hyphens =
         post.extension.audience.is_some() || Syntax::SecondWithHyphens.mentions(text).any(is_hyphenated_account);
     let syntax = if keeps_hyphens { Syntax::SecondWithHyphens } else { Syntax::Second };
-    let differs = || cx.version >= limits::VERSION_6 && syntax.parts(text) != Syntax::First.parts(text);
+    let differs = || cx.version >= capability::TEXT_SYNTAX && syntax.parts(text) != Syntax::First.parts(text);
     (post.is_long() || differs()).then_some(syntax)
 }
 

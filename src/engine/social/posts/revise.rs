@@ -17,6 +17,7 @@ use crate::social::tables::{names, posts, remote};
 use crate::social::uploads;
 use crate::social::viewer::unknown_post;
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
@@ -69,7 +70,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
     let requested = change.federated.as_deref();
     let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?.with_payload(cx.rows, *author);
     let Some(Payload::Post(before)) = row.effect() else { return Err(unknown_post(post)) };
-    let (mut change, is_upgraded) = (change.requested(), cx.version >= limits::VERSION_6);
+    let (mut change, is_upgraded) = (change.requested(), cx.version >= capability::TEXT_SYNTAX);
     if change.is_delete() {
         (change.parent, change.federated) = (before.reply_to.filter(|_| is_upgraded), None);
     } else {

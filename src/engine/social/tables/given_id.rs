@@ -16,6 +16,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::post::PostId;
 use crate::social::model::record::RecordKey;
 use crate::social::tables::{posts, records};
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
@@ -29,7 +30,7 @@ pub(crate) fn of(rows: &dyn Rows, post: &PostId) -> Option<Hlc> {
 /// The id of a post that has these entries, the earliest first.
 pub(crate) fn among(rows: &dyn Rows, post: &PostId, entries: &[Carrier]) -> Option<Hlc> {
     let first = entries.first()?.hlc;
-    if entries.len() == 1 || meta::version(rows) < limits::VERSION_13 {
+    if entries.len() == 1 || meta::version(rows) < capability::ACTS {
         return Some(first);
     }
     let marks = records::history(rows, post.author, Collection::PostAttempt, &RecordKey::Post(post.clone()));

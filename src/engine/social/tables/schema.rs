@@ -14,6 +14,7 @@ use crate::social::model::remote::is_remote_key;
 use crate::social::tables::policy::{self, Declared, Flag};
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, remote, topic};
+use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -128,13 +129,13 @@ impl payload::Payload for Payload {
 
     fn since(&self) -> u16 {
         match self {
-            Self::Register(register) if is_remote_key(&register.key) => limits::VERSION_11,
+            Self::Register(register) if is_remote_key(&register.key) => capability::FEDERATION,
             Self::Register(_) => 0,
             Self::Post(post) => post.extension.since(),
             Self::Record(Record { collection: Collection::Cutoff, .. })
                 if matches!(self.cutoff_scope(), Some(Scope::Entries(_))) =>
             {
-                limits::VERSION_12
+                capability::ERASURE
             }
             Self::Record(record) => record.since(),
             Self::Trim(_) => 1,

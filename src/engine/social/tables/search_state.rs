@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::replica::meta;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
+use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
@@ -15,7 +16,7 @@ const KEY: &[u8] = b"search";
 const FORMAT_KEY: &[u8] = b"search format 2";
 
 /// The cluster version since which posts are indexed. An older process would misread the index.
-const SINCE: u16 = limits::VERSION_8;
+const SINCE: u16 = capability::SEARCH_DICTIONARIES;
 
 /// Which posts are indexed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -73,5 +74,5 @@ impl SearchState {
 
 /// Format 3 has dictionaries. In format 4 they also have alt texts, polls and the whole text of remote posts.
 fn current_format(rows: &dyn Rows) -> [u8; 1] {
-    [if meta::version(rows) >= limits::VERSION_13 { 4 } else { 3 }]
+    [if meta::version(rows) >= capability::FULL_FEDERATION { 4 } else { 3 }]
 }

@@ -27,6 +27,7 @@ use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, remote};
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::id::{Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -313,7 +314,7 @@ impl<'a> Renderer<'a> {
     /// Adds what cluster version 7 introduced: poll results, the quote policy and the link preview.
     fn add_embeds(&mut self, post: &mut PostView) {
         let rows = self.view.rows;
-        let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= limits::VERSION_7);
+        let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= capability::QUOTES);
         let id = post.post_id();
         if let Some(view) = &mut post.details.poll {
             let counted = self.polls.entry(id.clone()).or_insert_with(|| {

@@ -21,6 +21,7 @@ use super::tables::{Db, Dbs, FORMAT_PACKED, KEY_FORMAT};
 use super::trap::InStore;
 use crate::store::damage::{Damage, SUBFOLDER};
 use crate::store::interface::{OpenError, StoreError, disk_bytes};
+use gaggle_base::capability;
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_engine::service::rows::Table;
@@ -210,7 +211,7 @@ impl Default for Options {
             map: limits::STORE_BYTES_MAX,
             journal: limits::JOURNAL_BYTES,
             journal_since: 2,
-            packed_since: limits::VERSION_8,
+            packed_since: capability::PACKED_ROWS,
             plain_rows: limits::PLAIN_ROWS,
         }
     }

@@ -11,6 +11,7 @@ use crate::social::model::operation::Operation;
 use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::model::remote::remote_id;
 use crate::social::tables::remote;
+use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserName;
 use gaggle_base::limits;
@@ -25,7 +26,7 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> 
         return Err(bad_request("a remote account needs its own URI and a handle"));
     };
     // Earlier processes leave no hold on an account that their users name.
-    let may_expire = meta::version(view.rows) >= limits::VERSION_12;
+    let may_expire = meta::version(view.rows) >= capability::ERASURE;
     let id = if may_expire { activity_id::registration() } else { derived_id("register", key_of(&actor.uri)) };
     plan.push_as(id, Operation::register(name), Condition::Always);
     // A follow of a remote account is a request until its server accepts it.

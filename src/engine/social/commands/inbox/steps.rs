@@ -5,6 +5,7 @@ use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::view::View;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -22,7 +23,7 @@ pub(crate) struct Sender<'a> {
 
 impl Sender<'_> {
     pub(super) fn has_version_13(&self) -> bool {
-        meta::version(self.view.rows) >= limits::VERSION_13
+        meta::version(self.view.rows) >= capability::FULL_FEDERATION
     }
 }
 

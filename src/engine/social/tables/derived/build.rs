@@ -13,12 +13,13 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::model::post::PostId;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, keys_in};
+use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 /// Whether [`step`] has work, in a cluster of this version.
 pub(crate) fn is_due(rows: &dyn Rows, version: u16) -> bool {
-    version >= limits::VERSION_10 && (State::load(rows) != Some(State::Ready) || update::pending(rows).is_some())
+    version >= capability::DERIVED_ROWS && (State::load(rows) != Some(State::Ready) || update::pending(rows).is_some())
 }
 
 /// Handles up to `max` rows or sources of the current phase, and of each further phase that it reaches.

@@ -1,0 +1,58 @@
+//! The wire or cluster version from which each capability may be used.
+//!
+//! Code that waits for an upgrade names its reason here. Collections and the fields of posts state their own versions.
+
+use crate::limits;
+
+/// Processes report their gateways, alarms and gauges.
+pub const PROCESS_REPORTS: u16 = limits::VERSION_5;
+/// The current rules for parsing and counting text.
+pub const TEXT_SYNTAX: u16 = limits::VERSION_6;
+/// Lists of accounts and hashtags are ordered by time.
+pub const LISTS_BY_TIME: u16 = limits::VERSION_6;
+/// Background jobs.
+pub const JOBS: u16 = limits::VERSION_7;
+/// Quotes and their policies.
+pub const QUOTES: u16 = limits::VERSION_7;
+/// Heartbeats outside QUIC.
+pub const PULSES: u16 = limits::VERSION_8;
+/// Older rows move into compressed blocks.
+pub const PACKED_ROWS: u16 = limits::VERSION_8;
+/// The search index has dictionaries.
+pub const SEARCH_DICTIONARIES: u16 = limits::VERSION_8;
+/// Compound requests.
+pub const COMMANDS: u16 = limits::VERSION_9;
+/// Imported writes keep their original time.
+pub const BACKDATING: u16 = limits::VERSION_9;
+/// A report keeps a copy of its posts.
+pub const EVIDENCE: u16 = limits::VERSION_9;
+/// Dates are corrected after a wrong clock.
+pub const CALENDAR: u16 = limits::VERSION_10;
+/// Settings replicate.
+pub const CLUSTER_SETTINGS: u16 = limits::VERSION_10;
+/// Overwritten writes are removed.
+pub const COMPACTION: u16 = limits::VERSION_10;
+/// Hosts keep local counts and indexes.
+pub const DERIVED_ROWS: u16 = limits::VERSION_10;
+/// Accounts and posts whose ids collide are told apart.
+pub const DISTINCT_IDS: u16 = limits::VERSION_10;
+/// A restricted post names the blocks and unfollows that precede it.
+pub const EXCLUSIONS: u16 = limits::VERSION_10;
+/// A gateway's streams share one QUIC stream.
+pub const MULTIPLEXING: u16 = limits::VERSION_10;
+/// Replicas repair each other.
+pub const REPAIR: u16 = limits::VERSION_10;
+/// Staff are notified of reports, sign-ups and incidents.
+pub const STAFF_ALERTS: u16 = limits::VERSION_10;
+/// A scheduled post that another host has cancelled is withdrawn.
+pub const WITHDRAWAL: u16 = limits::VERSION_10;
+/// Remote accounts and the outbox.
+pub const FEDERATION: u16 = limits::VERSION_11;
+/// Expired remote posts and accounts are erased.
+pub const ERASURE: u16 = limits::VERSION_12;
+/// An app's writes have leases and keys, and its late notifications move.
+pub const ACTS: u16 = limits::VERSION_13;
+/// The primary merges the changes of a filter.
+pub const FILTER_UPDATES: u16 = limits::VERSION_13;
+/// Former followers, consent, relays, and the counts and whole text of remote posts.
+pub const FULL_FEDERATION: u16 = limits::VERSION_13;
