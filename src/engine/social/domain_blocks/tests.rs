@@ -10,7 +10,7 @@ use crate::social::model::federation::{Received, Toggle};
 use crate::social::model::operation::Operation;
 use crate::social::model::post::Visibility;
 use crate::social::model::query::{Scope, StreamKind, Timeline};
-use crate::social::model::record::{RecordKey, Value, key_of};
+use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 
@@ -59,7 +59,11 @@ fn it_prevents_follows_in_both_directions() {
 #[test]
 fn a_follower_who_is_not_removed_yet_gets_no_private_post() {
     let mut host = blocked();
-    host.publish(ANN, new_post(Visibility::Private, "secret"));
+    let post = host.publish(ANN, new_post(Visibility::Private, "secret"));
+    let fetch = gaggle_protocol::reads::federation::post(EVE.id(), post.clone());
+    assert_eq!((fetch.decode)(host.evaluate(operator_id(), Scope::All, fetch.query).unwrap()), Some(None));
+    let like = Action::Receive(Received::Toggle(EVE.url("like"), Toggle::Like(post)));
+    assert_eq!(host.perform(EVE.key(), like).unwrap_err().code, ErrorCode::Blocked);
     assert_eq!(Vec::from_iter(host.drain().into_iter().flat_map(|(_, inboxes)| inboxes)), [""; 0]);
 }
 

@@ -4,6 +4,7 @@ use super::{moves, reach};
 use crate::replica::meta;
 use crate::replica::rows::{self, Walk};
 use crate::social::accounts::profile;
+use crate::social::blocks;
 use crate::social::model::collection::Collection;
 use crate::social::model::federation::{
     AccountState, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState,
@@ -55,9 +56,10 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
         }
         FederationQuery::Post(reader, post) => {
             let viewer = Viewer::new(view, *reader, Scope::All);
+            let is_blocked = blocks::is_blocking(view.unbounded(), post.author, *reader);
             let found = view.post(post).and_then(|item| Reader::new(&viewer, Filter::Nothing).read(&item));
             let found = found.filter(|_| !reach::is_for_predecessor(view.rows, *reader, post));
-            let posts = Vec::from_iter(found.filter(|post| post.details.federated.is_some()));
+            let posts = Vec::from_iter(found.filter(|post| post.details.federated.is_some() && !is_blocked));
             return Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
         }
     }))

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::federated;
 use crate::replica::rows::Rows;
 use crate::social::accounts::{namesakes, profile};
+use crate::social::blocks;
 use crate::social::context::{Context, bad_request};
 use crate::social::model::collection::Collection;
 use crate::social::model::consent::Interaction;
@@ -247,7 +248,7 @@ pub(crate) fn check_exists(rows: &dyn Rows, post: &PostId) -> Result<(), Refusal
 /// Rejects a reply to, or a toggle on, a post that the caller may not read.
 fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
     Viewer::new(cx.view(), cx.user, cx.scope).check_known(post)?;
-    if cx.view().is_on(post.author, Collection::Block, &RecordKey::Account(cx.user)) {
+    if blocks::is_blocking(cx.view(), post.author, cx.user) {
         return Err(Refusal::new(ErrorCode::Blocked, "the author of this post has blocked you"));
     }
     Ok(())

@@ -13,6 +13,7 @@ use crate::replica::log;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Walk;
 use crate::social::accounts;
+use crate::social::blocks;
 use crate::social::declaration::prelude::*;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::{PostsQuery, Timeline};
@@ -74,7 +75,7 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
         Timeline::Profile(name) => {
             let author = account(name)?;
-            let is_blocked = viewer.view.is_on(viewer.user, Collection::Block, &RecordKey::Account(author));
+            let is_blocked = blocks::is_blocking(viewer.view, viewer.user, author);
             (Topic::By(author), if is_blocked { Filter::Muted } else { Filter::MutedBoosts })
         }
         Timeline::PinnedBy(name) => (Topic::Marked(account(name)?, Collection::Pin), Filter::Nothing),

@@ -9,6 +9,7 @@ use crate::replica::memo::{Cached, Memo};
 use crate::replica::meta;
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::rows::{self, Rows};
+use crate::social::blocks;
 use crate::social::counts::{Counter, PostCounts};
 use crate::social::model::collection::Collection;
 use crate::social::model::evidence::Evidence;
@@ -130,7 +131,7 @@ impl Viewer<'_> {
         if let Some(inner) = &mut post.details.quote {
             inner.post = None;
         }
-        let is_blocked = self.view.is_on(self.user, Collection::Block, &RecordKey::Account(post.details.user));
+        let is_blocked = blocks::is_blocking(self.view, self.user, post.details.user);
         let state = match (is_blocked, mutes::hides_posts(self.view, self.user, post.details.user)) {
             (true, _) => QuoteState::BlockedAccount,
             (false, true) => QuoteState::MutedAccount,

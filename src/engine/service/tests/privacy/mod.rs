@@ -148,7 +148,7 @@ impl Host {
         PostId { author: user(who), request: id.parse().unwrap() }
     }
 
-    fn evaluate(&self, key: UserId, scope: Scope, query: Query) -> Result<QueryResponse, Refusal> {
+    pub(crate) fn evaluate(&self, key: UserId, scope: Scope, query: Query) -> Result<QueryResponse, Refusal> {
         let high_watermark = self.store_state().vector;
         QueryRequest { key, query, scope, readers: Readers::Everybody, high_watermark }.evaluate(&self.rows)
     }

@@ -50,7 +50,7 @@ impl Remote<'_> {
         format!("https://{}.example/{path}", self.0)
     }
 
-    fn id(self) -> UserId {
+    pub(crate) fn id(self) -> UserId {
         remote_id(&self.url("actor"))
     }
 
