@@ -9,6 +9,7 @@ use super::admin::{Event, Report, Triage};
 use super::record::key_of;
 use super::response::PostView;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 impl Triage {
@@ -35,6 +36,18 @@ pub struct Announcement {
 }
 
 impl Announcement {
+    /// Rejects a further announcement at a site that has so many.
+    pub fn check_new(count: usize) -> Result<(), String> {
+        let max = limits::ANNOUNCEMENTS_MAX;
+        if count < max { Ok(()) } else { Err(format!("A site can have at most {max} announcements. Delete one first")) }
+    }
+
+    /// Rejects a further kind of reaction to an announcement that has so many.
+    pub fn check_new_reaction(count: usize) -> Result<(), String> {
+        let max = limits::ANNOUNCEMENT_REACTIONS_MAX;
+        if count < max { Ok(()) } else { Err(format!("An announcement can have at most {max} different reactions")) }
+    }
+
     /// The key of an announcement, and of its dismissals.
     pub fn key(id: Hlc) -> UserId {
         UserId((u128::from(id.0) << 64).to_be_bytes())

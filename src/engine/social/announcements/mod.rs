@@ -32,21 +32,19 @@ fn count_reaction(keys: &mut Keys, write: LastWrite<'_>) {
 
 fn check_count(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     limit_acts(cx, || {
-        let (max, all) =
-            (limits::ANNOUNCEMENTS_MAX, Vec::from_iter(list::all(cx.view(), operator_id(), record.collection)));
-        let is_excess =
-            record.value != Value::Off && all.len() >= max && all.iter().all(|(key, ..)| *key != record.key);
-        if is_excess { Err(format!("A site can have at most {max} announcements. Delete one first")) } else { Ok(()) }
+        let all = Vec::from_iter(list::all(cx.view(), operator_id(), record.collection));
+        let is_new = record.value != Value::Off && all.iter().all(|(key, ..)| *key != record.key);
+        if is_new { Announcement::check_new(all.len()) } else { Ok(()) }
     })
 }
 
 fn check_reaction(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let (&RecordKey::Id(key), Value::On) = (&record.key, &record.value) else { return Ok(()) };
     limit_acts(cx, || {
-        let (id, max) = (Announcement::id_in(key), limits::ANNOUNCEMENT_REACTIONS_MAX);
+        let id = Announcement::id_in(key);
         let known = reactions(cx.view(), id);
-        let is_excess = known.len() >= max && known.keys().all(|name| Announcement::reaction_key(id, name) != key);
-        if is_excess { Err(format!("An announcement can have at most {max} different reactions")) } else { Ok(()) }
+        let is_new = known.keys().all(|name| Announcement::reaction_key(id, name) != key);
+        if is_new { Announcement::check_new_reaction(known.len()) } else { Ok(()) }
     })
 }
 
