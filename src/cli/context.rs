@@ -24,10 +24,10 @@ const REFERENCE_TOPOLOGY: &str = "reference/topology/lenss.toml";
 /// The text of the built-in reference topology.
 pub(crate) const REFERENCE_TEXT: &str = include_str!("../../topology/lenss.toml");
 
-/// What every verb is given.
+/// What every command is given.
 #[derive(Debug, Clone)]
 pub(crate) struct Context {
-    /// The flags of all verbs.
+    /// The flags of all commands.
     pub(crate) options: GlobalOptions,
     /// Whom this command prints for.
     pub(crate) output: Output,
@@ -210,7 +210,7 @@ impl Context {
             .hint(format!("if you trust it, pass --topology {DEFAULT_TOPOLOGY}")))
     }
 
-    /// The topology file, for verbs that need the file itself.
+    /// The topology file, for commands that need the file itself.
     pub(crate) fn topology(&self) -> Result<TopologyFile, Failure> {
         let Some(path) = self.any_topology_path()? else {
             return Err(Failure::usage(format!("no topology file found at {DEFAULT_TOPOLOGY} or {SYSTEM_TOPOLOGY}"))
@@ -257,7 +257,7 @@ impl Context {
         if is_default { "gaggle up".to_owned() } else { file.start_command(&file.hosts_here()) }
     }
 
-    /// The cluster that a verb without a profile talks to.
+    /// The cluster that a command without a profile talks to.
     pub(crate) fn target(&self) -> Result<Target, Failure> {
         let profile = self.profile_that_helps()?;
         let Some(path) = self.topology_path()? else {
@@ -272,7 +272,7 @@ impl Context {
         Self::target_with(file, same.as_ref())
     }
 
-    /// The profile, if there is one, for verbs that need none. A broken current profile does not stop them.
+    /// The profile, if there is one, for commands that need none. A broken current profile does not stop them.
     fn profile_that_helps(&self) -> Result<Option<Profile>, Failure> {
         match self.profile_if_any() {
             Err(_) if self.options.profile.is_none() => Ok(None),

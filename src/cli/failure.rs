@@ -115,7 +115,7 @@ impl Failure {
         Self::new(Kind::Interrupted, "interrupted")
     }
 
-    /// Only the exit status is left: the verb has printed the rest.
+    /// Only the exit status is left: the command has printed the rest.
     pub(crate) fn status(kind: Kind) -> Self {
         Self::new(kind, "")
     }

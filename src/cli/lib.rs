@@ -1,15 +1,16 @@
-//! The command line: parses the arguments, runs a verb, prints the result.
+//! The command line: parses the arguments, runs a command, prints the result.
 //!
-//! Each verb is a file in [`verbs`]. They share, from the bottom up: [`escape`] and [`output`] (what is printed), [`failure`]
+//! Each command is a file in [`commands`]. They share, from the bottom up: [`escape`] and [`output`] (what is printed), [`failure`]
 //! (errors and exit statuses), [`options`] and [`arguments`] (flags), [`input`], [`posts`], [`short_id`] and [`when`] (texts, posts and times as
 //! people type them), [`profile`] and [`context`] (who asks which cluster), [`reach`] (what people are told while nobody
-//! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a verb runs), [`cluster`] (the bridge to the operator tools), and
+//! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a command runs), [`cluster`] (the bridge to the operator tools), and
 //! [`chat`] (the prompt and CHAT on a terminal). [`complete`] answers a shell that completes a line.
 
 mod arguments;
 mod attachments;
 mod chat;
 mod cluster;
+mod commands;
 mod complete;
 mod context;
 mod embeds;
@@ -31,7 +32,6 @@ mod short_id;
 mod status;
 mod table;
 mod tasks;
-mod verbs;
 mod when;
 mod wrap;
 
@@ -48,7 +48,7 @@ use options::GlobalOptions;
 use output::Output;
 use profile::Profiles;
 
-/// The program, without its verbs.
+/// The program, without its commands.
 #[derive(Debug, Parser)]
 #[command(
     name = "gaggle",
@@ -61,15 +61,15 @@ struct Program {
     options: GlobalOptions,
 }
 
-/// The whole command line, with every verb.
+/// The whole command line, with every command.
 fn command_line() -> clap::Command {
-    let program = Program::command().subcommands(verbs::all().map(verbs::Entry::command));
+    let program = Program::command().subcommands(commands::all().map(commands::Entry::command));
     complete::attach(arguments::as_typed(program).help_template(help_template()))
 }
 
 /// The layout of `gaggle --help`. It groups the commands and leaves the rest to `gaggle man`, to fit one screen.
 fn help_template() -> String {
-    let (commands, heading) = (verbs::overview(), *Styles::default().get_header());
+    let (commands, heading) = (commands::overview(), *Styles::default().get_header());
     format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{commands}\n{heading}Options:{heading:#}\n{{options}}\n\n\
          To start, run `gaggle up`; then, in another terminal, `gaggle login ann`.\n\
@@ -136,8 +136,8 @@ fn execute(mut options: GlobalOptions, matches: &ArgMatches, api: gaggle_web::Ap
     options.fill_in(|name| std::env::var_os(name))?;
     let context = Context { output: options.output(), options, profiles: Profiles::open()?, command_line, api };
     match matches.subcommand() {
-        Some((name, matches)) => verbs::run(name, matches, &context),
-        None => verbs::prompt::run_without_verb(&context),
+        Some((name, matches)) => commands::run(name, matches, &context),
+        None => commands::interactive::prompt::run_without_command(&context),
     }
 }
 
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn every_verb_has_help_and_an_example() {
+    fn every_command_has_help_and_an_example() {
         command_line().debug_assert();
         for verb in command_line().get_subcommands() {
             assert!(verb.get_about().is_some(), "{} has no help", verb.get_name());
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn aliases_and_flags_behind_the_verb_are_understood() {
+    fn aliases_and_flags_behind_the_command_are_understood() {
         for (alias, verb) in [("follow bob", "join"), ("unfollow bob --id x", "leave"), ("post", "post")] {
             assert_eq!(parse(&format!("gaggle {alias}")).unwrap().subcommand_name(), Some(verb));
         }

@@ -1,4 +1,4 @@
-//! The flags of all verbs, and those that several verbs share.
+//! The flags of all commands, and those that several commands share.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use gaggle_base::id::{HostId, RequestId, UserName};
 use gaggle_base::topology::AckLevel;
 use gaggle_client::v2::{Client, Visibility};
 
-/// The flags of all verbs.
+/// The flags of all commands.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]
 pub(crate) struct GlobalOptions {
@@ -61,7 +61,7 @@ impl GlobalOptions {
     }
 }
 
-/// `--id`, for verbs that write once.
+/// `--id`, for commands that write once.
 #[derive(Debug, Args)]
 pub(crate) struct RequestOptions {
     /// Request id; retrying with the same id takes effect only once
@@ -83,7 +83,7 @@ pub(crate) fn visibility() -> impl TypedValueParser<Value = Visibility> {
         .try_map(|text| text.to_ascii_lowercase().parse::<Visibility>())
 }
 
-/// `--log`, for verbs that start processes.
+/// `--log`, for commands that start processes.
 #[derive(Debug, Args)]
 pub(crate) struct LogOptions {
     /// Log level: error, warn, info, debug, or a filter such as info,quinn=debug [env: GAGGLE_LOG]

@@ -398,7 +398,7 @@ impl Output {
     }
 }
 
-/// For a verb that has more to do than to print, or a verdict: that nobody reads any more must not end it with success.
+/// For a command that has more to do than to print, or a verdict: that nobody reads any more must not end it with success.
 pub(crate) fn read_or_not(printed: Result<(), Failure>) -> Result<(), Failure> {
     printed.or_else(|failure| if failure.kind == Kind::OutputClosed { Ok(()) } else { Err(failure) })
 }

@@ -19,20 +19,20 @@ fn boxed<'a>(command: impl AsyncFnOnce(&Session) -> Result<(), Failure> + 'a) ->
 }
 
 /// A command. Its fields are its arguments; its help and an example are attributes for clap.
-pub(crate) trait Verb: clap::Args {
+pub(crate) trait CliCommand: clap::Args {
     /// Runs it. A failure is printed by the caller, and decides the exit status.
     fn run(self, context: &Context) -> Result<(), Failure>;
 }
 
 /// A command for users who are logged in. The prompt and CHAT run it, too, in the session that they have, if it has a line in
-/// [`commands`](crate::verbs). There, the names of its arguments mean something: `id` is filled in for a retry, `name` and
+/// [`commands`](crate::commands). There, the names of its arguments mean something: `id` is filled in for a retry, `name` and
 /// `post` are completed if they come first, and a last one that allows hyphens reaches to the end of the line.
-pub(crate) trait PersonVerb: clap::Args + Send {
+pub(crate) trait UserCommand: clap::Args + Send {
     /// Runs it. It prints to the [`Session::output`].
     fn run_in(self, session: &Session) -> impl Future<Output = Result<(), Failure>> + Send;
 }
 
-impl<V: PersonVerb> Verb for V {
+impl<V: UserCommand> CliCommand for V {
     fn run(self, context: &Context) -> Result<(), Failure> {
         as_person(context, async |session| self.run_in(session).await)
     }

@@ -1,4 +1,4 @@
-//! Tasks beside a verb, and the signals that interrupt it.
+//! Tasks beside a command, and the signals that interrupt it.
 
 use futures_util::FutureExt;
 use tokio::signal::unix::{SignalKind, signal};
@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 use crate::failure::Failure;
 use gaggle_net::tasks::spawn_blocking;
 
-/// Runs something beside the verb.
+/// Runs something beside the command.
 #[expect(clippy::disallowed_methods, reason = "what a verb starts ends with its runtime, when the verb is done")]
 pub(crate) fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     tokio::spawn(task.boxed())

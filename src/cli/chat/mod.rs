@@ -2,7 +2,7 @@
 //!
 //! Posts and answers go into the terminal's own scrollback. Below them is a live area of a few rows: what is typed, and a line
 //! about the place. [`Chat`] decides: it takes keys, and in [`arrivals`] posts and answers, and returns [`Effect`]s. [`view`] says
-//! what the live area shows, and [`live_area`] draws it. [`prompt`](crate::verbs::prompt) connects them with the session.
+//! what the live area shows, and [`live_area`] draws it. [`prompt`](crate::commands::interactive::prompt) connects them with the session.
 
 mod arrivals;
 mod completion;

@@ -1,0 +1,7 @@
+//! Moderation, and what a site shows and shares.
+
+pub(crate) mod admin;
+pub(crate) mod federation;
+pub(crate) mod invite;
+pub(crate) mod report;
+pub(crate) mod site;

@@ -1,0 +1,169 @@
+//! `backup`: saves one host's data, and restores it, on the machine of that host.
+
+mod automatic;
+mod place;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde_json::{Map, Value, json};
+use tokio_util::sync::CancellationToken;
+
+use crate::context::{Context, TopologyFileExt as _};
+use crate::escape::escape;
+use crate::failure::Failure;
+use crate::output::{bytes_text, rfc3339, seconds_text};
+use crate::runner::{CliCommand, cancellable, interruptible, on_one_thread};
+pub(crate) use automatic::SourceOptions;
+use gaggle_base::id::HostId;
+use gaggle_base::topology::BucketConfig;
+use gaggle_node::runtime::{BackupContents, create, remove_drafts, restore, verify};
+use gaggle_node::runtime::{BackupError, BackupHead, BackupSummary, HostPlace};
+use gaggle_ops::error::Error;
+use place::{host_place, local_host_place, report_crashes, wait_for_writes};
+
+const HELP: &str = "After `gaggle config set backup.to FOLDER-OR-URL`, the cluster backs itself up daily. `now`, `list` and `check` are for those backups, and `gaggle init --restore` restores them.\n\n`create`, `verify` and `restore` work on a single file with the data of one host. It lacks the processes' keys, so back up the folder `certs/private` as well.\n\nExamples:\n  gaggle backup list\n  gaggle backup create lenss3.backup --host lenss3\n  gaggle backup verify lenss3.backup\n  gaggle backup restore lenss3.backup --host lenss3";
+
+/// Create, list, verify or restore backups
+#[derive(Debug, Args)]
+#[command(after_help = HELP)]
+pub(crate) struct Backup {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    Now(automatic::Now),
+    List(automatic::List),
+    Check(automatic::Check),
+    /// Save a host's data to a new file; the host may be running
+    #[command(after_help = "Example:\n  gaggle backup create lenss3.backup --host lenss3")]
+    Create {
+        /// The backup file to create
+        file: PathBuf,
+        /// The host; needed only if several hosts have their data on this machine
+        #[arg(long, value_name = "NAME")]
+        host: Option<HostId>,
+    },
+    /// Verify a backup's checksums, and show what it contains
+    #[command(after_help = "Example:\n  gaggle backup verify lenss3.backup")]
+    Verify {
+        /// The backup file
+        file: PathBuf,
+    },
+    /// Restore a host that is stopped and has no data
+    #[command(after_help = "Example:\n  gaggle backup restore lenss3.backup --host lenss3")]
+    Restore {
+        /// The backup file
+        file: PathBuf,
+        /// The host to restore; it must be the one that was backed up
+        #[arg(long, value_name = "NAME")]
+        host: HostId,
+    },
+}
+
+impl CliCommand for Backup {
+    fn run(self, context: &Context) -> Result<(), Failure> {
+        on_one_thread(backup(context, self.action))
+    }
+}
+
+/// An interruption cancels the work, which then removes what it has written.
+async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
+    let (work, bucket) = match action {
+        Action::Now(now) => return now.run(context).await,
+        Action::List(list) => return list.run(context),
+        Action::Check(check) => return check.run(context).await,
+        Action::Create { file, host } => {
+            let topology = context.topology()?;
+            let place = local_host_place(&topology, host)?;
+            // A file of a lagging host may be all that can be saved, and it replaces no other backup.
+            if let Err(error) = interruptible(wait_for_writes(context, place.host)).await?.check(place.host) {
+                context.output.notice("behind", &format!("{}, so the backup lacks them", error.message));
+            }
+            let path = file.clone();
+            report_crashes(context, &place, move || remove_drafts(&path))?;
+            (Work::Create(place, file), topology.settings.bucket)
+        }
+        Action::Verify { file } => (Work::Verify(file), None),
+        Action::Restore { file, host } => {
+            let topology = context.topology()?;
+            topology.check_user()?;
+            (Work::Restore(host_place(&topology, host)?, file), topology.settings.bucket)
+        }
+    };
+    let ours = work.clone();
+    let contents = cancellable(move |cancel| Ok(ours.perform(bucket.as_ref(), cancel).map_err(Error::from)?)).await?;
+    if contents.missing_files > 0 {
+        let message = format!("the backup lacks {} media files, which no reachable host had", contents.missing_files);
+        context.output.notice("missing-media", &message);
+    }
+    let keeps_files = || context.topology().is_ok_and(|file| file.settings.bucket.is_some_and(|one| !one.may_delete));
+    if matches!(work, Work::Restore(..)) && keeps_files() {
+        let message = "the cluster now deletes nothing from its media bucket; once no other cluster uses that, run \
+                       `gaggle config unset media.s3_delete`";
+        context.output.notice("restore", message);
+    }
+    context.output.print(work.to_json(&contents), &work.to_text(&contents))
+}
+
+/// What to do with which file.
+#[derive(Debug, Clone)]
+enum Work {
+    Create(HostPlace, PathBuf),
+    Verify(PathBuf),
+    Restore(HostPlace, PathBuf),
+}
+
+impl Work {
+    fn perform(
+        &self,
+        bucket: Option<&BucketConfig>,
+        cancel: &CancellationToken,
+    ) -> Result<BackupContents, BackupError> {
+        match self {
+            Self::Create(place, file) => create(place, bucket, file, cancel),
+            Self::Verify(file) => verify(file, file, cancel),
+            Self::Restore(place, file) => restore(place, bucket, file, cancel),
+        }
+    }
+
+    fn to_json(&self, contents: &BackupContents) -> Value {
+        let BackupSummary { head, rows, bytes } = &contents.summary;
+        let vector: Map<String, Value> =
+            head.vector.iter().map(|(origin, seq)| (origin.to_string(), json!(seq.0))).collect();
+        let (done, file) = match self {
+            Self::Create(_, file) => ("created", file),
+            Self::Verify(file) => ("verified", file),
+            Self::Restore(_, file) => ("restored", file),
+        };
+        json!({"backup": done, "file": file.display().to_string(), "cluster": head.cluster,
+               "host": head.host.to_string(), "made": rfc3339(head.made), "entries": head.entries, "vector": vector,
+               "digest": head.digest.to_string(), "rows": rows, "bytes": bytes, "media_files": contents.files,
+               "missing_media_files": contents.missing_files})
+    }
+
+    fn to_text(&self, contents: &BackupContents) -> String {
+        let BackupSummary { head, rows, bytes } = &contents.summary;
+        let made = seconds_text(head.made);
+        let (bytes, digest) = (bytes_text(*bytes), head.digest.to_string());
+        let BackupHead { host, entries, cluster, .. } = head;
+        // Anybody may have written the file.
+        let cluster = escape(cluster);
+        let media = if contents.files > 0 { format!("{} media files, ", contents.files) } else { String::new() };
+        let what = format!(
+            "host {host} of {cluster} at {made}: {entries} entries, {rows} rows, {media}{bytes}, digest {digest:.12}"
+        );
+        match self {
+            Self::Create(_, file) => format!("{}: saved {what}", escape(&file.to_string_lossy())),
+            Self::Verify(file) => format!("{}: valid backup of {what}", escape(&file.to_string_lossy())),
+            Self::Restore(..) => {
+                format!(
+                    "restored {what}\nstart {host} now: it will fetch newer entries from any host that still has data\n\
+                     if no host does, repeat all suspensions, removals, revocations and deletions since {made}"
+                )
+            }
+        }
+    }
+}

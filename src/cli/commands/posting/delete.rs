@@ -1,0 +1,73 @@
+//! `delete`.
+
+use clap::Args;
+use serde_json::json;
+
+use crate::escape::{escape, escape_lines};
+use crate::failure::Failure;
+use crate::options::RequestOptions;
+use crate::output::told_deleted;
+use crate::output::{Paint, prefix};
+use crate::posts;
+use crate::runner::UserCommand;
+use crate::session::Session;
+use crate::short_id::short_id;
+use gaggle_base::limits;
+use gaggle_client::PostId;
+use gaggle_client::v2::{Operation, PostDetails, PostView, Timeline};
+
+/// Delete one of your posts permanently
+#[derive(Debug, Args)]
+#[command(after_help = "Example:\n  gaggle delete last")]
+pub(crate) struct Delete {
+    /// A post id from `gaggle timeline`, a post URL, or 'last' for your latest post
+    post: String,
+    #[command(flatten)]
+    request: RequestOptions,
+}
+
+impl UserCommand for Delete {
+    async fn run_in(self, session: &Session) -> Result<(), Failure> {
+        refuse_boost(session, &self.post).await?;
+        let id = self.request.id(session.client());
+        let post = session.post_for(&id, &self.post).await?;
+        let output = session.output();
+        if output.is_json() {
+            return session.write(id, Operation::delete(post), None).await?.print_post(output, "deleted");
+        }
+        // Whoever did not mean this one can post it again. A retry finds nothing.
+        let text = text_of(session, &post).await.map(|text| format!(": {}", escape_lines(&text))).unwrap_or_default();
+        let answer = session.write(id, Operation::delete(post), None).await?;
+        let deleted = &answer.written.accepted.name;
+        answer.print(output, json!({"id": deleted}), &(told_deleted(deleted) + &text))?;
+        if self.post == "last" {
+            // It is deleted. After a failure, people would ask again, and delete the next one.
+            let _ = tell_last(session).await;
+        }
+        Ok(())
+    }
+}
+
+/// Refuses the link of a boost: whoever wants to be rid of that would lose the post.
+async fn refuse_boost(session: &Session, text: &str) -> Result<(), Failure> {
+    let Some(made) = posts::clock_of_link(text) else { return Ok(()) };
+    let found = session.timeline(Timeline::At(made), 1, None).await?.posts.pop();
+    let Some(PostView { id, details: PostDetails { boosted_by: Some(name), .. }, .. }) = found else { return Ok(()) };
+    let (id, prefix) = (short_id(id.as_str()), prefix());
+    let message = format!("this URL points to a boost by {}, not to the post {id}", escape(&name));
+    let hint = format!("`{prefix}unboost {id}` removes your boost; `{prefix}delete {id}` deletes the post");
+    Err(Failure::usage(message).hint(hint))
+}
+
+/// Says which post is the last one now: whoever repeats the command deletes that one, too.
+async fn tell_last(session: &Session) -> Result<(), Failure> {
+    let Ok(post) = session.find_post("last").await else { return Ok(()) };
+    let Some(text) = text_of(session, &post).await else { return Ok(()) };
+    let text = format!("your last post is now {}: {}", short_id(post.request.as_str()), escape_lines(&text));
+    session.output().line(&session.output().paint(Paint::Dim, &text))
+}
+
+async fn text_of(session: &Session, post: &PostId) -> Option<String> {
+    let versions = session.timeline(Timeline::Versions(post.clone()), limits::TIMELINE_POSTS_MAX, None).await;
+    versions.ok()?.posts.pop().map(|post| post.text)
+}
