@@ -32,6 +32,9 @@ mod tests {
             with_crate_names("gaggle::core::election=debug,gaggle::web::jobs=off"),
             "gaggle_engine::core::election=debug,gaggle_web::jobs=off"
         );
-        assert_eq!(with_crate_names("gaggle::web::api::media,gaggle_web::api"), "gaggle_web_api::media,gaggle_web_api");
+        assert_eq!(
+            with_crate_names("gaggle::web::api::media,gaggle_web::api"),
+            "gaggle_web_api::posts::media,gaggle_web_api"
+        );
     }
 }

@@ -8,53 +8,19 @@
 //! This crate is internal. Only the root package depends on it, and passes [`routes`] to the gateway. So an edit of a handler
 //! recompiles neither the gateway nor the command line.
 
-mod access;
-mod accounts;
 mod admin;
-mod announcements;
-mod apps;
 mod archives;
-mod cluster;
+mod auth;
 mod common;
-mod conversations;
-mod credentials;
-mod demo;
-mod discovery;
-mod domain_blocks;
-mod email;
-mod featured;
-mod filters;
-mod follow_requests;
-mod home;
-mod instance;
-mod interactions;
-mod invites;
-mod lists;
-mod markers;
-mod media;
-mod migration;
-mod notification_groups;
-mod notification_policy;
-mod notifications;
-mod peers;
-mod polls;
-mod preferences;
-mod profile_extras;
-mod push;
-mod quotes;
-mod relationships;
+mod feeds;
+mod graph;
+mod inbox;
+mod posts;
 mod reports;
-mod scheduled;
-mod search;
-mod statuses;
+mod site;
 mod streaming;
-mod suggestions;
-mod tags;
-mod threads;
-mod timelines;
-mod totp;
-mod trends;
 mod unsupported;
+mod users;
 
 use gaggle_web::server::api_routes::ApiRoutes;
 use gaggle_web::server::state::Routes;
@@ -67,50 +33,50 @@ pub fn routes() -> Routes {
 /// The routes of all resources. `tests/api` checks them against Mastodon's documentation.
 pub fn resources() -> ApiRoutes {
     ApiRoutes::new()
-        .merge(access::routes())
-        .merge(accounts::routes())
+        .merge(auth::access::routes())
+        .merge(users::accounts::routes())
         .merge(admin::routes())
-        .merge(announcements::routes())
-        .merge(apps::routes())
+        .merge(site::announcements::routes())
+        .merge(auth::apps::routes())
         .merge(archives::routes())
-        .merge(cluster::routes())
-        .merge(conversations::routes())
-        .merge(credentials::routes())
-        .merge(demo::routes())
-        .merge(discovery::routes())
-        .merge(domain_blocks::routes())
-        .merge(email::routes())
-        .merge(featured::routes())
-        .merge(filters::routes())
-        .merge(follow_requests::routes())
-        .merge(home::routes())
-        .merge(instance::routes())
-        .merge(interactions::routes())
-        .merge(invites::routes())
-        .merge(lists::routes())
-        .merge(markers::routes())
-        .merge(media::routes())
-        .merge(migration::routes())
-        .merge(notification_groups::routes())
-        .merge(notification_policy::routes())
-        .merge(notifications::routes())
-        .merge(peers::routes())
-        .merge(polls::routes())
-        .merge(preferences::routes())
-        .merge(push::routes())
-        .merge(quotes::routes())
+        .merge(site::cluster::routes())
+        .merge(inbox::conversations::routes())
+        .merge(users::credentials::routes())
+        .merge(site::demo::routes())
+        .merge(site::discovery::routes())
+        .merge(graph::domain_blocks::routes())
+        .merge(auth::email::routes())
+        .merge(feeds::featured::routes())
+        .merge(feeds::filters::routes())
+        .merge(graph::follow_requests::routes())
+        .merge(feeds::home::routes())
+        .merge(site::instance::routes())
+        .merge(posts::interactions::routes())
+        .merge(auth::invites::routes())
+        .merge(feeds::lists::routes())
+        .merge(feeds::markers::routes())
+        .merge(posts::media::routes())
+        .merge(users::migration::routes())
+        .merge(inbox::notification_groups::routes())
+        .merge(inbox::notification_policy::routes())
+        .merge(inbox::notifications::routes())
+        .merge(site::peers::routes())
+        .merge(posts::polls::routes())
+        .merge(users::preferences::routes())
+        .merge(inbox::push::routes())
+        .merge(posts::quotes::routes())
         .merge(gaggle_web::ui::previews::api_routes())
-        .merge(relationships::routes())
+        .merge(graph::relationships::routes())
         .merge(reports::routes())
-        .merge(scheduled::routes())
-        .merge(search::routes())
-        .merge(statuses::routes())
+        .merge(posts::scheduled::routes())
+        .merge(feeds::search::routes())
+        .merge(posts::statuses::routes())
         .merge(streaming::routes())
-        .merge(suggestions::routes())
-        .merge(tags::routes())
-        .merge(threads::routes())
-        .merge(timelines::routes())
-        .merge(trends::routes())
-        .merge(totp::routes())
+        .merge(users::suggestions::routes())
+        .merge(feeds::tags::routes())
+        .merge(posts::threads::routes())
+        .merge(feeds::timelines::routes())
+        .merge(feeds::trends::routes())
+        .merge(auth::totp::routes())
         .merge(unsupported::routes())
 }

@@ -5,8 +5,8 @@ use axum::http::Uri;
 use serde::Deserialize;
 
 use crate::admin::listing::{self, find_account};
+use crate::auth::invites;
 use crate::common::paging::PageParams;
-use crate::invites;
 use gaggle_base::build;
 use gaggle_client::v2::Role;
 use gaggle_client::v2::admin_model::{AccountFilter, AccountView};

@@ -200,7 +200,7 @@ impl Page {
 pub(crate) struct Links {
     pub(crate) newest: Option<String>,
     pub(crate) oldest: Option<String>,
-    /// A further parameter of `prev`, with which the [home timeline](crate::home) finds late posts.
+    /// A further parameter of `prev`, with which the [home timeline](crate::feeds::home) finds late posts.
     pub(crate) arrived: Option<String>,
 }
 

@@ -99,7 +99,7 @@ impl Subscription {
         }
         if let StreamKind::List(id) = list {
             caller.me()?;
-            crate::lists::find(caller, &id.to_string()).await?;
+            crate::feeds::lists::find(caller, &id.to_string()).await?;
         }
         let (since, delivered) = match self.since.as_deref().filter(|since| !since.is_empty()) {
             Some(since) => {

@@ -1,0 +1,120 @@
+//! A user's password and devices, and account deletion. Mastodon has no API for these, so the web UI has its own routes.
+//! Only a browser session may use them: an app with write access must not be able to take over the account.
+
+use axum::extract::Path;
+use axum::http::StatusCode;
+use serde::Deserialize;
+use serde_json::json;
+
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::access::Security;
+use gaggle_client::v2::{Collection, Operation, Value, reads};
+use gaggle_client::{AckLevel, password_spellings};
+use gaggle_web::entities::dates::time;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::params::{Params, required};
+use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::caller::Caller;
+use gaggle_web::server::passwords::check_length;
+use gaggle_web::token::Token;
+
+pub(crate) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/access", Scope("read"), read)
+        .delete("/api/gaggle/access/{id}", Scope("write"), revoke)
+        .delete("/api/gaggle/account", Scope("write"), delete_account)
+        .post("/api/gaggle/password", Scope("write"), set_password)
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Passwords {
+    current_password: Option<String>,
+    password: Option<String>,
+}
+
+/// The caller's token, which must be that of a browser session.
+pub(crate) fn session_token(caller: &Caller) -> ApiResult<&Token> {
+    let error = || ApiError::new(StatusCode::FORBIDDEN, "Log in to the web UI again to do this");
+    caller.token.as_ref().filter(|token| token.is_session()).ok_or_else(error)
+}
+
+/// Lists the user's devices, and says what protects the account.
+async fn read(caller: Caller) -> ApiResult {
+    let mine = UserId::of(&session_token(&caller)?.key());
+    let has_password = !caller.client.own_text(Collection::Password).await?.is_empty();
+    let devices = caller.client.devices().await?.into_iter().map(|device| {
+        let (id, added) = (device.key.to_string(), time(device.added));
+        json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
+    });
+    let Security { recovery_codes, email } = caller.client.read(reads::auth::security()).await?;
+    json(&json!({
+        "password": has_password,
+        "devices": devices.collect::<Vec<_>>(),
+        "totp": recovery_codes.map(|left| json!({"recovery_codes": left})),
+        "email": email.map(|email| json!({"address": email.address, "confirmed": email.confirmation.is_none()})),
+        "can_send_email": caller.gateway.settings.email.is_some(),
+    }))
+}
+
+async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
+    let token = session_token(&caller)?;
+    let password = required(params.password.as_ref(), "password")?;
+    check_length(password)?;
+    check_current(&caller, token, &params).await?;
+    let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, password).await?;
+    caller.client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
+    Ok(empty_object())
+}
+
+/// Requires the current password, if there is one, so that a stolen phone is not enough to take over the account.
+pub(crate) async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> ApiResult<()> {
+    caller.gateway.rate_limits.new_password(token.key())?;
+    let current = caller.client.own_text(Collection::Password).await?;
+    if current.is_empty() {
+        return Ok(());
+    }
+    let current =
+        Operation::set_own(Collection::Password, Value::Text(current.parse().map_err(ApiError::bad_request)?));
+    // If the response to an earlier attempt was lost, the new password is already the current one.
+    let current_spellings = params.current_password.as_deref().map(password_spellings).unwrap_or_default();
+    for shown in current_spellings.iter().chain(&params.password) {
+        let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, shown).await?;
+        if Operation::set_password(proof.as_str()).is_ok_and(|shown| shown == current) {
+            return Ok(());
+        }
+    }
+    let help = caller.gateway.topology.web.contact.as_deref().unwrap_or("an administrator");
+    Err(ApiError::unprocessable(format!(
+        "The current password is wrong. If you have forgotten it, run `gaggle password` on a machine where you are logged \
+         in, or contact {help}."
+    )))
+}
+
+/// [`check_current`] for a request that apps may send too. Without a password, the account needs a browser session.
+pub(crate) async fn confirm_password(caller: &Caller, current_password: Option<String>) -> ApiResult<()> {
+    let token = match &caller.token {
+        Some(token) if !caller.client.own_text(Collection::Password).await?.is_empty() => token,
+        Some(_) | None => session_token(caller)?,
+    };
+    check_current(caller, token, &Passwords { current_password, password: None }).await
+}
+
+/// Revokes a device: a machine, a browser or an app.
+async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    session_token(&caller)?;
+    let devices = caller.client.devices().await?;
+    let device = devices.iter().find(|device| device.key.to_string() == id).ok_or_else(ApiError::not_found)?;
+    let written = caller.client.write(Operation::revoke_device(device.key)).ack(AckLevel::All).await?;
+    caller.gateway.forget(&caller.me()?.name);
+    json(&json!({"is_everywhere": to_usize(written.copies) >= caller.gateway.topology.hosts.len()}))
+}
+
+/// Deletes the account with all its posts.
+async fn delete_account(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
+    check_current(&caller, session_token(&caller)?, &params).await?;
+    caller.client.delete_account().await?;
+    caller.gateway.forget(&caller.me()?.name);
+    Ok(empty_object())
+}

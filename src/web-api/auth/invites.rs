@@ -1,0 +1,198 @@
+//! How staff let people in: invites, the approval of sign-ups, and reset links.
+
+use std::time::Duration;
+
+use axum::extract::Path;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::auth::access::session_token;
+use crate::common::users;
+use gaggle_base::build;
+use gaggle_base::convert::plain;
+use gaggle_base::limits::{INVITE_DAYS_MAX, INVITE_USES_MAX};
+use gaggle_base::time::Hlc;
+use gaggle_base::topology::Registration;
+use gaggle_client::v2::access::{InviteTerms, SignUp};
+use gaggle_client::v2::admin_model::AccountView;
+use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value, reads};
+use gaggle_web::entities::account::handle;
+use gaggle_web::entities::admin;
+use gaggle_web::entities::dates::time;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::oauth::{mail, sign_ups};
+use gaggle_web::params::Params;
+use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::caller::Caller;
+use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
+use gaggle_web::token::code_of;
+
+const NOTE_CHARS_MAX: usize = 100;
+const RESET_LINK_LIFETIME: Duration = Duration::from_hours(7 * 24);
+
+pub(crate) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .post("/api/gaggle/admin/accounts/{id}/reset_link", Scope("admin:write:accounts"), reset_link)
+        .put("/api/gaggle/admin/approval", Scope("admin:write:accounts"), set_approval)
+        .get("/api/gaggle/admin/invites", Scope("admin:read:accounts"), list)
+        .post("/api/gaggle/admin/invites", Scope("admin:write:accounts"), create)
+        .delete("/api/gaggle/admin/invites/{id}", Scope("admin:write:accounts"), revoke)
+        .post("/api/v1/admin/accounts/{id}/approve", Scope("admin:write:accounts"), approve)
+        .post("/api/v1/admin/accounts/{id}/reject", Scope("admin:write:accounts"), reject)
+}
+
+/// The URL that others reach the site at.
+fn site_url(caller: &Caller) -> &str {
+    caller.gateway.topology.web.url.as_deref().unwrap_or(&caller.base)
+}
+
+fn check_not_closed(staff: &Staff) -> ApiResult<()> {
+    if staff.caller.gateway.topology.registration != Registration::Closed {
+        return Ok(());
+    }
+    Err(ApiError::unprocessable(
+        "Registration is closed. An operator can change that under [people] in the topology file",
+    ))
+}
+
+async fn list(Moderator(staff): Moderator) -> ApiResult {
+    let invites =
+        staff.operator().read(reads::auth::invites(staff.operator().cluster_time())).await?.into_iter().map(|invite| {
+            json!({
+                "id": invite.id.to_string(),
+                "note": invite.terms.note,
+                "uses": invite.uses,
+                "max_uses": invite.terms.max_uses,
+                "created_at": time(invite.created),
+                "expires_at": time(Hlc::at(invite.until)),
+            })
+        });
+    json(
+        &json!({"invites": invites.collect::<Vec<_>>(), "can_send_email": staff.caller.gateway.settings.email.is_some()}),
+    )
+}
+
+#[derive(Deserialize)]
+struct InviteParams {
+    days: Option<u64>,
+    max_uses: Option<u32>,
+    note: Option<String>,
+    /// Send the link to this address instead of returning it.
+    email: Option<String>,
+}
+
+async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams>) -> ApiResult {
+    check_not_closed(&staff)?;
+    let (days, max_uses) = (params.days.unwrap_or(7), params.max_uses.unwrap_or(1));
+    let note = plain(params.note.as_deref().unwrap_or_default().trim());
+    let problems = [
+        (!(1..=INVITE_DAYS_MAX).contains(&days), format!("Days must be between 1 and {INVITE_DAYS_MAX}")),
+        (!(1..=INVITE_USES_MAX).contains(&max_uses), format!("Uses must be between 1 and {INVITE_USES_MAX}")),
+        (note.chars().count() > NOTE_CHARS_MAX, format!("Note is too long (maximum is {NOTE_CHARS_MAX} characters)")),
+        (
+            params.email.is_some() && (max_uses > 1 || !note.is_empty()),
+            "An invite by e-mail has one use and no note".to_owned(),
+        ),
+    ];
+    if let Some((_, problem)) = problems.into_iter().find(|(is_so, _)| *is_so) {
+        return Err(ApiError::invalid(problem));
+    }
+    let (caller, operator) = (&staff.caller, staff.operator());
+    if let Some(address) = &params.email {
+        mail::enqueue_invite(&staff, mail::read_address(address)?, days).await?;
+        return Ok(empty_object());
+    }
+    let (code, until) = (code_of(caller.random()?)?, operator.time_in(Duration::from_hours(24 * days)));
+    let event = Event::new("create_invite").detail(format!("uses: {max_uses}, days: {days}"));
+    let terms = Operation::invite_terms(&code, &InviteTerms { max_uses, note });
+    staff.act_all(vec![event], vec![terms, Operation::invite(&code, until).map_err(ApiError::internal)?]).await?;
+    json(
+        &json!({"code": code, "url": format!("{}/signup?invite={code}", site_url(caller)), "expires_at": time(Hlc::at(until))}),
+    )
+}
+
+async fn revoke(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let open = staff.operator().read(reads::auth::invites(staff.operator().cluster_time())).await?;
+    let invite = open.iter().find(|invite| invite.id.to_string() == id).ok_or_else(ApiError::not_found)?;
+    staff
+        .act(Event::new("revoke_invite"), Operation::set(Collection::Invite, RecordKey::Id(invite.id), Value::Off))
+        .await?;
+    Ok(empty_object())
+}
+
+#[derive(Deserialize)]
+struct ApprovalParams {
+    required: bool,
+}
+
+async fn set_approval(Admin(staff): Admin, Params(ApprovalParams { required }): Params<ApprovalParams>) -> ApiResult {
+    check_not_closed(&staff)?;
+    let (value, action) = if required { (Value::On, "require_approval") } else { (Value::Off, "end_approval") };
+    staff.act(Event::new(action), Operation::set_own(Collection::SignUpApproval, value)).await?;
+    json(&json!({"required": required}))
+}
+
+/// The `Admin::Account` entity of a sign-up that awaits approval.
+async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json {
+    let SignUp { name, reason, email, .. } = &sign_up.value;
+    let date = Some(caller.client.recent_date(sign_up.written).await);
+    let profile = build!(Profile {
+        user: sign_up.key,
+        date,
+        name: name.to_string(),
+        since: sign_up.written,
+        ..Profile::default()
+    });
+    let mut entity = admin::account(&profile, false, &caller.base, &*caller.gateway.site().await);
+    entity["approved"] = false.into();
+    entity["email"] = email.clone().unwrap_or_default().into();
+    entity["invite_request"] = Some(reason.as_str()).filter(|reason| !reason.is_empty()).into();
+    entity
+}
+
+/// Responds with all sign-ups that await approval, or those whose name starts with a text. The queue is short, so it has no pages.
+pub(crate) async fn pending(staff: &Staff, name: Option<&str>) -> ApiResult {
+    let (start, mut found) = (name.unwrap_or_default().trim_start_matches('@').to_lowercase(), Vec::new());
+    for sign_up in sign_ups::list(&staff.caller.gateway).await? {
+        if sign_up.value.name.folded().starts_with(&start) {
+            found.push(applicant(&staff.caller, &sign_up).await);
+        }
+    }
+    json(&found)
+}
+
+/// Responds with the sign-up that has this account id.
+pub(crate) async fn one_pending(staff: &Staff, id: &str) -> ApiResult {
+    json(&applicant(&staff.caller, &sign_ups::find(&staff.caller.gateway, id).await?).await)
+}
+
+async fn approve(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let sign_up = sign_ups::find(&staff.caller.gateway, &id).await?;
+    sign_ups::approve(&staff, &sign_up).await?;
+    let mut entity = applicant(&staff.caller, &sign_up).await;
+    entity["approved"] = true.into();
+    json(&entity)
+}
+
+async fn reject(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let sign_up = sign_ups::find(&staff.caller.gateway, &id).await?;
+    sign_ups::reject(&staff, &sign_up).await?;
+    json(&applicant(&staff.caller, &sign_up).await)
+}
+
+/// Revokes all credentials of an account and returns a login link, as `gaggle invite --back` does.
+async fn reset_link(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
+    let (caller, operator) = (&staff.caller, staff.operator());
+    session_token(caller)?;
+    // A stolen account is suspended first.
+    let AccountView { profile, .. } = operator.read(reads::admin::account(users::user_ref(&id)?)).await?;
+    staff.check_outranks(&profile)?;
+    let (code, until) = (code_of(caller.random()?)?, operator.time_in(RESET_LINK_LIFETIME));
+    let lockout = Operation::lockout(profile.user).map_err(ApiError::internal)?;
+    let invite = Operation::invite_back(profile.user, &code, until).map_err(ApiError::internal)?;
+    staff.act_all(vec![Event::new("create_reset_link").account(profile.user)], vec![lockout, invite]).await?;
+    caller.gateway.forget(&profile.name);
+    let url = format!("{}/login?username={}&code={code}", site_url(caller), handle(&profile.name));
+    json(&json!({"url": url, "expires_at": time(Hlc::at(until))}))
+}

@@ -1,0 +1,275 @@
+//! Search for accounts, posts and hashtags, and the directory of accounts.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::common::paging::{PageParams, PageSize};
+use crate::common::posts;
+use crate::common::users::{account_name, accounts_response, local_name, refreshed};
+use gaggle_base::convert::to_usize;
+use gaggle_base::id::Hashtag;
+use gaggle_base::limits;
+use gaggle_client::v2::federation_model::Object;
+use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Timeline, reads};
+use gaggle_web::compat;
+use gaggle_web::entities::account::{Preferences, account};
+use gaggle_web::entities::status::{names, statuses};
+use gaggle_web::entities::tag::{self, tag};
+use gaggle_web::error::ApiResult;
+use gaggle_web::federation::site::{Site, unless_permanent};
+use gaggle_web::params::{Number, Params};
+use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
+use gaggle_web::server::caller::Caller;
+use gaggle_web::{federation, ids};
+
+pub(crate) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v2/search", Scope("read:search"), search)
+        .get("/api/v1/accounts/search", Scope("read:accounts"), search_accounts)
+        .get("/api/v1/directory", Public("read:accounts"), directory)
+}
+
+#[derive(Deserialize)]
+struct SearchParams {
+    q: String,
+    /// `accounts`, `statuses` or `hashtags`. The default is all three.
+    r#type: Option<String>,
+    resolve: Option<bool>,
+    /// Only accounts that the user follows.
+    following: Option<bool>,
+    /// Only posts by this account.
+    account_id: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Offset {
+    #[serde(default)]
+    offset: Number,
+}
+
+/// The results to return: `limit` of them, after the first `skip`.
+#[derive(Clone, Copy)]
+struct Window {
+    skip: usize,
+    limit: usize,
+}
+
+impl Window {
+    fn new(Offset { offset }: Offset, page: &PageParams, size: PageSize) -> Self {
+        let skip = u32::try_from(offset.0.unwrap_or(0)).unwrap_or(u32::MAX);
+        Self { skip: to_usize(skip), limit: to_usize(page.limit(size)) }
+    }
+}
+
+async fn search(
+    caller: Caller,
+    Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
+) -> ApiResult {
+    let (text, window) = (query.q.trim(), Window::new(offset, &page, PageSize::POSTS));
+    let is_wanted = |kind| query.r#type.as_ref().is_none_or(|wanted| wanted == kind);
+
+    let (mut users, mut found, mut hashtags) = (Vec::new(), Vec::new(), Vec::new());
+    let resolved = if query.resolve == Some(true) { resolve(&caller, text).await } else { Ok(None) };
+    // A post may link to a page whose server is down.
+    let resolved = match resolved {
+        Err(_) if text.contains("://") && !find_posts(&caller, &query, &page, window).await?.is_empty() => None,
+        resolved => resolved?,
+    };
+    if let Some((name, id)) = local_url(&caller, text).or(resolved) {
+        let lookup = match id {
+            Some(id) => posts::find(&caller.client, &id).await.map(|post| found.push(post)),
+            None => refreshed(&caller, name).await.map(|user| users.push(user)),
+        };
+        // An outage must not look like an empty result.
+        lookup
+            .or_else(|error| if error.is_client_error() && !error.is_rate_limited() { Ok(()) } else { Err(error) })?;
+        // The one result is on the first page.
+        found.retain(|_| is_wanted("statuses") && window.skip == 0);
+        users.retain(|_| is_wanted("accounts") && window.skip == 0);
+        users = keep_followed(&caller, query.following, users).await?;
+    } else {
+        if is_wanted("accounts") && !text.starts_with(gaggle_base::id::spelling::SIGNS) {
+            users = find_users(&caller, &query, window).await?;
+        }
+        if is_wanted("statuses") && (!text.starts_with('@') || text.contains(char::is_whitespace)) {
+            found = find_posts(&caller, &query, &page, window).await?;
+        }
+        if is_wanted("hashtags") && !text.starts_with('@') {
+            hashtags = find_tags(&caller, text, window).await?;
+        }
+    }
+    let known = caller.accounts(names(&found)).await?;
+    let site = caller.gateway.site().await;
+    let accounts: Vec<Value> = users.iter().map(|profile| account(profile, &caller.base, &site)).collect();
+    json(&json!({"accounts": accounts, "statuses": statuses(&found, &known, &caller.base), "hashtags": hashtags}))
+}
+
+async fn search_accounts(
+    caller: Caller,
+    Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
+) -> ApiResult {
+    let window = Window::new(offset, &page, PageSize::ACCOUNTS);
+    if query.resolve == Some(true)
+        && let Some((name, None)) = resolve(&caller, query.q.trim()).await?
+    {
+        return accounts_response(&caller, &find_users(&caller, &SearchParams { q: name, ..query }, window).await?)
+            .await;
+    }
+    accounts_response(&caller, &find_users(&caller, &query, window).await?).await
+}
+
+#[derive(Deserialize)]
+struct DirectoryParams {
+    #[serde(default, deserialize_with = "gaggle_web::params::if_known")]
+    order: Option<DirectoryOrder>,
+}
+
+/// All discoverable accounts. Before cluster version 6 they are ordered by name.
+async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offset, PageParams)>) -> ApiResult {
+    let (DirectoryParams { order }, offset, page) = params;
+    let window = Window::new(offset, &page, PageSize::ACCOUNTS);
+    let (offset, limit) = (u32::try_from(window.skip).unwrap_or(u32::MAX), page.limit(PageSize::ACCOUNTS));
+    let read = reads::accounts::directory(order.unwrap_or_default(), offset, limit);
+    let found = match compat::try_read(&caller.client, read).await? {
+        Some(found) => found,
+        None => scan_users(&caller, "", None, window, |profile| Preferences::of(profile).discoverable).await?,
+    };
+    accounts_response(&caller, &found).await
+}
+
+/// The users that a search with this `following` parameter returns.
+async fn keep_followed(caller: &Caller, following: Option<bool>, mut users: Vec<Profile>) -> ApiResult<Vec<Profile>> {
+    if following == Some(true) {
+        caller.me()?;
+        let mut followed = Vec::new();
+        for users in users.chunks(limits::ANSWER_PEOPLE_MAX) {
+            followed.extend(caller.client.relationships(users.iter().map(|user| user.name.clone()).collect()).await?);
+        }
+        users.retain(|user| followed.iter().any(|one| one.user == user.user && one.outgoing == FollowState::Following));
+    }
+    Ok(users)
+}
+
+/// The name, and the status id if there is one, in a URL of this server.
+fn local_url(caller: &Caller, text: &str) -> Option<(String, Option<String>)> {
+    let path = text.strip_prefix(&*caller.base)?.strip_prefix("/@")?;
+    let (name, id) = path.split_once('/').map_or((path, None), |(name, id)| (name, Some(id.to_owned())));
+    Some((name.to_owned(), id))
+}
+
+/// [`local_url`] for a handle or a URL of another server, which is fetched if necessary. Only users may cause that.
+async fn resolve(caller: &Caller, text: &str) -> ApiResult<Option<(String, Option<String>)>> {
+    let is_remote = local_url(caller, text).is_none() && (text.contains("://") || local_name(caller, text).is_none());
+    let Some(site) = Site::when_ready(&caller.gateway).await.filter(|_| is_remote && caller.me().is_ok()) else {
+        return Ok(None);
+    };
+    Ok(unless_permanent(Box::pin(federation::resolve::any(&site, text)).await)?.map(|found| match found {
+        Object::Account(user) => (format!("~{user}"), None),
+        Object::Post(post) => (format!("~{}", post.author), Some(post.slug())),
+    }))
+}
+
+/// The wanted users whose name contains `text`, ordered by name.
+async fn scan_users(
+    caller: &Caller,
+    text: &str,
+    following: Option<bool>,
+    Window { mut skip, limit }: Window,
+    is_wanted: impl Fn(&Profile) -> bool,
+) -> ApiResult<Vec<Profile>> {
+    let (mut found, mut after) = (Vec::new(), Some(String::new()));
+    while let Some(last) = after.filter(|_| found.len() < limit) {
+        if !last.is_empty() {
+            // Each further query counts as a request.
+            caller.gateway.rate_limits.request(caller.principal)?;
+        }
+        let (users, next) = caller.client.search_accounts(text.to_owned(), last).await?;
+        let mut users = keep_followed(caller, following, users).await?;
+        users.retain(&is_wanted);
+        let skipped = skip.min(users.len());
+        skip -= skipped;
+        found.extend(users.into_iter().skip(skipped));
+        after = next;
+    }
+    found.truncate(limit);
+    Ok(found)
+}
+
+/// The users who match a query. An exact match comes first.
+async fn find_users(caller: &Caller, query: &SearchParams, window: Window) -> ApiResult<Vec<Profile>> {
+    let Some(name) = account_name(caller, query.q.trim()) else { return Ok(Vec::new()) };
+    let exact = Vec::from_iter(caller.client.profile(Some(name.clone())).await);
+    let exact = keep_followed(caller, query.following, exact).await?.pop();
+    let is_other = |profile: &Profile| exact.as_ref().is_none_or(|exact| exact.user != profile.user);
+    let skip = window.skip.saturating_sub(usize::from(exact.is_some()));
+    let others = scan_users(caller, &name, query.following, Window { skip, ..window }, is_other).await?;
+    Ok(exact.into_iter().filter(|_| window.skip == 0).chain(others).take(window.limit).collect())
+}
+
+/// The posts that match a query.
+async fn find_posts(
+    caller: &Caller,
+    query: &SearchParams,
+    page: &PageParams,
+    window: Window,
+) -> ApiResult<Vec<PostView>> {
+    // Skipped posts are read too, so the offset is limited.
+    if window.skip >= to_usize(limits::ANSWER_POSTS_MAX) {
+        return Ok(Vec::new());
+    }
+    let (page, author) = (page.page(PageSize::POSTS), query.account_id.as_deref());
+    let text = &with_local_authors(caller, query.q.trim());
+    let mut lists = vec![Timeline::searched(text)];
+    let hashtag = matches!(lists[..], [Timeline::Hashtag(_)]).then(|| Hashtag::fold(text));
+    // A hashtag's timeline has only public posts. The text search adds the others that the user wrote, received or marked.
+    lists.extend((hashtag.is_some() && caller.me().is_ok()).then(|| Timeline::Search(text.to_owned())));
+    let is_wanted = |post: &PostView| {
+        author.is_none_or(|id| ids::of_user(post.details.user) == id)
+            && (!posts::is_unlisted(post) || caller.me().is_ok_and(|me| is_involved(me, post)))
+            && hashtag.as_ref().is_none_or(|hashtag| tag::has(post, hashtag))
+    };
+    let count = window.skip + window.limit;
+    if !page.is_upwards() {
+        let page = page.downwards(None, u32::try_from(count).unwrap_or(u32::MAX));
+        let found = posts::scan(caller, &page, &lists, is_wanted).await?;
+        return Ok(found.posts.into_iter().skip(window.skip).take(window.limit).collect());
+    }
+    // A search returns the newest posts first, so read down to `min_id` and keep the oldest.
+    let mut found: Vec<PostView> = Vec::new();
+    loop {
+        let rest = page.downwards(found.last().map(|post| post.timestamp.hlc), limits::ANSWER_POSTS_MAX);
+        let older = posts::scan(caller, &rest, &lists, is_wanted).await?.posts;
+        if older.is_empty() {
+            found.truncate(found.len().saturating_sub(window.skip));
+            return Ok(found);
+        }
+        found.extend(older);
+        found.drain(..found.len().saturating_sub(count));
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
+}
+
+/// A search in which `from:ann@this.site` has become `from:@ann`.
+fn with_local_authors(caller: &Caller, text: &str) -> String {
+    let shortened = |word: &str| {
+        let (operator, acct) = word.split_once(':')?;
+        let is_author = operator.trim_start_matches('-').eq_ignore_ascii_case("from") && acct.contains('@');
+        local_name(caller, acct).filter(|_| is_author).map(|name| format!("{operator}:@{name}"))
+    };
+    Vec::from_iter(text.split(' ').map(|word| shortened(word).unwrap_or_else(|| word.to_owned()))).join(" ")
+}
+
+/// Whether the user wrote a post, marked it or is mentioned in it.
+fn is_involved(me: &Profile, post: &PostView) -> bool {
+    post.details.user == me.user
+        || !post.details.marks.is_empty()
+        || post.mentions().any(|name| name.eq_ignore_ascii_case(&me.name))
+}
+
+async fn find_tags(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Value>> {
+    let names = caller.client.read(reads::tags::starting_with(text.to_owned())).await?;
+    let followed = if caller.me().is_ok() { caller.client.followed_tags().await? } else { Vec::new() };
+    let names = names.iter().skip(window.skip).take(window.limit);
+    Ok(names.map(|name| tag(name, &caller.base, &followed)).collect())
+}

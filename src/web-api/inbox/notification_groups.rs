@@ -1,0 +1,209 @@
+//! Grouped notifications (version 2 of the API).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::extract::Path;
+use axum::http::Uri;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::common::inbox::{self, Filter};
+use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use gaggle_base::convert::to_usize;
+use gaggle_client::v2::Notification;
+use gaggle_web::entities::account::{Accounts, named};
+use gaggle_web::entities::dates::wall_time;
+use gaggle_web::entities::notification::{
+    group_bounds, group_key, has_numeric_id, names, numeric_id, shares_numeric_id_after, type_name, ungrouped_key,
+    warning,
+};
+use gaggle_web::entities::status::original;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::ids;
+use gaggle_web::params::Params;
+use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::caller::{Caller, User};
+
+/// The most accounts listed with a group.
+const SAMPLE: usize = 8;
+
+pub(crate) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v2/notifications", Scope("read:notifications"), list)
+        .get("/api/v2/notifications/unread_count", Scope("read:notifications"), unread_count)
+        .get("/api/v2/notifications/{group}", Scope("read:notifications"), read)
+        .get("/api/v2/notifications/{group}/accounts", Scope("read:notifications"), accounts)
+        .post("/api/v2/notifications/{group}/dismiss", Scope("write:notifications"), dismiss)
+}
+
+#[derive(Deserialize)]
+struct Grouping {
+    /// The types to group. Empty means all.
+    #[serde(default)]
+    grouped_types: Vec<String>,
+    #[serde(default, deserialize_with = "gaggle_web::params::if_known")]
+    expand_accounts: Option<Expansion>,
+}
+
+/// Which accounts a response holds in full.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Expansion {
+    Full,
+    /// Only the newest of each group.
+    PartialAvatars,
+}
+
+impl Grouping {
+    fn key_of(&self, one: &Notification) -> String {
+        let kinds = &self.grouped_types;
+        let is_grouped = kinds.iter().all(String::is_empty) || kinds.iter().any(|kind| kind == type_name(one.kind));
+        if is_grouped { group_key(one) } else { ungrouped_key(one) }
+    }
+}
+
+async fn list(User(caller): User, uri: Uri, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
+    let (page, filter, grouping) = params;
+    let key_of = |one: &Notification| grouping.key_of(one);
+    let (found, links) = read_page(&caller, page, &filter, key_of).await?;
+    let mut results = results(&caller, &found, key_of).await?;
+    if grouping.expand_accounts == Some(Expansion::PartialAvatars) {
+        strip_accounts(&mut results);
+    }
+    Ok(with_links(json(&results)?, &caller, &uri, links))
+}
+
+/// One page of groups.
+///
+/// Some apps pass the numeric id of their last group as `max_id`, and the notifications of one commit share that number.
+/// So a page has all of them or none, even if it then exceeds its limit.
+async fn read_page(
+    caller: &Caller,
+    mut params: PageParams,
+    filter: &Filter,
+    key_of: impl Fn(&Notification) -> String + Copy,
+) -> ApiResult<(Vec<Notification>, Links)> {
+    let (number, page, mut delivered) = (params.max_id.0, params.page(PageSize::NOTIFICATIONS), BTreeSet::new());
+    let is_delivered = |one: &Notification| number.is_some_and(|number| has_numeric_id(one, number));
+    loop {
+        let (mut found, mut links) = inbox::page(caller, &params, filter, key_of).await?;
+        if let Some(last) = found.last().filter(|_| !page.is_upwards())
+            && let Some(after) = shares_numeric_id_after(last)
+        {
+            let mut commit = PageParams::default();
+            (commit.since_id.0, commit.max_id.0) = (Some(after.0), Some(last.timestamp.hlc.0));
+            let (mut rest, _) = inbox::page(caller, &commit, filter, |_| String::new()).await?;
+            rest.retain(|one| page.contains(one.timestamp.hlc));
+            links.oldest = rest.last().map(|one| ids::of_timestamp(one.timestamp.hlc)).or(links.oldest);
+            found.extend(rest);
+        }
+        params.max_id.0 = found.last().map(|one| one.timestamp.hlc.0);
+        delivered.extend(found.iter().filter(|one| is_delivered(one)).map(key_of));
+        found.retain(|one| !delivered.contains(&key_of(one)));
+        // An app would take an empty page for the end.
+        if !found.is_empty() || params.max_id.0.is_none() {
+            return Ok((found, links));
+        }
+        caller.gateway.rate_limits.request(caller.principal)?;
+    }
+}
+
+/// Moves the accounts that are not the newest of any group to `partial_accounts`.
+fn strip_accounts(results: &mut Value) {
+    let groups = results["notification_groups"].as_array().into_iter().flatten();
+    let newest: Vec<&Value> = groups.map(|group| &group["sample_account_ids"][0]).collect();
+    let accounts = results["accounts"].as_array().into_iter().flatten().cloned();
+    let (full, others): (Vec<Value>, Vec<Value>) = accounts.partition(|account| newest.contains(&&account["id"]));
+    let keys = ["id", "acct", "url", "avatar", "avatar_static", "avatar_description", "locked", "bot"];
+    let strip = |account: &Value| keys.into_iter().map(|key| (key, account[key].clone())).collect::<Value>();
+    results["partial_accounts"] = others.iter().map(strip).collect();
+    results["accounts"] = full.into();
+}
+
+/// The notifications in a group, newest first.
+async fn find(caller: &Caller, key: &str) -> ApiResult<Vec<Notification>> {
+    let (since, max) = group_bounds(key).ok_or_else(ApiError::not_found)?;
+    let (page, is_ungrouped) = (Page::between(since, max, PageSize::NOTIFICATIONS.max), key.starts_with("ungrouped-"));
+    let (found, _) = inbox::collect(caller, &page, |one| is_ungrouped || group_key(one) == key, group_key).await?;
+    if found.is_empty() { Err(ApiError::not_found()) } else { Ok(found) }
+}
+
+async fn read(User(caller): User, Path(key): Path<String>) -> ApiResult {
+    let found = find(&caller, &key).await?;
+    json(&results(&caller, &found, |_| key.clone()).await?)
+}
+
+async fn dismiss(User(caller): User, Path(key): Path<String>) -> ApiResult {
+    inbox::dismiss(&caller, &find(&caller, &key).await?).await.map(|()| empty_object())
+}
+
+async fn accounts(User(caller): User, Path(key): Path<String>) -> ApiResult {
+    let mut found = find(&caller, &key).await?;
+    found.truncate(to_usize(PageSize::ACCOUNTS.max));
+    json(&results(&caller, &found, ungrouped_key).await?["accounts"])
+}
+
+async fn unread_count(User(caller): User, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
+    let (page, filter, grouping) = params;
+    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, |one| grouping.key_of(one)).await?}))
+}
+
+/// The `GroupedNotificationsResults` entity: the groups, and each account and status that they refer to, once.
+async fn results(
+    caller: &Caller,
+    found: &[Notification],
+    key_of: impl Fn(&Notification) -> String,
+) -> ApiResult<Value> {
+    let mut groups: Vec<(String, Vec<&Notification>)> = Vec::new();
+    for one in found {
+        let key = key_of(one);
+        match groups.iter_mut().find(|(known, _)| *known == key) {
+            Some((_, members)) => members.push(one),
+            None => groups.push((key, vec![one])),
+        }
+    }
+    let sampled = groups.iter().flat_map(|(_, members)| members.iter().take(SAMPLE).copied());
+    let known = caller.accounts(names(sampled)).await?;
+    let (mut accounts, mut statuses, mut shown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    for (key, members) in &groups {
+        let mut sample = Vec::new();
+        for one in members.iter().take(SAMPLE) {
+            let Some(user) = named(&known, &one.by) else { continue };
+            sample.push(user.id());
+            accounts.insert(user.id(), &user.json);
+            if let Some(post) = &one.post {
+                statuses.insert(ids::of_timestamp(post.details.created), original(post, &known, &caller.base));
+            }
+        }
+        shown.extend(group(key, members, &sample, &known).filter(|_| !sample.is_empty()));
+    }
+    Ok(json!({
+        "accounts": accounts.values().collect::<Vec<_>>(),
+        "statuses": statuses.values().flatten().collect::<Vec<_>>(),
+        "notification_groups": shown,
+    }))
+}
+
+/// The `NotificationGroup` entity. `members` are newest first, and `sample` holds account ids.
+fn group(key: &str, members: &[&Notification], sample: &[String], accounts: &Accounts) -> Option<Value> {
+    let (newest, oldest) = members.first().zip(members.last())?;
+    let timestamp = newest.timestamp.hlc;
+    let mut group = json!({
+        "group_key": key,
+        "notifications_count": members.len(),
+        "type": type_name(newest.kind),
+        "most_recent_notification_id": numeric_id(newest),
+        "page_min_id": ids::of_timestamp(oldest.timestamp.hlc),
+        "page_max_id": ids::of_timestamp(timestamp),
+        "latest_page_notification_at": wall_time(newest.created_at()),
+        "sample_account_ids": sample,
+    });
+    if let Some(post) = &newest.post {
+        group["status_id"] = ids::of_timestamp(post.details.created).into();
+    }
+    if let Some(warning) = warning(newest, accounts) {
+        group["moderation_warning"] = warning;
+    }
+    Some(group)
+}

@@ -1,0 +1,61 @@
+//! Notifications, one by one (version 1 of the API).
+
+use axum::extract::Path;
+use axum::http::Uri;
+use serde_json::{Value, json};
+
+use crate::common::inbox::{self, Filter, Window};
+use crate::common::paging::{PageParams, with_links};
+use crate::common::writes::set_text;
+use gaggle_base::time::Hlc;
+use gaggle_client::ReadOnes;
+use gaggle_client::v2::{Collection, first_of};
+use gaggle_web::entities::notification::{names, notification, ungrouped_key};
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::ids;
+use gaggle_web::params::Params;
+use gaggle_web::response::{empty_object, json};
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::caller::User;
+
+pub(crate) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/notifications", Scope("read:notifications"), list)
+        .post("/api/v1/notifications/clear", Scope("write:notifications"), clear)
+        .get("/api/v1/notifications/unread_count", Scope("read:notifications"), unread_count)
+        .get("/api/v1/notifications/{id}", Scope("read:notifications"), read)
+        .post("/api/v1/notifications/{id}/dismiss", Scope("write:notifications"), dismiss)
+}
+
+async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
+    let (found, links) = inbox::page(&caller, &page, &filter, ungrouped_key).await?;
+    let accounts = caller.accounts(names(&found)).await?;
+    let entities: Vec<Value> = found.iter().filter_map(|one| notification(one, &accounts, &caller.base)).collect();
+    Ok(with_links(json(&entities)?, &caller, &uri, links))
+}
+
+async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let timestamp = ids::timestamp(&id).ok_or_else(ApiError::not_found)?;
+    let one = inbox::find(&caller, timestamp).await?.ok_or_else(ApiError::not_found)?;
+    let accounts = caller.accounts(names([&one])).await?;
+    json(&notification(&one, &accounts, &caller.base))
+}
+
+async fn unread_count(User(caller): User, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
+    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, ungrouped_key).await?}))
+}
+
+async fn dismiss(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let timestamp = ids::timestamp(&id).ok_or_else(ApiError::not_found)?;
+    let one = inbox::find(&caller, timestamp).await?.ok_or_else(ApiError::not_found)?;
+    inbox::dismiss(&caller, &[one]).await.map(|()| empty_object())
+}
+
+/// Hides all current notifications.
+async fn clear(User(caller): User) -> ApiResult {
+    let before = first_of(Hlc(Window::open(&caller.client).await?.newest.0.saturating_add(1)));
+    if let Some(newest) = caller.client.notifications(ReadOnes::Included, before).await?.0.first() {
+        set_text(&caller.client, Collection::NotificationsCleared, &ids::of_timestamp(newest.timestamp.hlc)).await?;
+    }
+    Ok(empty_object())
+}

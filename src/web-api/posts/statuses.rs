@@ -1,0 +1,297 @@
+//! Statuses: reading, publishing, editing and deleting posts.
+
+use axum::extract::Path;
+use axum::http::HeaderMap;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::common::attachments::AttachmentParams;
+use crate::common::commands::{perform, perform_as, post_ref, returned_post};
+use crate::common::posts::{find, lookup, status_response, statuses_response};
+use crate::posts::polls::PollParams;
+use crate::posts::quotes::QuoteParams;
+use crate::posts::scheduled::{self, ScheduleParams};
+use gaggle_base::build;
+use gaggle_base::id::{PostText, RequestId};
+use gaggle_base::{convert, limits};
+use gaggle_client::text::{compose, shorten_local_mentions};
+use gaggle_client::v2::{
+    Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
+    Value, Visibility,
+};
+use gaggle_client::{PageOf, PostId, Presentation};
+use gaggle_web::compat;
+use gaggle_web::entities::account::{Preferences, default_visibility};
+use gaggle_web::entities::status;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::media::uploads;
+use gaggle_web::params::Params;
+use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::{federation, ids};
+
+/// Reading so many statuses by id counts as one request for the rate limit.
+const IDS_PER_REQUEST: usize = 40;
+
+pub(crate) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/statuses", Scope("read:statuses"), read_several)
+        .post("/api/v1/statuses", Scope("write:statuses"), create)
+        .get("/api/v1/statuses/{id}", Scope("read:statuses"), read)
+        .put("/api/v1/statuses/{id}", Scope("write:statuses"), edit)
+        .delete("/api/v1/statuses/{id}", Scope("write:statuses"), destroy)
+        .get("/api/v1/statuses/{id}/history", Scope("read:statuses"), history)
+        .get("/api/v1/statuses/{id}/source", Scope("read:statuses"), source)
+}
+
+async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    status_response(&caller, &find(&caller.client, &id).await?).await
+}
+
+#[derive(Deserialize)]
+struct Ids {
+    #[serde(default)]
+    id: Vec<String>,
+}
+
+async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    id.chunks(IDS_PER_REQUEST).skip(1).try_for_each(|_| caller.gateway.rate_limits.request(caller.principal))?;
+    let mut posts = Vec::new();
+    for id in id.iter().filter_map(|id| ids::post(id)) {
+        // Apps treat an omitted status as deleted, so an error must fail the whole request.
+        posts.extend(lookup(&caller.client, &id).await?);
+    }
+    statuses_response(&caller, &posts).await
+}
+
+/// The plain text of a post, for editing.
+async fn source(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    let id = if post.details.boosted_by.is_some() { post.timestamp.hlc } else { post.details.created };
+    json(&json!({"id": ids::of_timestamp(id), "text": post.text, "spoiler_text": post.warning().unwrap_or_default()}))
+}
+
+/// Every version of a post, oldest first.
+async fn history(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    let versions = Timeline::Versions(find(&caller.client, &id).await?.post_id());
+    let versions = caller.client.page(versions, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
+    let accounts = caller.accounts(status::names(&versions)).await?;
+    let versions = versions.iter().filter_map(|version| status::version(version, &accounts, &caller.base));
+    json(&versions.collect::<Vec<_>>())
+}
+
+type AllParams = (StatusParams, AttachmentParams, PollParams, QuoteParams);
+
+/// The parameters of a new or edited post.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct StatusParams {
+    status: Option<String>,
+    spoiler_text: Option<String>,
+    sensitive: Option<bool>,
+    language: Option<String>,
+    visibility: Option<Visibility>,
+    in_reply_to_id: Option<String>,
+    /// Whether the post stays on a site that federates. An edit can only turn it off.
+    local_only: Option<bool>,
+}
+
+impl StatusParams {
+    /// The post's presentation, with the defaults for whatever the app did not send.
+    fn presentation(
+        &self,
+        warning: Option<PostText>,
+        visibility: Option<Visibility>,
+        defaults: Presentation,
+    ) -> ApiResult<Option<Box<Presentation>>> {
+        // A warning that became the text still marks the attachments as sensitive.
+        let has_warning = self.spoiler_text.as_ref().is_some_and(|text| !text.trim().is_empty());
+        let language = self.language.as_deref().map(str::parse).transpose().map_err(ApiError::invalid)?;
+        let presentation = Presentation {
+            sensitive: self.sensitive.unwrap_or(defaults.sensitive) || has_warning,
+            warning,
+            unlisted: visibility == Some(Visibility::Unlisted),
+            language: language.or(defaults.language),
+        };
+        Ok((presentation != Presentation::default()).then(|| Box::new(presentation)))
+    }
+
+    /// The visibility after an edit. An edit can only switch between public and unlisted, which have the same audience.
+    fn edited_visibility(&self, before: Visibility) -> ApiResult<Visibility> {
+        let after = self.visibility.unwrap_or(before);
+        if after != before && after.max(before).is_restricted() {
+            return Err(ApiError::invalid("An edit cannot change who can see a post. Delete it and post it again"));
+        }
+        Ok(after)
+    }
+
+    /// The validated text and content warning.
+    fn text(&self, caller: &Caller, attachments: usize) -> ApiResult<(PostText, Option<PostText>)> {
+        let [text, warning] =
+            [&self.status, &self.spoiler_text].map(|text| convert::plain(text.as_deref().unwrap_or_default()));
+        // Shortening a much longer text would only waste time.
+        let is_local = |host: &str| caller.gateway.base_of_host(host).is_some();
+        let text =
+            if text.len() <= 2 * limits::TEXT_BYTES_MAX { shorten_local_mentions(&text, is_local) } else { text };
+        compose(&text, &warning, attachments).map_err(ApiError::invalid)
+    }
+}
+
+/// The id of a new post. Unlike that of other writes, it derives from the `Idempotency-Key` alone: a second post with that key
+/// is rejected.
+fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
+    let key =
+        headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| blake3::hash(key.as_bytes()).to_hex());
+    let id = key.and_then(|key| format!("{KEYED_PREFIX}{}", &key[..32]).parse().ok());
+    id.unwrap_or_else(|| client.new_request_id())
+}
+
+/// Fetches the remote accounts that a text mentions. A restricted post would silently miss one that is not found.
+async fn find_mentioned(
+    caller: &Caller,
+    text: PostText,
+    visibility: Visibility,
+    local_only: Option<bool>,
+) -> ApiResult<PostText> {
+    if caller.gateway.federation.is_none() || local_only == Some(true) {
+        return Ok(text);
+    }
+    let mentions = Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str())).await;
+    match mentions.unknown {
+        Some(handle) if visibility.is_restricted() => Err(ApiError::unprocessable(format!(
+            "The account {handle} was not found, so it would not get this post. Check the name, or try again later"
+        ))),
+        Some(_) | None => PostText::stored(mentions.text).map_err(ApiError::invalid),
+    }
+}
+
+async fn create(
+    User(caller): User,
+    headers: HeaderMap,
+    Params(((params, media, poll, quote), schedule)): Params<(AllParams, ScheduleParams)>,
+) -> ApiResult {
+    let (me, later) = (caller.me()?, schedule.time(&caller)?);
+    let (request, preferences, media) = (request_id(&caller.client, &headers), Preferences::of(me), media.choices()?);
+    let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
+    let (text, warning) = params.text(&caller, media.len())?;
+    let text =
+        find_mentioned(&caller, text, params.visibility.unwrap_or(default_visibility(me)), params.local_only).await?;
+    let post = build!(NewPost {
+        local_only: params.local_only.filter(|stays| *stays && caller.gateway.federation.is_some()),
+        presentation: params.presentation(warning, params.visibility, preferences.presentation())?,
+        visibility: params.visibility,
+        poll: poll.for_new()?,
+        quote_policy: quote.policy(&preferences),
+        ..NewPost::new(text)
+    });
+    let draft = Draft { post, parent, quote: quoted, media };
+    if let Some(at) = later {
+        perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
+        return scheduled::created_by(&caller, &request).await;
+    }
+    let post = match perform_as(&caller, &request, Action::Publish(draft)).await {
+        // A host with a full disk rejects the write without checking for an earlier attempt.
+        Err(full) if full.is_disk_full() => {
+            let earlier = lookup(&caller.client, &PostRef::Permanent(PostId { author: me.user, request })).await;
+            earlier.ok().flatten().ok_or(full)
+        }
+        outcome => returned_post(&caller, outcome?).await,
+    };
+    let gone = "The post with this Idempotency-Key was already published, and has since been deleted. \
+                Use a new key to post it again";
+    let post = post.map_err(|error| if error.is_not_found() { ApiError::unprocessable(gone) } else { error })?;
+    status_response(&caller, &post).await
+}
+
+async fn edit(
+    User(caller): User,
+    Path(id): Path<String>,
+    Params((params, media, poll, quote)): Params<AllParams>,
+) -> ApiResult {
+    let shown = find(&caller.client, &id).await?;
+    let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
+    // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
+    let media = media.choices()?;
+    let (text, warning) = params.text(&caller, media.len())?;
+    let before = shown.details.presentation.as_deref().cloned().unwrap_or_default();
+    // Apps remove a content warning by omitting it.
+    let before = Presentation { sensitive: false, ..before };
+    let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
+    let poll = poll.for_edit(&shown)?;
+    let is_shared =
+        params.local_only == Some(false) && shown.details.federated.is_none() && caller.gateway.federation.is_some();
+    let stays = !is_shared && shown.details.federated.is_none();
+    let text = find_mentioned(&caller, text, Visibility::Public, Some(stays)).await?;
+    let federated = is_shared.then(Box::default);
+    let revision = Revision::from_parts(
+        post,
+        build!(Change { text: Some(text), presentation, poll, federated, ..Change::default() }),
+    );
+    let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
+    status_response(&caller, &returned_post(&caller, outcome).await?).await
+}
+
+#[derive(Deserialize)]
+struct DeleteParams {
+    /// Unless it is `true`, the attachments are kept for a new post.
+    delete_media: Option<bool>,
+}
+
+/// Deletes a post or undoes a boost. The response includes the text, for "delete and redraft".
+async fn destroy(User(caller): User, Path(id): Path<String>, Params(params): Params<DeleteParams>) -> ApiResult {
+    let me = caller.me()?;
+    let mut post = match find(&caller.client, &id).await {
+        Ok(post) => post,
+        Err(error) => match caller.client.deleted_by_earlier_attempt().await? {
+            Some(post) => post,
+            None => removed(&caller.client, &id).await?.ok_or(error)?,
+        },
+    };
+    caller.check_read_scope(&post)?;
+    let accounts = caller.accounts(status::names([&post])).await?;
+    match &post.details.boosted_by {
+        None => delete_post(&caller, &mut post, &params).await?,
+        // The user owns the boost, not the post.
+        Some(by) if *by == me.name => {
+            caller.client.write(Operation::set_post(Collection::Boost, post.post_id(), Value::Off)).await?;
+        }
+        Some(_) => return Err(ApiError::not_found()),
+    }
+    let status = status::status(&post, &accounts, &caller.base).ok_or_else(ApiError::not_found)?;
+    let mut status = serde_json::to_value(status).map_err(ApiError::internal)?;
+    if let Json::Object(status) = &mut status {
+        status.insert("text".to_owned(), post.text.into());
+    }
+    json(&status)
+}
+
+/// Deletes a post. The attachments that are kept get their new ids, because the app's editor loads their URLs.
+async fn delete_post(caller: &Caller, post: &mut PostView, params: &DeleteParams) -> ApiResult<()> {
+    if params.delete_media != Some(true) && !post.attachments().is_empty() {
+        let redraft = Operation::redraft(post.post_id(), uploads::id_for(caller)?);
+        // If the cluster cannot keep them, that is an error only if the app asked for it.
+        let are_kept = match params.delete_media {
+            None => compat::try_redraft(&caller.client, redraft).await?,
+            Some(_) => caller.client.write_all(vec![redraft]).await.map(|()| true)?,
+        };
+        if are_kept {
+            for attachment in post.details.attachments.iter_mut().flatten() {
+                if let Some(kept) = caller.client.upload(attachment.files.id).await? {
+                    *attachment = kept;
+                }
+            }
+            return Ok(());
+        }
+    }
+    caller.client.write_all(vec![Operation::delete(post.post_id())]).await?;
+    Ok(())
+}
+
+/// The user's own post that a moderator has removed. Its author can still delete it.
+async fn removed(client: &Client, id: &str) -> ApiResult<Option<PostView>> {
+    let list = Timeline::Marked(Collection::Remove);
+    let posts = client.page(list, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
+    let is_named = |post: &PostView| Some(post.details.created) == ids::timestamp(id) || post.post_id().slug() == id;
+    Ok(posts.into_iter().find(is_named))
+}

@@ -1,0 +1,123 @@
+//! Accounts: their profiles, posts and followers.
+
+use axum::extract::Path;
+use axum::http::Uri;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::common::paging::{PageParams, PageSize};
+use crate::common::posts::{is_reply, passes_media_filter, timeline_response};
+use crate::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
+use gaggle_base::id::Hashtag;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::{Collection, Query, Related, Timeline};
+use gaggle_web::entities::account::account;
+use gaggle_web::entities::tag;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::federation::backfill;
+use gaggle_web::ids;
+use gaggle_web::params::Params;
+use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
+use gaggle_web::server::caller::{Caller, User};
+
+pub(crate) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/v1/accounts", Public("read:accounts"), read_several)
+        .get("/api/v1/accounts/familiar_followers", Scope("read:follows"), familiar_followers)
+        .get("/api/v1/accounts/lookup", Scope("read:accounts"), lookup)
+        .get("/api/v1/accounts/{id}", Public("read:accounts"), read)
+        .get("/api/v1/accounts/{id}/statuses", Scope("read:statuses"), statuses)
+        .get("/api/v1/accounts/{id}/followers", Public("read:accounts"), followers)
+        .get("/api/v1/accounts/{id}/following", Public("read:accounts"), following)
+}
+
+async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
+    account_response(&caller, user_ref(&id)?).await
+}
+
+async fn account_response(caller: &Caller, name: String) -> ApiResult {
+    json(&account(&users::refreshed(caller, name).await?, &caller.base, &*caller.gateway.site().await))
+}
+
+#[derive(Deserialize)]
+struct Ids {
+    #[serde(default)]
+    id: Vec<String>,
+}
+
+async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    let mut profiles = Vec::new();
+    for names in user_refs(&caller, &id)? {
+        profiles.extend(caller.client.profiles(Query::Profiles(names)).await?);
+    }
+    accounts_response(&caller, &profiles).await
+}
+
+/// For each of these accounts, its newest followers among the accounts that the user follows.
+async fn familiar_followers(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
+    let (page, mut found) = (PageParams::default().page(PageSize::ACCOUNTS), Vec::new());
+    let site = caller.gateway.site().await;
+    for names in user_refs(&caller, &id)? {
+        for profile in caller.client.profiles(Query::Profiles(names)).await? {
+            caller.gateway.rate_limits.request(caller.principal)?;
+            let list = Related::FamiliarFollowers(profile.name);
+            let followers = users::related(&caller, &list, &page, None).await?.unwrap_or_default();
+            let accounts: Vec<_> =
+                followers.iter().map(|(_, follower)| account(follower, &caller.base, &site)).collect();
+            found.push(json!({"id": ids::of_user(profile.user), "accounts": accounts}));
+        }
+    }
+    json(&found)
+}
+
+#[derive(Deserialize)]
+struct Lookup {
+    acct: String,
+}
+
+async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiResult {
+    let name = account_name(&caller, &acct).ok_or_else(ApiError::not_found)?;
+    account_response(&caller, name).await
+}
+
+async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::To(user_ref(&id)?, Collection::Follow)).await
+}
+
+async fn following(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    related_response(&caller, &uri, &page, Related::Of(Some(user_ref(&id)?), Collection::Follow)).await
+}
+
+#[derive(Deserialize)]
+struct StatusFilter {
+    pinned: Option<bool>,
+    only_media: Option<bool>,
+    exclude_replies: Option<bool>,
+    exclude_reblogs: Option<bool>,
+    tagged: Option<String>,
+}
+
+async fn statuses(
+    caller: Caller,
+    Path(id): Path<String>,
+    uri: Uri,
+    Params((page, filter)): Params<(PageParams, StatusFilter)>,
+) -> ApiResult {
+    let name = user_ref(&id)?;
+    if caller.gateway.federation.is_some() && caller.me().is_ok() {
+        let before = page.max_id.0.map(|id| Hlc(id).wall());
+        Box::pin(backfill::profile(&caller, &users::find(&caller, &id).await?, before)).await;
+    }
+    let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
+    let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));
+    let tag = filter.tagged.as_deref().map(Hashtag::fold);
+    timeline_response(&caller, &uri, &page, &[list], |post| {
+        let is_boost = post.details.boosted_by.is_some();
+        let is_tagged = tag.as_ref().is_none_or(|tag| tag::has(post, tag));
+        is_tagged
+            && passes_media_filter(filter.only_media, post)
+            && if is_boost { !no_boosts } else { !(no_replies && is_reply(post)) }
+    })
+    .await
+}

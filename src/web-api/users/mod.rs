@@ -1,0 +1,8 @@
+//! Accounts and their profiles.
+
+pub(crate) mod accounts;
+pub(crate) mod credentials;
+pub(crate) mod migration;
+pub(crate) mod preferences;
+pub(crate) mod profile_extras;
+pub(crate) mod suggestions;
