@@ -30,7 +30,7 @@ mod tests {
         assert_eq!(with_crate_names("info,gaggle=debug,quinn=warn"), "info,gaggle=debug,quinn=warn");
         assert_eq!(
             with_crate_names("gaggle::core::election=debug,gaggle::web::jobs=off"),
-            "gaggle_engine::core::election=debug,gaggle_web::jobs=off"
+            "gaggle_engine::core::cluster::election=debug,gaggle_web::jobs=off"
         );
         assert_eq!(
             with_crate_names("gaggle::web::api::media,gaggle_web::api"),

@@ -1,6 +1,6 @@
 //! One host: an election that may be wrong at any time, and the store's fence that makes that harmless (P6).
 //!
-//! The election itself is left out on purpose. `src/engine/core/election.rs` decides who works, never what is true, so here any
+//! The election itself is left out on purpose. `src/engine/core/cluster/election.rs` decides who works, never what is true, so here any
 //! process may believe at any time that it has won: every run of the real election is one of these. What the model
 //! keeps is what the truth hangs on, step by step:
 //!

@@ -18,10 +18,10 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
 use self::origins::Confirmation;
-use crate::core::blockers;
-use crate::core::health::Monitor;
+use crate::core::cluster::blockers;
+use crate::core::cluster::membership::Membership;
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::Membership;
+use crate::core::monitoring::health::Monitor;
 use crate::core::primary::{Primary, PrimarySettings};
 use crate::service::commit::{Committed, StoreState, WriteId};
 use crate::wire::events::{Event, EventKind};

@@ -2,8 +2,8 @@
 
 use super::Node;
 use crate::core::io::{Output, Outputs, Rank, ReadId};
+use crate::core::requests::waiting_requests::ClientRequest;
 use crate::core::share::Share;
-use crate::core::waiting_requests::ClientRequest;
 use crate::service::feed::StreamStep;
 use crate::service::query::{Answer, Question};
 use crate::social::model::operation::Operation;

@@ -2,8 +2,8 @@
 
 use super::Node;
 use crate::core::io::{Output, Outputs, Rank};
-use crate::core::process_reports::redact;
-use crate::core::status::{cluster_status, for_strangers};
+use crate::core::monitoring::process_reports::redact;
+use crate::core::monitoring::status::{cluster_status, for_strangers};
 use crate::wire::client::ClusterStatus;
 use crate::wire::health::{ClusterHealth, ProcessReport};
 use crate::wire::heartbeat::Duty;

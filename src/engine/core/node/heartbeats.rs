@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use super::Node;
 use super::schedule::Schedule;
-use crate::core::duties::Duties;
+use crate::core::cluster::duties::Duties;
+use crate::core::cluster::membership::{Changed, Ended, relay_order};
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::{Changed, Ended, relay_order};
-use crate::core::status::all_entries;
+use crate::core::monitoring::status::all_entries;
 use crate::wire::heartbeat::{
     Duty, Fitness, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord, Pulse,
 };

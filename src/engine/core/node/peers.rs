@@ -1,9 +1,9 @@
 //! What other processes say, each message to its machine.
 
 use super::Node;
+use crate::core::cluster::membership::{Changed, Ended, ViewSource};
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::{Changed, Ended, ViewSource};
-use crate::core::replication_receiver;
+use crate::core::replication::replication_receiver;
 use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::peer::{PeerHello, PeerMessage, SenderMessage};
 use gaggle_base::id::{HostId, ProcessId};

@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::core::io::{Output, Outputs};
-use crate::core::repair::Pairing;
+use crate::core::replication::repair::Pairing;
 use crate::service::repair::Finding;
 use crate::wire::heartbeat::{Duty, HostRecord};
 use crate::wire::peer::PeerMessage;

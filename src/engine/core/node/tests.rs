@@ -5,8 +5,8 @@ mod duties;
 use std::net::Ipv4Addr;
 
 use super::*;
+use crate::core::cluster::membership::ViewSource;
 use crate::core::io::{Input, Output, Rank};
-use crate::core::membership::ViewSource;
 use crate::core::testing::{at, committed, config, id, one_of_two, record, store_state, two_hosts};
 use crate::service::admission::WriteOp;
 use crate::service::commit::Write;

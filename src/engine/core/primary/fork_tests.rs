@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use super::tests::settings;
 use super::*;
-use crate::core::repair::Pairing;
+use crate::core::replication::repair::Pairing;
 use crate::core::testing::{at, id};
 use crate::service::commit::{self, WriterMark};
 use crate::service::log::read_log;

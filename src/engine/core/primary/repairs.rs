@@ -2,7 +2,7 @@
 
 use super::Primary;
 use crate::core::io::Outputs;
-use crate::core::repair::{Finished, Pairing};
+use crate::core::replication::repair::{Finished, Pairing};
 use crate::service::commit::Write;
 use crate::service::repair::Finding;
 use crate::wire::repair::Handover;

@@ -2,7 +2,7 @@
 
 use super::{AtStore, Primary, Room};
 use crate::core::io::{Output, Outputs};
-use crate::core::waiting_requests::ClientRequest;
+use crate::core::requests::waiting_requests::ClientRequest;
 use crate::service::admission::{AdmissionRules, CommandRequest, OperationRequest, Source, WriteRequest};
 use crate::service::answer::QueryRequest;
 use crate::service::commit::Write;

@@ -2,7 +2,7 @@
 
 use super::{AtStore, Primary};
 use crate::core::io::{Output, Outputs};
-use crate::core::pending_acks::{PendingAck, PendingResult};
+use crate::core::requests::pending_acks::{PendingAck, PendingResult};
 use crate::service::answer::QueryRequest;
 use crate::service::commit::WriteOutcome;
 use crate::social::commands::stored::Performed;

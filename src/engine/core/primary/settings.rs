@@ -1,6 +1,6 @@
 //! What a primary is told by the topology.
 
-use crate::core::retention::Retention;
+use crate::core::replication::retention::Retention;
 use crate::service::admission::AdmissionRules;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{AckLevel, PostsKept, Readers, Topology};

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::core::io::Length;
-use crate::core::retention::Retention;
+use crate::core::replication::retention::Retention;
 use crate::core::testing::{at, committed, origin, store_state, upto};
 use crate::service::admission::{Accepted, WriteOp};
 use crate::service::commit::StoreDisk;

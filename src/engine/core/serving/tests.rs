@@ -1,7 +1,7 @@
 //! Taking over a host: whose log goes on, and when clients are sent there.
 
 use super::*;
-use crate::core::membership::ViewSource;
+use crate::core::cluster::membership::ViewSource;
 use crate::core::testing::{at, committed, id, pair, record, store_state, two_hosts};
 use crate::service::commit::{Write, WriteId, WriteOutcome};
 use crate::service::snapshot::Cursor;

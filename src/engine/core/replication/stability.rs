@@ -4,7 +4,7 @@
 //! has reported an entry, all earlier ones are among what they have reported, and the entry is stable when readers here see
 //! all of that. While a host is down or cut off, the timestamp stays where it is.
 
-use crate::core::replica_progress::ReplicaProgress;
+use crate::core::replication::replica_progress::ReplicaProgress;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Hlc;
 

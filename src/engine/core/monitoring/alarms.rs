@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::core::membership::ClusterView;
+use crate::core::cluster::membership::ClusterView;
 use crate::social::model::alert::ActiveAlarm;
 use crate::social::model::calendar::CREDIBLE_SINCE;
 use crate::wire::VERSION_OLDEST;

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use crate::core::cluster::membership::{ClusterView, serve_order};
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::{ClusterView, serve_order};
-use crate::core::sessions::Sessions;
+use crate::core::requests::sessions::Sessions;
 use crate::wire::client::{AssignedHost, AssignedProcess, Assignment, ServerFrame};
 use crate::wire::heartbeat::{Fitness, HostView};
 use gaggle_base::id::{ClientId, Epoch, HostId, ProcessId};

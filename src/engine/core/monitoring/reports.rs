@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::core::cluster::membership::Membership;
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::Membership;
 use crate::service::digests_are_comparable;
 use crate::service::log_digest::Compared;
 use crate::wire::heartbeat::HostRecord;

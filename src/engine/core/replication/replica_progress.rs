@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::core::retention::Retention;
+use crate::core::replication::retention::Retention;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, HostId, Origin, Seq, VersionVector};
 use gaggle_base::limits;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::core::replica_progress::ReplicaProgress;
+use crate::core::replication::replica_progress::ReplicaProgress;
 use crate::core::share::Share;
 use crate::service::admission::Accepted;
 use crate::wire::client::Outcome;

@@ -1,8 +1,8 @@
 //! The answer to `gaggle status`: the whole cluster as one process knows it. What is wrong with it is found in [`super::alarms`].
 
-use crate::core::alarms::alarms;
-use crate::core::membership::ClusterView;
-use crate::core::reports::Reports;
+use crate::core::cluster::membership::ClusterView;
+use crate::core::monitoring::alarms::alarms;
+use crate::core::monitoring::reports::Reports;
 use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::heartbeat::{Duty, HostRecord, HostView, Life};

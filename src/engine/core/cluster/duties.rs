@@ -1,8 +1,8 @@
 //! Who holds which duty: this process's elections, and when a claim of another process is heeded.
 
-use crate::core::election::{Claims, Election, Health, Verdict};
+use crate::core::cluster::election::{Claims, Election, Health, Verdict};
+use crate::core::cluster::membership::{self, Membership};
 use crate::core::io::Outputs;
-use crate::core::membership::{self, Membership};
 use crate::wire::heartbeat::{Duty, Heartbeat};
 use gaggle_base::id::{Epoch, HostId, ProcessId};
 use gaggle_base::time::Instant;

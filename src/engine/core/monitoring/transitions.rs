@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::core::cluster::membership::Membership;
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::Membership;
 use crate::wire::events::{Event, EventKind};
 use crate::wire::heartbeat::{Duty, Life};
 use gaggle_base::id::{HostId, ProcessId};

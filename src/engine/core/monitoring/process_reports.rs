@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::core::clones::CLONED;
+use crate::core::monitoring::clones::CLONED;
 use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::health::{

@@ -1,7 +1,7 @@
 //! How long the log is kept, and when posts are looked through for those that are too old or too many.
 //!
 //! The log is cut below what all hosts have, and past a limit anyway.
-//! Whoever lacks what was cut takes a snapshot (see [`crate::core::replication_sender`]), so a cut costs time, never data. Both
+//! Whoever lacks what was cut takes a snapshot (see [`crate::core::replication::replication_sender`]), so a cut costs time, never data. Both
 //! limits count entries of one origin. Cuts are small and follow each other, so that none holds the store's lock for
 //! long. Pure; the primary asks after each commit.
 //!

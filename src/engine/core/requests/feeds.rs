@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeBounds;
 
 use crate::core::io::{Output, Outputs, ReadId};
-use crate::core::replica_progress::Availability;
+use crate::core::replication::replica_progress::Availability;
 use crate::core::share::Share;
 use crate::service::feed::{LiveRead, StreamStep, StreamSubscription};
 use crate::wire::client::{FeedFrame, StreamRequest};

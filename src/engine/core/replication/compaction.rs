@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::core::replica_progress::ReplicaProgress;
+use crate::core::replication::replica_progress::ReplicaProgress;
 use crate::service::commit::{WriteId, WriteOutcome};
 use crate::social::compaction::CompactionStep;
 use gaggle_base::limits;

@@ -2,9 +2,9 @@
 //!
 //! It exists in every process, and does nothing before its election is won.
 
+use crate::core::cluster::membership::{self, Membership};
 use crate::core::io::{Output, Outputs, ReadId};
-use crate::core::membership::{self, Membership};
-use crate::core::replication_sender::{Ids, ReplicationSender};
+use crate::core::replication::replication_sender::{Ids, ReplicationSender};
 use crate::service::commit::{EntryBatch, LogRead, StoreState};
 use crate::service::log_digest::LogDigest;
 use crate::service::snapshot::Chunk;

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::core::cluster::membership::Membership;
 use crate::core::io::{Output, Outputs};
-use crate::core::membership::Membership;
 use crate::wire::heartbeat::Life;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;

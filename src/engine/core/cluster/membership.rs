@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::core::detector::Detector;
-use crate::core::election::Health;
+use crate::core::cluster::detector::Detector;
+use crate::core::cluster::election::Health;
 use crate::wire::heartbeat::{Duty, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;

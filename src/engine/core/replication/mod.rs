@@ -1,0 +1,10 @@
+//! Moving entries between hosts, and deciding when old ones may go.
+
+pub(crate) mod compaction;
+pub(crate) mod relay;
+pub(crate) mod repair;
+pub(crate) mod replica_progress;
+pub(crate) mod replication_receiver;
+pub(crate) mod replication_sender;
+pub(crate) mod retention;
+pub(crate) mod stability;
