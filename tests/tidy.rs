@@ -21,10 +21,13 @@ const UNSAFE_ALLOWED: &[&str] = &["src/node/store/lmdb/env.rs", "src/node/store/
 const LAYERS: &[(&str, &[&str])] = &[
     ("replica", &[]),
     ("social", &["replica"]),
-    ("wire", &["replica", "social"]),
-    ("service", &["replica", "social", "wire"]),
-    ("jobs", &["replica", "social", "service"]),
-    ("core", &["social", "service", "wire"]),
+    ("hosts", &["social"]),
+    ("tasks", &["replica", "social"]),
+    ("dispatch", &["replica", "social", "hosts", "tasks"]),
+    ("wire", &["replica", "social", "hosts", "dispatch"]),
+    ("service", &["replica", "social", "tasks", "dispatch", "wire"]),
+    ("jobs", &["replica", "social", "tasks", "dispatch", "service"]),
+    ("core", &["social", "tasks", "dispatch", "service", "wire"]),
 ];
 
 /// Words that pure code must not hold, each with the cure.
@@ -173,6 +176,8 @@ fn check_imports(path: &str, code: &str) -> Vec<String> {
     let shared = words_after(code, "gaggle_protocol::").into_iter().filter(|(_, module)| module != "order");
     let imports = words_after(code, "crate::").into_iter().chain(shared.map(|(line, _)| (line, "social".to_owned())));
     imports
+        // A feature's tests run it through the layers above.
+        .filter(|_| !(*layer == "social" && path.ends_with("/tests.rs")))
         .filter(|(_, other)| other != layer && !allowed.contains(&other.as_str()))
         .map(|(line, other)| {
             format!("{path}:{line}: {layer} may not import {other}: move the type down, or the code up")
@@ -217,7 +222,9 @@ fn holds_word(line: &str, word: &str) -> bool {
 
 /// Responses carry posts only as `PostView`s. If only the renderer builds one, every post passes the viewer (P12).
 fn check_viewer(path: &str, code: &str) -> Vec<String> {
-    let is_checked = path.starts_with("src/engine/social/") && path != "src/engine/social/viewer/render.rs";
+    let is_checked =
+        ["social", "tasks", "dispatch"].iter().any(|layer| path.starts_with(&format!("src/engine/{layer}/")))
+            && path != "src/engine/social/viewer/render.rs";
     let mut is_own_impl = false;
     let mut is_literal = |line: &str| {
         if line.starts_with("impl") {

@@ -2,7 +2,7 @@
 //!
 //! | part | job |
 //! |---|---|
-//! | `social::jobs` | finds the jobs in the tables and the log |
+//! | `tasks` | finds the jobs in the tables and the log |
 //! | [`turns`] | the order of the gateways, and backoff |
 //! | [`scheduler`] | what one gateway starts |
 //! | [`delivery`] | which activity goes to which other server when |

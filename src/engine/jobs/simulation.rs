@@ -18,7 +18,6 @@ use crate::service::admission::{AdmissionRules, OperationRequest, Source};
 use crate::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
 use crate::service::log::read_log;
 use crate::service::tables::Tables;
-use crate::social::jobs;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::job_key;
 use crate::social::model::operation::Operation;
@@ -27,6 +26,7 @@ use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
+use crate::tasks;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, UserId, VersionVector};
@@ -261,7 +261,7 @@ impl World {
         let waits = is_isolated && self.mutant != Some(Mutant::NoWait);
         host.scheduler.on_reach(now, if waits { Reach::Isolated } else { Reach::Majority });
         let page =
-            jobs::read(View::new(&host.rows, &host.held()), operator_id(), host.scheduler.scanned(), now).unwrap();
+            tasks::read(View::new(&host.rows, &host.held()), operator_id(), host.scheduler.scanned(), now).unwrap();
         for job in host.scheduler.plan(now, page, usize::MAX).stored {
             let Task::Publish(_, key) = job.task else { panic!("an unexpected job") };
             self.is_hasty |= is_isolated && now.0 < job.due.0 + micros(limits::ISOLATED_JOB_WAIT);

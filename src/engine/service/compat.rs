@@ -7,9 +7,9 @@ pub use crate::social::search::index as search_index;
 
 /// How a write request becomes an entry.
 pub mod admission {
+    pub use crate::dispatch::admission::{Accepted, AdmissionContext, OperationRequest};
+    pub use crate::dispatch::commands::stored::{CommandRequest, Performed};
     pub use crate::service::write::{Admission, AdmissionResult, WriteRequest, accepted, admit};
-    pub use crate::social::admission::{Accepted, AdmissionContext, OperationRequest};
-    pub use crate::social::commands::stored::{CommandRequest, Performed};
     pub use crate::social::compaction::CompactionStep;
     pub use crate::social::context::{AdmissionRules, Source};
     pub use crate::wire::v1::write::WriteOp;
@@ -17,8 +17,8 @@ pub mod admission {
 
 /// Evaluating queries.
 pub mod answer {
+    pub use crate::dispatch::query::QueryRequest;
     pub use crate::service::read::answer;
-    pub use crate::social::query::QueryRequest;
 }
 
 /// The cache for home timelines.

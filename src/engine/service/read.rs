@@ -1,5 +1,6 @@
 //! Reads: the engine's for the microblog's payload, and version 1 queries and streams on the model.
 
+use crate::dispatch::query::QueryRequest;
 use crate::replica::log::{self, LogRead};
 use crate::replica::meta::{Meta, StoreState};
 use crate::replica::repair::{self, Finding, RepairRequest};
@@ -9,7 +10,6 @@ use crate::social::cache::Cache;
 use crate::social::model::payload::Payload;
 use crate::social::model::query::Scope;
 use crate::social::model::response::{QueryResponse, StreamEvent};
-use crate::social::query::QueryRequest;
 use crate::social::streams::{self, StreamStep, StreamSubscription};
 use crate::wire::v1::read::{FeedItem, LiveList, Query, QueryResult};
 use gaggle_base::error::{ErrorCode, Refusal};

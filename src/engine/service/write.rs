@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::time::Duration;
 
+use crate::dispatch::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
+use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::replica::commit::{Commit, Fenced, Finished};
 use crate::replica::fork::Gained;
 use crate::replica::log::EntryBatch;
@@ -17,9 +19,7 @@ use crate::replica::meta::{self, StoreState, WriterMark};
 use crate::replica::rows::{Limited, Rows, RowsMut};
 use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::trim::RetentionLimits;
-use crate::social::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
 use crate::social::auth::devices;
-use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::federation::{accounts, settle};

@@ -9,8 +9,8 @@ use crate::social::viewer::PostCache;
 pub struct Cache {
     /// The version of the rows for which it is valid.
     version: Option<RowsVersion>,
-    pub(super) newest: NewestCache,
-    pub(super) posts: PostCache,
+    pub(crate) newest: NewestCache,
+    pub(crate) posts: PostCache,
 }
 
 impl Cache {

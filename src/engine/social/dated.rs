@@ -24,7 +24,7 @@ use gaggle_protocol::unknown_variant;
 
 /// The payload of a delete whose post is unknown here, if the request says who may know of that post. `op` is the write with
 /// its local ids.
-pub(super) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Option<Payload> {
+pub(crate) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Option<Payload> {
     let Operation::Revision(Revision { post, change, .. }) = op else { return None };
     let audience = dated.post_audience.clone().filter(|_| change.is_delete());
     let audience = audience.map(|(visibility, recipients)| Box::new(Audience::from_parts(visibility, recipients)));
@@ -38,7 +38,7 @@ pub(super) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Optio
 }
 
 /// The timestamp of the write's effect, or `None` if it must get that of the import.
-pub(super) fn place(cx: Context<'_>, dated: &Dated, entry: NextEntry, payload: &Payload) -> Option<Hlc> {
+pub(crate) fn place(cx: Context<'_>, dated: &Dated, entry: NextEntry, payload: &Payload) -> Option<Hlc> {
     // Retention removes only posts by their time.
     let hlc = free_timestamp(cx.rows, NextEntry { trim: Hlc::ZERO, ..entry }, dated.at.wall()).ok()?;
     let may_follow = |other: Timestamp| other.hlc < hlc || backdated::contains(cx.rows, other);

@@ -32,7 +32,7 @@ pub(crate) struct Implied {
 }
 
 /// The records that an operation implies, if it was admitted as `payload` when the log's next entry was `next`.
-pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &Payload) -> Vec<Implied> {
+pub(crate) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &Payload) -> Vec<Implied> {
     let of_records = |records: Vec<_>| records.into_iter().map(Payload::Record).collect();
     let (owner, payloads) = match (op, payload) {
         (Operation::Revision(Revision { post, change: Change { text: None, redraft: Some(seed), .. }, .. }), _) => {
@@ -88,7 +88,7 @@ pub(super) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
 
 /// The records that an entry, and what it implies already, cause for other accounts: the notifications of an edit, and the
 /// notes of former followers.
-pub(super) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) -> Vec<Implied> {
+pub(crate) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) -> Vec<Implied> {
     if cx.version < capability::FULL_FEDERATION || cx.is_import() {
         return Vec::new();
     }
@@ -127,7 +127,7 @@ fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
 }
 
 /// The records of the outbox for an entry, and the holds on the remote accounts that it names.
-pub(super) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
+pub(crate) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
     let all = outbox::activities(cx, (entry.user, &entry.request), &entry.payload);
     let addressed = all.iter().flat_map(|outgoing| outgoing.to.iter().copied());
     let may_hold = !cx.is_remote() && cx.version >= capability::ERASURE;
@@ -138,14 +138,14 @@ pub(super) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
 }
 
 /// Ties a restricted post or edit to its author's exclusions. Returns the records that this needs.
-pub(super) fn exclusions(cx: Context<'_>, payload: &mut Payload) -> Vec<Implied> {
+pub(crate) fn exclusions(cx: Context<'_>, payload: &mut Payload) -> Vec<Implied> {
     let implied = |(request, node)| Implied { owner: operator_id(), request, payload: Payload::Record(node) };
     exclusion_tree::attach(cx, payload).into_iter().map(implied).collect()
 }
 
 /// The record that marks a post's entry as a further attempt, or as the first that its author sends with a key. It decides
 /// which [id](given_id) a post keeps.
-pub(super) fn attempt(cx: Context<'_>, next: EntryId, payload: &Payload, attempt: Attempt) -> Option<Implied> {
+pub(crate) fn attempt(cx: Context<'_>, next: EntryId, payload: &Payload, attempt: Attempt) -> Option<Implied> {
     if !matches!(payload, Payload::Post(_)) || cx.version < capability::ACTS {
         return None;
     }

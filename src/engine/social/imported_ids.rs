@@ -26,7 +26,7 @@ use gaggle_protocol::unknown_variant;
 const SAME_TIME_US: u64 = 1_000;
 
 /// The other post that a request refers to.
-pub(super) fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
+pub(crate) fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
     match op {
         Operation::Post(post) => post.reply_to.as_mut(),
         Operation::Revision(revision) => Some(&mut revision.post),
@@ -37,7 +37,7 @@ pub(super) fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
 }
 
 /// Removes the time of an imported request, and gives it and its posts the ids that they have in this cluster.
-pub(super) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &mut Operation) -> Result<(), Refusal> {
+pub(crate) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &mut Operation) -> Result<(), Refusal> {
     let mut times = None;
     if let Operation::Dated(dated) = &*op {
         (times, *op) = (Some((dated.at.wall(), dated.post_created)), dated.undated());
@@ -72,7 +72,7 @@ pub(super) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &m
 }
 
 /// When a deleted post was created, if its id alone may name another post in an import. An export has nothing else of it.
-pub(super) fn ambiguous_date(rows: &dyn Rows, post: &PostId) -> Option<Wall> {
+pub(crate) fn ambiguous_date(rows: &dyn Rows, post: &PostId) -> Option<Wall> {
     let spellings = |uuid: uuid::Uuid| {
         RequestId::FORMS.map(|form| form(uuid)).into_iter().chain(uuid.simple().to_string().parse().ok())
     };

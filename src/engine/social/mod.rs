@@ -5,62 +5,55 @@
 //! | data | [`model`] | entries, requests and responses |
 //! | storage | [`tables`] | rows and indexes; implements the engine's payload trait |
 //! | access | [`moderation`], [`viewer`] | the only way from a stored post to a response |
-//! | features | one folder each | admission of its writes, and its queries |
-//! | dispatch | [`admission`], [`commands`], [`query`] | routes a request to its feature |
+//! | features | one folder each | the [`declaration`] of its collections, its rules and its queries |
 //!
-//! The tests are in `service/tests`.
+//! Tests that span features are in `service/tests`.
 
 pub(crate) mod accounts;
-mod admin;
-pub mod admission;
-mod announcements;
+pub(crate) mod admin;
+pub(crate) mod announcements;
 pub(crate) mod auth;
-mod blocks;
+pub(crate) mod blocks;
 pub mod cache;
-pub mod commands;
 pub mod compaction;
 pub mod context;
-mod conversations;
+pub(crate) mod conversations;
 pub mod counts;
-mod dated;
+pub(crate) mod dated;
 pub(crate) mod dates;
 pub(crate) mod declaration;
-mod domain_blocks;
+pub(crate) mod domain_blocks;
 pub mod evidence;
 pub mod expiry;
-mod export;
-mod features;
+pub(crate) mod export;
 pub(crate) mod federation;
-mod filters;
-mod graph;
-pub mod hosts;
+pub(crate) mod filters;
+pub(crate) mod graph;
 pub(crate) mod implied;
-mod imported_ids;
-pub mod jobs;
-mod lists;
-mod marks;
-mod moderation;
+pub(crate) mod imported_ids;
+pub(crate) mod lists;
+pub(crate) mod marks;
+pub(crate) mod moderation;
 pub(crate) mod notifications;
-mod personal;
-mod polls;
-mod posts;
-pub mod query;
-mod quotes;
+pub(crate) mod personal;
+pub(crate) mod polls;
+pub(crate) mod posts;
+pub(crate) mod quotes;
 pub(crate) mod record_admission;
 pub mod records;
 pub(crate) mod repair_notices;
-mod repeats;
-mod reports;
+pub(crate) mod repeats;
+pub(crate) mod reports;
 pub(crate) mod revealed_posts;
-mod roles;
-mod sanctions;
-mod scheduled;
+pub(crate) mod roles;
+pub(crate) mod sanctions;
+pub(crate) mod scheduled;
 pub mod search;
-mod site;
+pub(crate) mod site;
 pub mod streams;
 pub mod tables;
-mod timelines;
-mod trends;
+pub(crate) mod timelines;
+pub(crate) mod trends;
 pub mod uploads;
 pub(crate) mod viewer;
 pub(crate) mod withdrawal;

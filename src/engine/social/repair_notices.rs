@@ -41,7 +41,7 @@ pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
 }
 
 /// The first notice of each repaired write between a cursor and the end of a view, by the write's timestamp and account.
-pub(super) fn after(view: View<'_>, since: &VersionVector) -> BTreeMap<(Hlc, UserId), EntryId> {
+pub(crate) fn after(view: View<'_>, since: &VersionVector) -> BTreeMap<(Hlc, UserId), EntryId> {
     let (rows, mut found) = (view.rows, BTreeMap::new());
     let behind = to_usize(view.upto.iter().map(|(origin, seq)| seq.0.saturating_sub(since.get(origin).0)).sum::<u64>());
     let mut add = |notice: EntryId, payload: &Payload| {
@@ -67,7 +67,7 @@ pub(super) fn after(view: View<'_>, since: &VersionVector) -> BTreeMap<(Hlc, Use
 
 /// A timestamp before which a cursor holds every entry. Without the log, the search for it needs timestamps that rise with
 /// sequence numbers, and those of a fork do not.
-pub(super) fn first_clock_after(view: View<'_>, since: &VersionVector) -> Hlc {
+pub(crate) fn first_clock_after(view: View<'_>, since: &VersionVector) -> Hlc {
     let has_notices = view.has_written(operator_id(), Collection::RepairNotice);
     if has_notices && !log::is_whole(view.rows, since, view.upto) && !after(view, since).is_empty() {
         return Hlc::ZERO;
@@ -84,6 +84,6 @@ fn decode(payload: &Payload) -> Option<Missed> {
 }
 
 /// The entry that a notice refers to. A host that does not have it yet logs a notice of its own when it arrives.
-pub(super) fn resolve(rows: &dyn Rows, payload: &Payload) -> Option<Entry> {
+pub(crate) fn resolve(rows: &dyn Rows, payload: &Payload) -> Option<Entry> {
     decode(payload)?.entry(rows).filter(|entry| decode(&entry.payload).is_none())
 }

@@ -32,14 +32,14 @@ const JOB_STEP: u64 = 2;
 
 /// The posts that one scheduled post may become.
 #[derive(Clone, Copy)]
-pub(super) struct Generations<'a> {
+pub(crate) struct Generations<'a> {
     rows: &'a dyn Rows,
     author: UserId,
     key: UserId,
 }
 
 impl<'a> Generations<'a> {
-    pub(super) fn of(cx: Context<'a>, key: UserId) -> Self {
+    pub(crate) fn of(cx: Context<'a>, key: UserId) -> Self {
         Self { rows: cx.rows, author: cx.user, key }
     }
 
@@ -65,18 +65,18 @@ impl<'a> Generations<'a> {
         first
     }
 
-    pub(super) fn is_published(self) -> bool {
+    pub(crate) fn is_published(self) -> bool {
         posts::request(self.rows, &self.post(self.current())).is_some()
     }
 
     /// Whether it was moved, and waits for its new time.
-    pub(super) fn is_moved(self) -> bool {
+    pub(crate) fn is_moved(self) -> bool {
         self.is_withdrawn(0) && !self.is_published()
     }
 }
 
 /// The request id under which a new post is stored.
-pub(super) fn post_id(cx: Context<'_>) -> RequestId {
+pub(crate) fn post_id(cx: Context<'_>) -> RequestId {
     let generations = scheduled_key(cx.id).filter(|_| cx.is_job()).map(|key| Generations::of(cx, key));
     generations.map_or_else(|| cx.id.clone(), |all| all.post(all.current()).request)
 }
@@ -90,12 +90,12 @@ fn withdrawn_by<'a>(cx: Context<'a>, record: &Record) -> Option<Generations<'a>>
 }
 
 /// The post that a write of a record withdraws.
-pub(super) fn withdrawn_post(cx: Context<'_>, record: &Record) -> Option<PostId> {
+pub(crate) fn withdrawn_post(cx: Context<'_>, record: &Record) -> Option<PostId> {
     withdrawn_by(cx, record).map(|generations| generations.post(generations.current()))
 }
 
 /// What a write of a record implies: the withdrawal, and for a move new writes of the attachments, which outlast the clean-up.
-pub(super) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
+pub(crate) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
     let Some(post) = withdrawn_post(cx, record) else { return Vec::new() };
     let media = record.value.get::<ScheduledPost>().into_iter().flat_map(|moved| moved.media).map(|id| {
         let (collection, key) = (Collection::ScheduledMedia, id.key());
@@ -107,7 +107,7 @@ pub(super) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
 }
 
 /// The timestamp of a move, or of a job's write to a scheduled post. A cancellation keeps its own, and so wins over both.
-pub(super) fn place(cx: Context<'_>, entry: NextEntry, payload: &Payload) -> Option<Hlc> {
+pub(crate) fn place(cx: Context<'_>, entry: NextEntry, payload: &Payload) -> Option<Hlc> {
     let Payload::Record(record) = payload else { return None };
     if !record.collection.is_scheduled() || cx.version < capability::WITHDRAWAL {
         return None;

@@ -17,7 +17,7 @@ use gaggle_base::time::micros;
 use gaggle_base::topology::dns_name;
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions};
-use gaggle_engine::social::hosts::{Machine, Member, Relocation, Roster};
+use gaggle_engine::hosts::{Machine, Member, Relocation, Roster};
 use gaggle_node::runtime::lookup;
 
 /// How long another host may take to respond.

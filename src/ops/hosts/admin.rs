@@ -14,7 +14,7 @@ use gaggle_base::limits::HOSTS_MAX;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions, ErrorCode, HostStatus};
-use gaggle_engine::social::hosts::{Grant, Member, Membership, Removal, Roster};
+use gaggle_engine::hosts::{Grant, Member, Membership, Removal, Roster};
 
 /// How long a removal waits for the other hosts to serve and to catch up.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(10);

@@ -16,7 +16,7 @@ use gaggle_base::topology::Role;
 use gaggle_base::topology::shared::Layers;
 use gaggle_client::v2::{Client, Operation};
 use gaggle_client::{Alarm, ClientError, ClientOptions, Identity, LocalStatus};
-use gaggle_engine::social::hosts::{Conflict, Roster};
+use gaggle_engine::hosts::{Conflict, Roster};
 
 /// The pause between two reads of the cluster's roster.
 const POLL: Duration = Duration::from_millis(500);

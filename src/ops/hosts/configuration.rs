@@ -12,7 +12,7 @@ use gaggle_base::convert::text::read_file;
 use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::Client;
-use gaggle_engine::social::hosts::{self, ConfigurationPart, key_of};
+use gaggle_engine::hosts::{self, ConfigurationPart, key_of};
 
 /// The file beside the topology with the roots of a private ACME server.
 pub(super) const ACME_CA: &str = "acme-ca.pem";

@@ -9,7 +9,7 @@ use crate::error::Error;
 use crate::topology_file::TopologyFile;
 use gaggle_base::topology::read_text;
 use gaggle_base::topology::shared::Layers;
-use gaggle_engine::social::hosts::{self, MARKER, Member, Membership, Rewrite, Roster, settings_of};
+use gaggle_engine::hosts::{self, MARKER, Member, Membership, Rewrite, Roster, settings_of};
 use gaggle_node::files::disk;
 use gaggle_node::settings::local;
 

@@ -18,7 +18,7 @@ use gaggle_base::id::{HostId, PublicKey, UserId};
 use gaggle_base::topology::shared::{Layers, Setting};
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions, ErrorCode, Identity, Keyring, Refusal};
-use gaggle_engine::social::hosts::{MARKER, Machine, Member, Membership, PROCESSES, Rewrite, Roster, render};
+use gaggle_engine::hosts::{MARKER, Machine, Member, Membership, PROCESSES, Rewrite, Roster, render};
 use gaggle_node::runtime::parse_topology;
 use gaggle_node::settings::{self, local};
 

@@ -2,7 +2,7 @@
 
 use gaggle_client::ClientError;
 use gaggle_client::v2::Client;
-use gaggle_engine::social::hosts::{Member, Relocation, Removal, Roster, encode, key_of};
+use gaggle_engine::hosts::{Member, Relocation, Removal, Roster, encode, key_of};
 
 /// The cluster's roster.
 pub(super) async fn fetch(client: &Client) -> Result<Roster, ClientError> {

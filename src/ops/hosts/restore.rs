@@ -25,7 +25,7 @@ use crate::topology_file::TopologyFile;
 use gaggle_base::id::{HostId, UserId};
 use gaggle_base::topology::BackupTarget;
 use gaggle_base::topology::shared::Location;
-use gaggle_engine::social::hosts::{Member, Roster, render};
+use gaggle_engine::hosts::{Member, Roster, render};
 use gaggle_node::files::Storage;
 use gaggle_node::runtime::{self, HostPlace, parse_topology, restore_to_bucket};
 use gaggle_node::settings::local;

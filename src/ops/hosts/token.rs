@@ -11,7 +11,7 @@ use crate::error::Error;
 use gaggle_base::convert::text::BYTE_ORDER_MARK;
 use gaggle_base::id::{HostId, PublicKey, UserId};
 use gaggle_client::{Identity, ServerAddr, random_bytes};
-use gaggle_engine::social::hosts::{self, Grant, Machine, Member, PROCESSES, key_of};
+use gaggle_engine::hosts::{self, Grant, Machine, Member, PROCESSES, key_of};
 use gaggle_node::runtime::lookup;
 
 /// Names the format, and keeps the text from starting with a hyphen.

@@ -4,7 +4,7 @@ use gaggle_base::id::UserId;
 use gaggle_client::ClientError;
 use gaggle_client::v2::Client;
 use gaggle_client::v2::acme::{Account, Certificate};
-use gaggle_engine::social::hosts::Removal;
+use gaggle_engine::hosts::Removal;
 
 /// The account, and whether it is older than the removal of a host. Gateways must not answer challenges for such an account.
 pub(super) async fn account(client: &Client, key: UserId) -> Result<Option<(Account, bool)>, ClientError> {

@@ -14,7 +14,7 @@ use crate::runner::{CliCommand, as_operator, interruptible, on_one_thread};
 use crate::table::table_within;
 use gaggle_base::id::HostId;
 use gaggle_base::time::{DAY, Wall};
-use gaggle_engine::social::hosts::Member;
+use gaggle_engine::hosts::Member;
 use gaggle_ops::hosts::address::{NewAddress, Saved, normalized};
 use gaggle_ops::hosts::admin::{Caution, Hosts, check_managed, short_id};
 

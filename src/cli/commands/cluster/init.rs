@@ -16,7 +16,7 @@ use crate::output::seconds_text;
 use crate::runner::{CliCommand, cancellable, interruptible, on_one_thread};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{Web, origin};
-use gaggle_engine::social::hosts::Machine;
+use gaggle_engine::hosts::Machine;
 use gaggle_ops::federation::disclosure;
 use gaggle_ops::hosts::address::normalized;
 use gaggle_ops::hosts::init::NewMachine;

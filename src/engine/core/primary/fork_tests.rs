@@ -8,13 +8,13 @@ use super::tests::settings;
 use super::*;
 use crate::core::replication::repair::Pairing;
 use crate::core::testing::{at, id};
+use crate::dispatch::admission::OperationRequest;
+use crate::dispatch::query::QueryRequest;
 use crate::service::commit::{self, WriterMark};
 use crate::service::log::read_log;
 use crate::service::snapshot::{Part, read_chunk};
 use crate::service::tables::Tables;
-use crate::social::admission::OperationRequest;
 use crate::social::compaction::CompactionStep;
-use crate::social::jobs;
 use crate::social::model::collection::Collection;
 use crate::social::model::export::ExportCursor;
 use crate::social::model::job::Task;
@@ -24,10 +24,10 @@ use crate::social::model::post::{NewPost, PostId, Visibility};
 use crate::social::model::query::{PostsQuery, Query, Scope, StreamKind, Timeline};
 use crate::social::model::record::{RecordKey, Value, operator_id};
 use crate::social::model::response::{QueryResponse, StreamEvent};
-use crate::social::query::QueryRequest;
 use crate::social::streams::{StreamSubscription, advance_streams};
 use crate::social::tables::records;
 use crate::social::tables::view::View;
+use crate::tasks;
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::RepairMessage;
 use gaggle_base::build;
@@ -248,7 +248,7 @@ fn streams_jobs_and_exports_get_the_writes_that_a_repair_or_a_snapshot_brings() 
     let bytes = read_chunk(&theirs.rows, &[], usize::MAX).bytes;
     refilled.write(Write::Snapshot(Part { at: Vec::new(), bytes, next: None, vector: theirs.held() }));
     for mut store in [ours, refilled] {
-        let jobs = jobs::read(View::new(&store.rows, &store.held()), operator_id(), &cursor, store.wall).unwrap();
+        let jobs = tasks::read(View::new(&store.rows, &store.held()), operator_id(), &cursor, store.wall).unwrap();
         assert!(matches!(&jobs.caused[..], [job] if matches!(job.task, Task::Preview(..))), "{:?}", jobs.caused);
         for cut in [VersionVector::new(), store.held()] {
             store.write(Write::Truncate(cut));

@@ -3,9 +3,9 @@
 use super::{AtStore, Primary};
 use crate::core::io::{Output, Outputs};
 use crate::core::requests::pending_acks::{PendingAck, PendingResult};
+use crate::dispatch::commands::stored::Performed;
 use crate::service::answer::QueryRequest;
 use crate::service::commit::WriteOutcome;
-use crate::social::commands::stored::Performed;
 use crate::social::model::query::Scope;
 use crate::wire::client::{Response, ServerFrame, Written};
 use gaggle_base::error::Refusal;

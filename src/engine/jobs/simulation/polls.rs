@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::{HOSTS, SECOND, SEEDS, STEPS, World};
+use crate::dispatch::query::QueryRequest;
 use crate::jobs::{Job, Task};
 use crate::replica::requests::RequestRow;
 use crate::service::commit;
-use crate::social::jobs;
 use crate::social::model::collection::Collection;
 use crate::social::model::job::job_key;
 use crate::social::model::operation::Operation;
@@ -17,9 +17,9 @@ use crate::social::model::post::{Change, NewPost, PostId, Revision};
 use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
 use crate::social::model::record::{RecordKey, Value, key_of, operator_id, operator_key};
 use crate::social::model::response::QueryResponse;
-use crate::social::query::QueryRequest;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
+use crate::tasks;
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
@@ -125,7 +125,7 @@ impl Election {
     fn find_jobs(&mut self, number: usize) {
         let (now, host) = (self.world.clock(number), &mut self.world.hosts[number]);
         let page =
-            jobs::read(View::new(&host.rows, &host.held()), operator_id(), host.scheduler.scanned(), now).unwrap();
+            tasks::read(View::new(&host.rows, &host.held()), operator_id(), host.scheduler.scanned(), now).unwrap();
         let plan = host.scheduler.plan(now, page, usize::MAX);
         self.running[number].extend(plan.stored);
         let Some(batch) = plan.batch else { return };

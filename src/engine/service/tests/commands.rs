@@ -4,9 +4,9 @@ mod acts;
 mod rules;
 
 use super::{Host, key, user};
+use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::replica::digest::digest_of;
 use crate::service::write::{Write, WriteOutcome};
-use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::context::Source;
 use crate::social::model::admin::{Event, Role};
 use crate::social::model::attachment::Attachment;
@@ -212,7 +212,7 @@ fn a_job_finishes_a_deletion_that_its_client_has_only_begun() {
     assert!(perform(&mut host, key(ANN), "a", Action::DeleteAccount).unwrap().outcome.has_more);
     let (held, later) =
         (host.store_state().vector, Wall(host.wall.0 + gaggle_base::time::micros(limits::DELETION_TAKEOVER)));
-    let jobs = crate::social::jobs::read(View::new(&host.rows, &held), operator_id(), &held, later).unwrap();
+    let jobs = crate::tasks::read(View::new(&host.rows, &held), operator_id(), &held, later).unwrap();
     assert_eq!(Vec::from_iter(jobs.due.into_iter().map(|job| job.task)), [Task::DeleteAccount(user(ANN))]);
     for (id, deleted) in [("b", 2), ("c", 0)] {
         assert_eq!(perform(&mut host, job_key(user(ANN)), id, Action::DeleteAccount).unwrap().outcome.deleted, deleted);

@@ -4,13 +4,13 @@
 //! they do between requests. If one is rejected, the commit returns to its savepoint.
 
 use super::Writer;
+use crate::dispatch::admission::Accepted;
+use crate::dispatch::commands;
+use crate::dispatch::commands::inbox::{self, Sender};
+use crate::dispatch::commands::plan::Plan;
+use crate::dispatch::commands::stored::{CommandRequest, Performed, StoredFacts};
 use crate::replica::fork::Conflict;
 use crate::replica::requests::RequestRow;
-use crate::social::admission::Accepted;
-use crate::social::commands;
-use crate::social::commands::inbox::{self, Sender};
-use crate::social::commands::plan::Plan;
-use crate::social::commands::stored::{CommandRequest, Performed, StoredFacts};
 use crate::social::federation::settle;
 use crate::social::model::command::Action;
 use crate::social::model::federation::Received;

@@ -1,9 +1,9 @@
 //! Commits the checkpoint of an inbox, after the notices of its [late items](crate::social::notifications::late).
 
 use super::Writer;
+use crate::dispatch::admission::Accepted;
+use crate::dispatch::commands::stored::Performed;
 use crate::replica::{request_age, rows};
-use crate::social::admission::Accepted;
-use crate::social::commands::stored::Performed;
 use crate::social::model::collection::Collection;
 use crate::social::model::command::Outcome;
 use crate::social::model::inbox::InboxCheckpoint;

@@ -1,8 +1,8 @@
 //! Erases what other servers have sent, once it has expired. This passes no admission, because its authors may be suspended.
 
 use super::Writer;
+use crate::dispatch::commands::stored::Performed;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
-use crate::social::commands::stored::Performed;
 use crate::social::context::AdmissionRules;
 use crate::social::federation::expiry::Expiry;
 use crate::social::model::activity_id;

@@ -1,9 +1,9 @@
 //! Commits the [restoration] of a deleted remote account. This passes no admission, because that account cannot write.
 
 use super::Writer;
+use crate::dispatch::admission::Accepted;
+use crate::dispatch::commands::stored::Performed;
 use crate::replica::{request_age, rows};
-use crate::social::admission::Accepted;
-use crate::social::commands::stored::Performed;
 use crate::social::federation::{reach, restoration};
 use crate::social::model::command::Outcome;
 use crate::social::model::payload::Payload;

@@ -39,11 +39,11 @@ use super::v1::read::{
 use super::v1::setting::Setting;
 use super::v1::write::{Exported, Payload, Post, WriteOp};
 use super::{VERSION, Versions, frame};
+use crate::dispatch::admission::Accepted;
 use crate::replica::keys::Timestamp;
 use crate::replica::log::EntryBatch;
 use crate::replica::log_digest::LogDigest;
 use crate::replica::snapshot::Part;
-use crate::social::admission::Accepted;
 use crate::social::model::account::Device;
 use crate::social::model::export::ExportCursor;
 use crate::social::model::query::{ListPart, ReadOnes};

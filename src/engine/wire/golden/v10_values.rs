@@ -86,7 +86,7 @@ pub(super) fn dates() -> Vec<Sample> {
 
 #[test]
 fn settings_and_relocations_have_their_golden_bytes() {
-    use crate::social::hosts::{Machine, Relocation, Roster};
+    use crate::hosts::{Machine, Relocation, Roster};
     use gaggle_base::topology::shared::{LocalCopy, Setting};
 
     let setting =

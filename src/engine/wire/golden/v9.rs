@@ -1,8 +1,8 @@
 //! The messages and entries that wire version 9 adds. `tests/formats/wire-9.txt` holds their bytes.
 
 use super::{Sample, check, entry, host, origin, sample, status, user};
+use crate::dispatch::admission::Accepted;
 use crate::replica::keys::Timestamp;
-use crate::social::admission::Accepted;
 use crate::social::auth::credentials::step_id;
 use crate::social::model::account::{Login, Profile, ProfileExtras};
 use crate::social::model::admin::{Event, ReportFilter};

@@ -1,9 +1,9 @@
 //! The acts of apps: leases, repeats and keys.
 
 use super::{ANN, BOB, club, empty, perform, post, value};
+use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::service::tests::{Host, key, user};
 use crate::service::write::{Write, WriteOutcome};
-use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::model::access::Totp;
 use crate::social::model::account::FollowState;
 use crate::social::model::act::ActTerms;

@@ -2,13 +2,13 @@
 
 use super::acts::{act, upgraded};
 use super::*;
+use crate::dispatch::query::QueryRequest;
 use crate::social::model::act::ActTerms;
 use crate::social::model::admin::{Classification, Report};
 use crate::social::model::command::FilterUpdate;
 use crate::social::model::numbered;
 use crate::social::model::personal::{FilterAction, FilterContext, FilterSettings};
 use crate::social::model::query::Scope;
-use crate::social::query::QueryRequest;
 use gaggle_base::topology::Readers;
 use gaggle_protocol::reads;
 

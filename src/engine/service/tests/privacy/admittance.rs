@@ -1,8 +1,8 @@
 //! What a key without an account can learn or leave behind on a site that needs invites.
 
 use super::*;
+use crate::dispatch::commands::stored::CommandRequest;
 use crate::social::auth::devices;
-use crate::social::commands::stored::CommandRequest;
 use crate::social::context::Source;
 use crate::social::model::access::InviteTerms;
 use crate::social::model::admin::{Event, Role};

@@ -2,13 +2,13 @@
 
 use super::*;
 use crate::replica::trim::RetentionLimits;
-use crate::social::jobs;
 use crate::social::model::job::{Job, Task};
 use crate::social::model::personal::MuteOptions;
 use crate::social::model::poll::{Poll, Vote};
 use crate::social::model::record::{RecordKey, operator_key};
 use crate::social::tables::calendar;
 use crate::social::tables::view::View;
+use crate::tasks;
 use gaggle_base::build;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
@@ -133,7 +133,7 @@ fn a_job_that_a_fast_clock_stored_runs_on_time() {
     });
     let held = host.store_state().vector;
     let due =
-        |later| jobs::read(View::new(&host.rows, &held), operator_id(), &held, Wall(NOW + later)).unwrap().due.len();
+        |later| tasks::read(View::new(&host.rows, &held), operator_id(), &held, Wall(NOW + later)).unwrap().due.len();
     assert_eq!([HOUR / 2, HOUR].map(due), [0, 1]);
 }
 

@@ -1,7 +1,7 @@
 //! Notifications that arrive below the position from which an app polls.
 
 use super::*;
-use crate::social::commands::stored::CommandRequest;
+use crate::dispatch::commands::stored::CommandRequest;
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::model::command::Action;
 use crate::social::model::personal::PersonalQuery;

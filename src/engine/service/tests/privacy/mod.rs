@@ -20,16 +20,16 @@ mod searching;
 mod texts;
 
 use super::{Host, key, refused, user};
+use crate::dispatch::admission::OperationRequest;
+use crate::dispatch::query::QueryRequest;
 use crate::replica::rows::Table;
 use crate::service::write::{AdmissionResult, Write, WriteOutcome};
-use crate::social::admission::OperationRequest;
 use crate::social::model::collection::Collection;
 use crate::social::model::operation::Operation;
 use crate::social::model::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
 use crate::social::model::query::{PostsQuery, Query, Related, Scope, StreamKind, Timeline};
 use crate::social::model::record::{Value, operator_id, operator_key};
 use crate::social::model::response::{NotificationKind, PostView, QueryResponse, StreamEvent};
-use crate::social::query::QueryRequest;
 use crate::social::streams::{StreamSubscription, advance_streams};
 use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::cases::{self, NEW_KEY};
 use super::*;
-use crate::social::commands::stored::CommandRequest;
+use crate::dispatch::commands::stored::CommandRequest;
 use crate::social::model::numbered;
 use crate::social::model::personal::{FilterContext, FilterSettings, ListMember, ListSettings, MuteOptions};
 use gaggle_base::time::Wall;

@@ -14,9 +14,9 @@ mod undo;
 use minicbor::Decode;
 
 use super::*;
+use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::replica::snapshot::Part;
 use crate::service::snapshot;
-use crate::social::commands::stored::{CommandRequest, Performed};
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::model::command::Action;
 use crate::social::model::federation::{

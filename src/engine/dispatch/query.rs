@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::dispatch::admission::needs_upgrade;
 use crate::replica::meta;
 use crate::replica::rows::{Rows, Table};
 use crate::social::accounts::{self, directory, profile, ranking, suggestions};
-use crate::social::admission::needs_upgrade;
 use crate::social::auth::{devices, invites, recovery};
 use crate::social::cache::Cache;
 use crate::social::dates;
@@ -23,8 +23,9 @@ use crate::social::tables::{names, posts};
 use crate::social::trends;
 use crate::social::viewer::{PostCache, Viewer};
 use crate::social::{
-    admin, conversations, export, federation, graph, jobs, notifications, records, site, timelines, uploads,
+    admin, conversations, export, federation, graph, notifications, records, site, timelines, uploads,
 };
+use crate::tasks;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
@@ -103,7 +104,7 @@ impl QueryRequest {
             Query::Suggestions(limit) => suggestions::read(viewer, *limit),
             Query::Activity(now) => trends::activity(viewer, *now),
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
-            Query::Personal(query) => super::personal::read(viewer, query)?,
+            Query::Personal(query) => crate::social::personal::read(viewer, query)?,
             Query::FollowedTags => hashtags::followed(view, user),
             Query::Totals => QueryResponse::new_totals(rows.count(Table::Names), posts::unrestricted_count(rows)),
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,
@@ -113,8 +114,8 @@ impl QueryRequest {
                 QueryResponse::Value(uploads::served(rows, *owner, *id, *now).as_ref().map_or(Value::Off, Value::of))
             }
             Query::MediaUsage(now) => QueryResponse::Value(Value::of(&uploads::usage(rows, user, *now))),
-            Query::Jobs(scanned, now) => QueryResponse::Value(Value::of(&jobs::read(view, user, scanned, *now)?)),
-            Query::AccountRecord(owner, collection, key) => jobs::record(view, user, (*owner, *collection, key))?,
+            Query::Jobs(scanned, now) => QueryResponse::Value(Value::of(&tasks::read(view, user, scanned, *now)?)),
+            Query::AccountRecord(owner, collection, key) => tasks::record(view, user, (*owner, *collection, key))?,
             Query::Admin(query) => admin::read(view, user, query)?,
             Query::Federation(query) => federation::reads::read(view, user, query)?,
             Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
@@ -140,7 +141,7 @@ pub(crate) fn reads_secrets(query: &Query) -> bool {
 }
 
 /// The value of one of an account's records.
-pub(super) fn read_record(
+pub(crate) fn read_record(
     view: View<'_>,
     user: UserId,
     collection: Collection,

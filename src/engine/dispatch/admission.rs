@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use crate::hosts::enrolment;
 use crate::replica::payload::Payload as _;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
@@ -13,7 +14,6 @@ use crate::social::accounts::register;
 use crate::social::auth::{credentials, devices};
 use crate::social::compaction::removed;
 use crate::social::context::{AdmissionRules, Context, Intent, Source};
-use crate::social::hosts::enrolment;
 use crate::social::implied::{self, Implied};
 use crate::social::model::account::Register;
 use crate::social::model::act::ActTerms;

@@ -1,7 +1,7 @@
 //! Stores a remote author's approvals of quotes and replies, and revokes those of quotes.
 
 use super::steps::{Sender, update};
-use crate::social::commands::plan::Plan;
+use crate::dispatch::commands::plan::Plan;
 use crate::social::model::collection::Collection;
 use crate::social::model::consent::{Interaction, Stamps};
 use crate::social::model::post::PostId;

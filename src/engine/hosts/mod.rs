@@ -5,16 +5,16 @@
 //! writes its own record, with a token ([`enrolment`]). `ops::hosts` does the I/O.
 
 pub(crate) mod collections;
-pub(super) mod enrolment;
+pub(crate) mod enrolment;
 mod rewrite;
 mod roster;
 #[cfg(test)]
 mod tests;
 
-pub use super::model::layout::{MARKER, render, settings_of};
+pub use crate::social::model::layout::{MARKER, render, settings_of};
 pub use rewrite::{Rewrite, typed_settings};
 pub use roster::{Conflict, Membership, Roster};
 
-pub use super::model::host::{ConfigurationPart, Grant, Machine, Member, PROCESSES, Relocation, Removal};
-pub use super::model::record::key_of;
-pub use super::model::tagged::{decode, encode};
+pub use crate::social::model::host::{ConfigurationPart, Grant, Machine, Member, PROCESSES, Relocation, Removal};
+pub use crate::social::model::record::key_of;
+pub use crate::social::model::tagged::{decode, encode};

@@ -1,9 +1,10 @@
 //! Planning at a primary, on the rows of the transaction that commits the command.
 
 use super::staff;
+use crate::dispatch::admission::{Accepted, OperationRequest};
+use crate::dispatch::query;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
-use crate::social::admission::{Accepted, OperationRequest};
 use crate::social::auth::devices;
 use crate::social::context::{AdmissionRules, Intent, Source};
 use crate::social::dates;
@@ -21,8 +22,8 @@ use crate::social::tables::lists::{self, Merged};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{jobs, names};
+use crate::social::timelines;
 use crate::social::viewer::Viewer;
-use crate::social::{query, timelines};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
