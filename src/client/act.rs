@@ -15,7 +15,7 @@ use uuid::Uuid;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall, micros};
-use gaggle_protocol::model::act::KEYED_PREFIX;
+use gaggle_protocol::model::requests::act::KEYED_PREFIX;
 
 /// What a gateway knows of the app that sent a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

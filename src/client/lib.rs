@@ -159,12 +159,12 @@ pub use gaggle_base::id::{HostId, ProcessId, PublicKey, RequestId, SessionToken,
 pub use gaggle_base::topology::AckLevel;
 pub use gaggle_net::certs::Keyring;
 pub use gaggle_net::{ClientEndpoint, Identity, IdentityError, NoRandomness, Place, Places, random_bytes};
-pub use gaggle_protocol::model::account::Device;
-pub use gaggle_protocol::model::credentials::{GRANT, token_key};
-pub use gaggle_protocol::model::export::ExportCursor;
-pub use gaggle_protocol::model::post::{PostId, Presentation};
-pub use gaggle_protocol::model::query::{ListPart, ReadOnes};
+pub use gaggle_protocol::model::posts::post::{PostId, Presentation};
+pub use gaggle_protocol::model::requests::credentials::{GRANT, token_key};
+pub use gaggle_protocol::model::requests::export::ExportCursor;
+pub use gaggle_protocol::model::requests::query::{ListPart, ReadOnes};
 pub use gaggle_protocol::model::text::{self, Part, parts};
+pub use gaggle_protocol::model::users::account::Device;
 pub use gaggle_protocol::order::Timestamp;
 pub use gaggle_protocol::wire::client::{ClusterStatus, HostStatus, ProcessStatus, Written};
 pub use gaggle_protocol::wire::heartbeat::{Duty, Life};

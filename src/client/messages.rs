@@ -13,7 +13,7 @@ use crate::session::{Ask, CallId, ConnId, FeedKey, Input, Notice};
 use gaggle_base::id::{HostId, ProcessId, SessionToken, VersionVector};
 use gaggle_base::time::Wall;
 use gaggle_net::FrameSender;
-use gaggle_protocol::model::response::StreamEvent;
+use gaggle_protocol::model::requests::response::StreamEvent;
 use gaggle_protocol::wire::client::{Response, StreamRequest};
 
 /// Notices kept for a slow reader; older ones are dropped.

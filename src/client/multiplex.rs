@@ -112,8 +112,8 @@ mod tests {
     use super::*;
     use gaggle_base::id::{SessionToken, UserId, VersionVector};
     use gaggle_base::time::Hlc;
-    use gaggle_protocol::model::post::PostId;
-    use gaggle_protocol::model::response::StreamEvent;
+    use gaggle_protocol::model::posts::post::PostId;
+    use gaggle_protocol::model::requests::response::StreamEvent;
 
     #[tokio::test]
     async fn a_full_inbox_ends_after_its_frames_and_affects_no_other() {

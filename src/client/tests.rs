@@ -15,7 +15,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, NodeEndpoint};
-use gaggle_protocol::model::accepted::Accepted;
+use gaggle_protocol::model::requests::accepted::Accepted;
 use gaggle_protocol::wire::Versions;
 use gaggle_protocol::wire::client::{
     AssignedHost, AssignedProcess, Assignment, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame,

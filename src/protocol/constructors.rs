@@ -3,20 +3,20 @@
 //! They take the required fields, and [`gaggle_base::build`] sets the others. They are hidden from programs, because
 //! their parameters change when a type gains a field.
 
-use crate::model::account::Profile;
 use crate::model::collection::Collection;
-use crate::model::dated::{Dated, DatedWrite};
-use crate::model::export::{ExportCursor, ExportItem};
-use crate::model::files::{FileHash, FileRef, MediaFiles, MediaId};
+use crate::model::media::files::{FileHash, FileRef, MediaFiles, MediaId};
 use crate::model::payload::Payload;
-use crate::model::post::{Audience, Change, ConversationId, Post, PostExtension, PostId, Revision, Visibility};
-use crate::model::query::{DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Timeline};
-use crate::model::quote::QuoteState;
+use crate::model::posts::post::{Audience, Change, ConversationId, Post, PostExtension, PostId, Revision, Visibility};
+use crate::model::posts::quote::QuoteState;
 use crate::model::record::{Record, RecordKey, Value};
-use crate::model::response::{
+use crate::model::requests::dated::{Dated, DatedWrite};
+use crate::model::requests::export::{ExportCursor, ExportItem};
+use crate::model::requests::query::{DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Timeline};
+use crate::model::requests::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, Quote, StreamEvent,
 };
-use crate::model::trend::{Activity, Trend, TrendKind};
+use crate::model::requests::trend::{Activity, Trend, TrendKind};
+use crate::model::users::account::Profile;
 use crate::order::Timestamp;
 use crate::wire::health::{GatewayStatus, Gauge, ProcessReport};
 use crate::wire::heartbeat::Pulse;

@@ -3,8 +3,8 @@
 use gaggle_client::Identity;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
 use gaggle_engine::service::rows::{Table, Walk};
-use gaggle_engine::social::model::access::Totp;
 use gaggle_node::store::Store;
+use gaggle_protocol::model::users::access::Totp;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::eventually;
 use gaggle_testkit::processes::{App, Cluster, HOSTS, Status, Ups, clock, skip, store};

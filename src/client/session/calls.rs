@@ -12,10 +12,10 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
-use gaggle_protocol::model::command::Action;
-use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::record::{RecordKey, Value};
-use gaggle_protocol::model::response::QueryResponse;
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::rejection::needs_upgrade;
 use gaggle_protocol::wire::client::{Assignment, Attempt, RequestBody, Response};
 

@@ -7,9 +7,9 @@ use crate::session::context::Context;
 use crate::session::io::{ConnId, FeedKey, Output, Outputs, StreamId};
 use gaggle_base::id::{SessionToken, VersionVector};
 use gaggle_base::time::{Hlc, Instant, Wall, micros};
-use gaggle_protocol::model::post::PostId;
-use gaggle_protocol::model::query::Scope;
-use gaggle_protocol::model::response::{NotificationKind, StreamEvent};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::requests::response::{NotificationKind, StreamEvent};
 use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::wire::client::{ClientFrame, Followed, StreamRequest};
 

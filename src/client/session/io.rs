@@ -7,7 +7,7 @@ use crate::error::ClientError;
 use crate::options::Standby;
 use gaggle_base::id::{EntryId, HostId, ProcessId, PublicKey, SessionToken, VersionVector};
 use gaggle_base::time::Instant;
-use gaggle_protocol::model::response::StreamEvent;
+use gaggle_protocol::model::requests::response::StreamEvent;
 use gaggle_protocol::wire::client::{
     ActTerms, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame, StreamRequest,
 };

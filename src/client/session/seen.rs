@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::session::io::Ask;
 use gaggle_base::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::command::Action;
-use gaggle_protocol::model::response::StreamEvent;
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::response::StreamEvent;
 use gaggle_protocol::wire::client::{ActTerms, Attempt, RequestBody, Response};
 
 /// Own writes with too few copies that are remembered; beyond, the oldest is forgotten.

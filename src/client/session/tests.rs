@@ -16,7 +16,7 @@ use crate::options::Standby;
 use gaggle_base::id::{Epoch, Origin, Seq, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::accepted::Accepted;
+use gaggle_protocol::model::requests::accepted::Accepted;
 use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::wire::Versions;
 use gaggle_protocol::wire::client::{AssignedHost, AssignedProcess, ClientFrame, Request, Written};

@@ -3,9 +3,9 @@
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::admin::Event;
-use gaggle_protocol::model::command::Action;
-use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::users::admin::Event;
 
 impl Client {
     /// Performs writes together with their entries in the audit log, and waits for every reachable host. Returns whether

@@ -3,11 +3,11 @@
 use super::handle::Client;
 use super::{Timestamp, if_upgraded};
 use crate::error::ClientError;
-use gaggle_protocol::model::command::Action;
-use gaggle_protocol::model::inbox::InboxState;
-use gaggle_protocol::model::personal::PersonalQuery;
-use gaggle_protocol::model::query::{Query, ReadOnes};
-use gaggle_protocol::model::response::{Notification, PostView};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::query::{Query, ReadOnes};
+use gaggle_protocol::model::requests::response::{Notification, PostView};
+use gaggle_protocol::model::users::inbox::InboxState;
+use gaggle_protocol::model::users::personal::PersonalQuery;
 use gaggle_protocol::reads;
 
 /// The most commands that move late items before one page. Any further ones move before the next.

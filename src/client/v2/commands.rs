@@ -7,9 +7,9 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::command::{Action, Outcome};
-use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::response::{PostView, QueryResponse};
+use gaggle_protocol::model::requests::command::{Action, Outcome};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::{RequestBody, Response, Written};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_protocol::model::calendar::Calendar;
+use gaggle_protocol::model::cluster::calendar::Calendar;
 use gaggle_protocol::reads;
 
 /// How far a new timestamp may seem ahead because its response was delayed.

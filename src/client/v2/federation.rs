@@ -5,12 +5,12 @@ use minicbor::Decode;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::id::UserId;
-use gaggle_protocol::model::command::Action;
 use gaggle_protocol::model::federation::{AccountState, FederationQuery, Object, Received};
-use gaggle_protocol::model::post::PostId;
-use gaggle_protocol::model::query::Query;
+use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::remote::remote_key;
-use gaggle_protocol::model::response::{PostView, QueryResponse};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 use gaggle_protocol::reads;
 
 #[doc(hidden)]

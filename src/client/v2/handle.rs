@@ -10,7 +10,7 @@ use crate::error::ClientError;
 use crate::handle;
 use crate::options::ClientOptions;
 use gaggle_base::id::PublicKey;
-use gaggle_protocol::model::query::Scope;
+use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::wire::client::{RequestBody, Response};
 
 /// A session with the cluster, in the version 2 protocol. Clones share the session.

@@ -6,11 +6,11 @@ use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
-use gaggle_protocol::model::alert::Incident;
+use gaggle_protocol::model::cluster::alert::Incident;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, JobPage, ScheduledPost, Task, job_key};
-use gaggle_protocol::model::operation::Operation;
 use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::reads;
 
 impl Client {

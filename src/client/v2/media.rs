@@ -5,10 +5,10 @@ use minicbor::Decode;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::id::UserId;
-use gaggle_protocol::model::files::{MediaFiles, MediaId};
-use gaggle_protocol::model::query::Query;
-use gaggle_protocol::model::response::QueryResponse;
-use gaggle_protocol::model::site::SitePictures;
+use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
+use gaggle_protocol::model::media::site::SitePictures;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 impl Client {
     /// The files that the URL of an account's upload serves; `None` if it is unknown, expired, deleted or hidden. Only for

@@ -57,62 +57,62 @@ pub use write::WriteRequest;
 
 pub use super::error::ClientError;
 #[doc(hidden)]
-pub use gaggle_protocol::model::account::ProfileExtras;
-pub use gaggle_protocol::model::account::{Device, FollowState, Profile, Relationship};
-pub use gaggle_protocol::model::attachment::Attachment;
-#[doc(hidden)]
-pub use gaggle_protocol::model::attachment::Processing;
-#[doc(hidden)]
-pub use gaggle_protocol::model::calendar::Calendar;
+pub use gaggle_protocol::model::cluster::calendar::Calendar;
 pub use gaggle_protocol::model::collection::Collection;
-pub use gaggle_protocol::model::dated::Dated;
+pub use gaggle_protocol::model::media::attachment::Attachment;
 #[doc(hidden)]
-pub use gaggle_protocol::model::dated::DatedWrite;
-pub use gaggle_protocol::model::export::{ExportCursor, ExportItem};
-pub use gaggle_protocol::model::files::{FileHash, FileRef, MediaFiles, MediaId};
-pub use gaggle_protocol::model::operation::Operation;
+pub use gaggle_protocol::model::media::attachment::Processing;
+pub use gaggle_protocol::model::media::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use gaggle_protocol::model::payload::Payload;
-pub use gaggle_protocol::model::personal::PersonalQuery;
-pub use gaggle_protocol::model::poll::{Poll, PollView};
-pub use gaggle_protocol::model::post::{
+pub use gaggle_protocol::model::posts::poll::{Poll, PollView};
+pub use gaggle_protocol::model::posts::post::{
     Audience, Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Revision, Visibility,
 };
-pub use gaggle_protocol::model::preview::LinkPreview;
+pub use gaggle_protocol::model::posts::preview::LinkPreview;
 #[doc(hidden)]
-pub use gaggle_protocol::model::preview::first_link;
-pub use gaggle_protocol::model::query::{
+pub use gaggle_protocol::model::posts::preview::first_link;
+pub use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
+pub use gaggle_protocol::model::record::{Record, RecordKey, Value};
+pub use gaggle_protocol::model::requests::dated::Dated;
+#[doc(hidden)]
+pub use gaggle_protocol::model::requests::dated::DatedWrite;
+pub use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
+pub use gaggle_protocol::model::requests::operation::Operation;
+pub use gaggle_protocol::model::requests::query::{
     DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, TimeRange, Timeline,
 };
-pub use gaggle_protocol::model::quote::{QuotePolicy, QuoteState};
-pub use gaggle_protocol::model::record::{Record, RecordKey, Value};
-pub use gaggle_protocol::model::response::{
+pub use gaggle_protocol::model::requests::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, Quote, StreamEvent,
 };
-pub use gaggle_protocol::model::trend::{Activity, Trend, TrendKind};
+pub use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::account::ProfileExtras;
+pub use gaggle_protocol::model::users::account::{Device, FollowState, Profile, Relationship};
+pub use gaggle_protocol::model::users::personal::PersonalQuery;
 pub use gaggle_protocol::order::Timestamp;
 pub use gaggle_protocol::wire::client::Written;
 
 // For the gateway.
 #[doc(hidden)]
-pub use gaggle_protocol::model::access;
+pub use gaggle_protocol::model::cluster::acme;
 #[doc(hidden)]
-pub use gaggle_protocol::model::acme;
-#[doc(hidden)]
-pub use gaggle_protocol::model::act::KEYED_PREFIX;
-#[doc(hidden)]
-pub use gaggle_protocol::model::admin::Role;
-#[doc(hidden)]
-pub use gaggle_protocol::model::command::{
-    Action, Draft, FilterUpdate, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate,
-};
-#[doc(hidden)]
-pub use gaggle_protocol::model::inbox::InboxState;
-#[doc(hidden)]
-pub use gaggle_protocol::model::preferences::Preferences;
+pub use gaggle_protocol::model::media::site::{SitePictures, shortcode};
 #[doc(hidden)]
 pub use gaggle_protocol::model::record::{Stored, key_of, operator_id};
 #[doc(hidden)]
-pub use gaggle_protocol::model::site::{SitePictures, shortcode};
+pub use gaggle_protocol::model::requests::act::KEYED_PREFIX;
+#[doc(hidden)]
+pub use gaggle_protocol::model::requests::command::{
+    Action, Draft, FilterUpdate, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate,
+};
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::access;
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::admin::Role;
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::inbox::InboxState;
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::preferences::Preferences;
 #[doc(hidden)]
 pub use gaggle_protocol::model::{consent, federation as federation_model, relay, remote, tagged};
 #[doc(hidden)]
@@ -121,7 +121,7 @@ pub use gaggle_protocol::reads;
 /// The types of administration, for the gateway and the command line.
 #[doc(hidden)]
 pub mod admin_model {
-    pub use gaggle_protocol::model::admin::*;
-    pub use gaggle_protocol::model::admin_views::*;
-    pub use gaggle_protocol::model::query::AdminQuery;
+    pub use gaggle_protocol::model::requests::admin_views::*;
+    pub use gaggle_protocol::model::requests::query::AdminQuery;
+    pub use gaggle_protocol::model::users::admin::*;
 }

@@ -8,14 +8,14 @@ use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::UserId;
-use gaggle_protocol::model::account::Profile;
 use gaggle_protocol::model::collection::Collection;
 pub use gaggle_protocol::model::numbered::key;
 pub(crate) use gaggle_protocol::model::numbered::{ids_in, member_key};
-use gaggle_protocol::model::operation::Operation;
-pub use gaggle_protocol::model::personal::*;
-use gaggle_protocol::model::query::Query;
 use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::users::account::Profile;
+pub use gaggle_protocol::model::users::personal::*;
 use gaggle_protocol::reads;
 
 /// A new id for a list, a filter or a rule: the time in milliseconds and 20 random bits. Those of one process increase.

@@ -8,8 +8,8 @@ use crate::error::ClientError;
 use crate::messages::{Command, FeedBatch};
 use crate::session::FeedKey;
 use gaggle_base::id::VersionVector;
-use gaggle_protocol::model::query::StreamKind;
-use gaggle_protocol::model::response::StreamEvent;
+use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::response::StreamEvent;
 use gaggle_protocol::wire::client::StreamRequest;
 
 /// The batches of events that may wait for a stream's reader. Beyond them, the stream pauses.

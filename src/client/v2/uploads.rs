@@ -3,11 +3,11 @@
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
-use gaggle_protocol::model::attachment::Attachment;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::files::MediaId;
-use gaggle_protocol::model::operation::Operation;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::media::files::MediaId;
 use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::reads;
 
 impl Client {

@@ -9,8 +9,8 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{InvalidName, RequestId};
 use gaggle_base::time::{DAY, Wall};
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::query::Scope;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::wire::client::{RequestBody, Response, Written};
 
 /// A clock that is so many seconds behind the cluster's is wrong.

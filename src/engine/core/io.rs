@@ -11,8 +11,6 @@ use crate::service::log_digest::{Compared, LogDigest};
 use crate::service::query::{Query, QueryResult};
 use crate::service::repair::{Finding, RepairRequest};
 use crate::service::snapshot::Chunk;
-use crate::social::model::query::StreamKind;
-use crate::social::model::response::QueryResponse;
 use crate::wire::client::{ActTerms, FeedFrame, Followed, Request, ServerFrame};
 use crate::wire::events::Event;
 use crate::wire::health::ProcessReport;
@@ -24,6 +22,8 @@ use gaggle_base::id::{
 };
 use gaggle_base::time::ClockBounds;
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// A read under way, numbered by the node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -38,7 +38,6 @@ use crate::core::requests::sessions::Sessions;
 use crate::core::serving::Serving;
 use crate::service::commit::{Committed, EntryBatch, StoreState, WriteId};
 use crate::service::step_from_v1;
-use crate::social::model::query::Scope;
 use crate::wire::Versions;
 use crate::wire::client::{Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::{Duty, HostView};
@@ -47,6 +46,7 @@ use gaggle_base::id::{Epoch, HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant, Now};
 use gaggle_base::topology::{Role, Topology};
+use gaggle_protocol::model::requests::query::Scope;
 
 mod clients;
 mod clocks;

@@ -1,7 +1,7 @@
 //! The list of features. A collection that is declared twice, or not at all, does not compile.
 
 use crate::social::declaration::{Declaration, Registered};
-use crate::social::model::collection::Collection;
+use gaggle_protocol::model::collection::Collection;
 
 const FEATURES: &[&[Declaration]] = &[
     crate::social::accounts::collections::COLLECTIONS,

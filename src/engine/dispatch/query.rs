@@ -9,11 +9,6 @@ use crate::social::accounts::{self, directory, profile, ranking, suggestions};
 use crate::social::auth::{devices, invites, recovery};
 use crate::social::cache::Cache;
 use crate::social::dates;
-use crate::social::model::collection::Collection;
-use crate::social::model::files::MediaId;
-use crate::social::model::query::{PostsQuery, Query, Scope, Timeline};
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
 use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
 use crate::social::tables::calendar;
@@ -31,6 +26,11 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::files::MediaId;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, Timeline};
+use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::unknown_variant;
 
 /// A query, and who sends it.

@@ -1,10 +1,10 @@
 //! The cluster's members, settings, certificates and incidents.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::acme::{self, Attempt, Certificate, Issuer};
-use crate::social::model::alert::Incident;
-use crate::social::model::host::{ConfigurationPart, Grant, Member, Relocation, Removal};
 use gaggle_base::topology::shared::Setting;
+use gaggle_protocol::model::cluster::acme::{self, Attempt, Certificate, Issuer};
+use gaggle_protocol::model::cluster::alert::Incident;
+use gaggle_protocol::model::cluster::host::{ConfigurationPart, Grant, Member, Relocation, Removal};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::HostMember, Id, typed::<Member>(), Operators, Cluster)

@@ -4,14 +4,14 @@
 
 use super::roster::Roster;
 use crate::social::context::{Context, bad_request};
-use crate::social::model::collection::Collection;
-use crate::social::model::host::{Grant, Member, Relocation, Removal};
-use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::records::cluster::list;
 use crate::social::tables::policy;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::cluster::host::{Grant, Member, Relocation, Removal};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, operator_id};
 
 /// Whether a request is an enrolment by the holder of a token. Other callers are rejected as for any operators' record.
 pub(crate) fn is_enrolment(cx: Context<'_>, request: &Record<String>) -> bool {

@@ -11,10 +11,12 @@ mod roster;
 #[cfg(test)]
 mod tests;
 
-pub use crate::social::model::layout::{MARKER, render, settings_of};
+pub use gaggle_protocol::model::cluster::layout::{MARKER, render, settings_of};
 pub use rewrite::{Rewrite, typed_settings};
 pub use roster::{Conflict, Membership, Roster};
 
-pub use crate::social::model::host::{ConfigurationPart, Grant, Machine, Member, PROCESSES, Relocation, Removal};
-pub use crate::social::model::record::key_of;
-pub use crate::social::model::tagged::{decode, encode};
+pub use gaggle_protocol::model::cluster::host::{
+    ConfigurationPart, Grant, Machine, Member, PROCESSES, Relocation, Removal,
+};
+pub use gaggle_protocol::model::record::key_of;
+pub use gaggle_protocol::model::tagged::{decode, encode};

@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use super::roster::Roster;
-use crate::social::model::host::Member;
-use crate::social::model::layout::{Layout, LayoutError, MARKER};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::Topology;
 use gaggle_base::topology::shared::Overrides;
+use gaggle_protocol::model::cluster::host::Member;
+use gaggle_protocol::model::cluster::layout::{Layout, LayoutError, MARKER};
 
 /// Precedes a line that was typed into a host.
 const NOT_APPLIED: &str = "# Not applied (use `gaggle host` or `gaggle config`): ";

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minicbor::{Decode, Encode};
 
-use crate::social::model::host::{Member, Relocation};
-use crate::social::model::layout;
 use gaggle_base::id::{PublicKey, UserId};
+use gaggle_protocol::model::cluster::host::{Member, Relocation};
+use gaggle_protocol::model::cluster::layout;
 
 /// Enrolments, removals and relocations. It only grows, so merging commutes, associates and absorbs repeats.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]

@@ -13,14 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::turns::Backoff;
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{Outgoing, ServerId, ServerStatus};
-use crate::social::model::operation::Operation;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::tagged;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Outgoing, ServerId, ServerStatus};
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::tagged;
 
 /// Requests at a time to servers whose last attempt succeeded, and to the others.
 const SENDING_MAX: [usize; 2] = [512, 128];

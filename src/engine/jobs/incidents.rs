@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::social::model::alert::{ActiveAlarm, Incident, Stage};
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Instant, Wall, micros};
+use gaggle_protocol::model::cluster::alert::{ActiveAlarm, Incident, Stage};
 
 /// An alarm is over once it has been absent for as long as it had to last, within these bounds.
 const QUIET_MIN: Duration = Duration::from_secs(5);

@@ -19,9 +19,9 @@ mod scheduler;
 mod simulation;
 mod turns;
 
-pub use crate::social::model::alert::{ActiveAlarm, Channel, Incident, StaffTopic, Stage};
-pub use crate::social::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
 pub use delivery::{Attempt, Deliveries, Progress};
+pub use gaggle_protocol::model::cluster::alert::{ActiveAlarm, Channel, Incident, StaffTopic, Stage};
+pub use gaggle_protocol::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
 pub use incidents::{IncidentTracker, NOTICE_EVENTS_MAX, Observation};
 pub use scheduler::{Batch, RUN_MAX, Reach, Scheduler, begin, fail};
 pub use turns::{Backoff, Turns};

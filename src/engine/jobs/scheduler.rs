@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::turns::{Backoff, Turns};
-use crate::social::model::job::{Checkpoint, Job, JobPage};
-use crate::social::model::record::key_of;
 use gaggle_base::id::{ProcessId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::job::{Checkpoint, Job, JobPage};
+use gaggle_protocol::model::record::key_of;
 
 /// How long one attempt may take.
 pub const RUN_MAX: Duration = Duration::from_secs(60);
@@ -221,9 +221,9 @@ pub fn fail(now: Wall, begun: &Job) -> Job {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::social::model::job::Task;
     use gaggle_base::id::{Origin, Seq};
     use gaggle_base::time::Hlc;
+    use gaggle_protocol::model::job::Task;
 
     fn at(seconds: u64) -> Wall {
         Wall(seconds * 1_000_000)

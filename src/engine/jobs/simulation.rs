@@ -18,11 +18,6 @@ use crate::service::admission::{AdmissionRules, OperationRequest, Source};
 use crate::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
 use crate::service::log::read_log;
 use crate::service::tables::Tables;
-use crate::social::model::collection::Collection;
-use crate::social::model::job::job_key;
-use crate::social::model::operation::Operation;
-use crate::social::model::post::NewPost;
-use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
@@ -32,6 +27,11 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::job_key;
+use gaggle_protocol::model::posts::post::NewPost;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::requests::operation::Operation;
 
 const HOSTS: usize = 3;
 const SEEDS: u64 = 30;
@@ -199,7 +199,8 @@ impl World {
         self.requests += 1;
         let id = id.unwrap_or_else(|| format!("r{}", self.requests).parse().unwrap());
         let rules = AdmissionRules { source: Source::Door, ..AdmissionRules::default() };
-        let request = OperationRequest::from_parts(key, id, op, rules, crate::social::model::query::Scope::All);
+        let request =
+            OperationRequest::from_parts(key, id, op, rules, gaggle_protocol::model::requests::query::Scope::All);
         let WriteOutcome::Request(result) = self.write(host, Write::Operation(request)) else { panic!("no result") };
         result.map(|accepted| accepted.entry)
     }

@@ -1,9 +1,9 @@
 //! The released paths under `gaggle::service`. Programs import these, so none is ever removed.
 
 pub use crate::replica::digest::{DigestSum, digest_of, digests_are_comparable};
-pub use crate::social::model::text;
 #[doc(hidden)]
 pub use crate::social::search::index as search_index;
+pub use gaggle_protocol::model::text;
 
 /// How a write request becomes an entry.
 pub mod admission {
@@ -39,9 +39,9 @@ pub mod commit {
 
 /// The keys that act for an account.
 pub mod device {
-    pub use crate::social::auth::credentials::{GRANT, token_key};
     pub use crate::social::auth::devices::named_speaker;
-    pub use crate::social::model::account::Device;
+    pub use gaggle_protocol::model::requests::credentials::{GRANT, token_key};
+    pub use gaggle_protocol::model::users::account::Device;
 }
 
 /// Entries of the log.
@@ -53,8 +53,8 @@ pub mod entry {
 
 /// The items of an export.
 pub mod export {
-    pub use crate::social::model::export::{ExportCursor, TablePlace};
     pub use crate::wire::v1::write::Exported;
+    pub use gaggle_protocol::model::requests::export::{ExportCursor, TablePlace};
 }
 
 /// Advancing streams.
@@ -92,20 +92,20 @@ pub mod people {}
 
 /// Version 1 posts.
 pub mod post {
-    pub use crate::social::model::post::{PostId, Presentation};
     pub use crate::wire::v1::write::Post;
+    pub use gaggle_protocol::model::posts::post::{PostId, Presentation};
 }
 
 /// Version 1 queries and responses.
 pub mod query {
-    pub use crate::social::model::query::{ListPart, ReadOnes};
     pub use crate::wire::v1::read::*;
+    pub use gaggle_protocol::model::requests::query::{ListPart, ReadOnes};
 }
 
 /// Registration.
 pub mod register {
     pub use crate::social::context::{AdmissionRules, Source};
-    pub use crate::social::model::account::{Login, Register};
+    pub use gaggle_protocol::model::users::account::{Login, Register};
 }
 
 /// Repair between replicas.

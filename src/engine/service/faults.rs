@@ -6,7 +6,7 @@ use crate::replica::meta::Meta;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Table;
 use crate::replica::{entry, keys, merge};
-use crate::social::model::payload::Payload;
+use gaggle_protocol::model::payload::Payload;
 
 /// Removes the request with this key and all that derives from it, as if its entries had never been applied.
 pub fn lose_request(rows: &mut Tables, key: &[u8]) {

@@ -7,14 +7,14 @@ use crate::replica::repair::{self, Finding, RepairRequest};
 use crate::replica::rows::Rows;
 use crate::replica::snapshot::{self, Chunk};
 use crate::social::cache::Cache;
-use crate::social::model::payload::Payload;
-use crate::social::model::query::Scope;
-use crate::social::model::response::{QueryResponse, StreamEvent};
 use crate::social::streams::{self, StreamStep, StreamSubscription};
 use crate::wire::v1::read::{FeedItem, LiveList, Query, QueryResult};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, Origin, Seq, UserId, VersionVector};
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::requests::response::{QueryResponse, StreamEvent};
 
 /// Reads the state of a store.
 pub fn store_state(rows: &dyn Rows) -> StoreState {

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::replica::entry;
 use crate::replica::log::EntryBatch;
 use crate::service::write::Write;
-use crate::social::model::payload::Payload;
 use gaggle_base::id::{EntryId, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload::Payload;
 
 pub use crate::replica::carved::{VisitRow, Wanted};
 

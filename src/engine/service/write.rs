@@ -24,8 +24,6 @@ use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::federation::{accounts, settle};
 use crate::social::implied::Implied;
-use crate::social::model::payload::Payload;
-use crate::social::model::query::Scope;
 use crate::social::tables::derived;
 use crate::social::tables::search_state::SearchState;
 use crate::social::{repair_notices, revealed_posts};
@@ -36,6 +34,8 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Epoch, Origin, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::requests::query::Scope;
 
 /// A write on its way to the store, numbered by the process that made it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

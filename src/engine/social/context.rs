@@ -1,14 +1,14 @@
 //! What the admission of a write may look at.
 
 use crate::replica::rows::Rows;
-use crate::social::model::act::ActTerms;
-use crate::social::model::job::job_account;
-use crate::social::model::query::Scope;
-use crate::social::model::remote::is_remote_key;
 use crate::social::tables::view::View;
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Readers, Registration};
+use gaggle_protocol::model::job::job_account;
+use gaggle_protocol::model::remote::is_remote_key;
+use gaggle_protocol::model::requests::act::ActTerms;
+use gaggle_protocol::model::requests::query::Scope;
 pub(crate) use gaggle_protocol::rejection::bad_request;
 
 /// What admission knows besides the rows: the topology's rules for new names, and the state of the primary.
@@ -51,7 +51,7 @@ pub enum Intent {
     /// The caller is told so, as the command line reports it.
     #[default]
     Change,
-    /// It is stored: it is an [act](crate::social::model::act), and another host may hold the opposite.
+    /// It is stored: it is an [act](gaggle_protocol::model::requests::act), and another host may hold the opposite.
     Act,
     /// It is skipped: an app sends every field of a form, and this one must not undo a change on another host.
     FormField,

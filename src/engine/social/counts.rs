@@ -10,12 +10,6 @@ use std::fmt::Debug;
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
 use crate::replica::{keys, meta};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::poll::{Poll, Vote};
-use crate::social::model::post::{Audience, Post, PostId, Visibility};
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::tagged;
 use crate::social::moderation::Hidden;
 use crate::social::tables::derived::{self, Count, Derived, Index};
 use crate::social::tables::follows::Follows;
@@ -27,6 +21,12 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::poll::{Poll, Vote};
+use gaggle_protocol::model::posts::post::{Audience, Post, PostId, Visibility};
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::tagged;
 
 /// The counts of a post. Restricted and removed replies and quotes are not counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

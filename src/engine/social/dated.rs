@@ -8,18 +8,18 @@ use crate::replica::keys::Timestamp;
 use crate::replica::log;
 use crate::replica::rows::Rows;
 use crate::social::context::Context;
-use crate::social::model::collection::Collection;
-use crate::social::model::dated::{Dated, DatedWrite};
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::personal::ListMember;
-use crate::social::model::post::{Audience, Change, Revision};
-use crate::social::model::record::{Record, RecordKey};
 use crate::social::posts::backdate::{NextEntry, free_timestamp};
 use crate::social::tables::{backdated, names, posts, records};
 use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Audience, Change, Revision};
+use gaggle_protocol::model::record::{Record, RecordKey};
+use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::users::personal::ListMember;
 use gaggle_protocol::unknown_variant;
 
 /// The payload of a delete whose post is unknown here, if the request says who may know of that post. `op` is the write with

@@ -5,21 +5,19 @@
 
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, bad_request};
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::derived::{CountRule, Counted};
 use crate::social::tables::policy::{Access, Declared, Flag, KeyType, Policy, ValueType, Writers};
 use crate::social::tables::topic::Topic;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 
 /// The vocabulary of declarations.
 pub(crate) mod prelude {
     pub(crate) use super::{ANY, Declaration, FEW, declare, keeps_out, marked, only_primary};
     pub(crate) use crate::social::context::{Context, bad_request};
-    pub(crate) use crate::social::model::collection::Collection;
-    pub(crate) use crate::social::model::record::{Record, RecordKey, Value};
     pub(crate) use crate::social::tables::derived::{Count, Index, Keys, LastWrite};
     pub(crate) use crate::social::tables::policy::{Access::*, Flag::*, KeyType::*, ValueType::*, Writers::*};
     pub(crate) use crate::social::tables::policy::{large, typed};
@@ -27,6 +25,8 @@ pub(crate) mod prelude {
     pub(crate) use gaggle_base::error::Refusal;
     pub(crate) use gaggle_base::id::UserId;
     pub(crate) use gaggle_base::limits;
+    pub(crate) use gaggle_protocol::model::collection::Collection;
+    pub(crate) use gaggle_protocol::model::record::{Record, RecordKey, Value};
 }
 
 /// The limit of collections that every timeline read loads whole.

@@ -6,12 +6,6 @@
 use crate::replica::rows::{self, Rows};
 use crate::social::context::Context;
 use crate::social::dates;
-use crate::social::model::admin::{Report, Triage};
-use crate::social::model::collection::Collection;
-use crate::social::model::evidence::Evidence;
-use crate::social::model::files::MediaId;
-use crate::social::model::post::PostId;
-use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::moderation;
 use crate::social::tables::policy;
 use crate::social::tables::posts::{self, PostRow};
@@ -19,6 +13,12 @@ use crate::social::tables::records;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::files::MediaId;
+use gaggle_protocol::model::posts::evidence::Evidence;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::users::admin::{Report, Triage};
 
 /// The key of the evidence of a post. `report` is the key of the report's triage.
 pub fn key(report: UserId, post: &PostId) -> RecordKey {

@@ -8,12 +8,6 @@
 use crate::replica::{request_age, rows};
 use crate::social::context::Context;
 use crate::social::federation::{accounts, outbox, reach};
-use crate::social::model::act::Attempt;
-use crate::social::model::collection::Collection;
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Change, PostId, Revision};
-use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::posts::exclusion_tree;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::{given_id, names, records, remote};
@@ -22,6 +16,12 @@ use crate::social::{evidence, graph, withdrawal};
 use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Change, PostId, Revision};
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::requests::act::Attempt;
+use gaggle_protocol::model::requests::operation::Operation;
 
 /// What the primary writes along with a request.
 pub(crate) struct Implied {

@@ -8,11 +8,6 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::replica::{meta, request_age};
 use crate::social::dates;
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::{NewPost, PostId};
-use crate::social::model::record::{Record, RecordKey, key_of};
-use crate::social::model::references;
 use crate::social::tables::posts;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
@@ -20,6 +15,11 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::post::{NewPost, PostId};
+use gaggle_protocol::model::record::{Record, RecordKey, key_of};
+use gaggle_protocol::model::references;
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::unknown_variant;
 
 /// An import moves a post by a few microseconds if another one has its time.

@@ -2,7 +2,7 @@
 //!
 //! | layer | modules | job |
 //! |---|---|---|
-//! | data | [`model`] | entries, requests and responses |
+//! | data | [`gaggle_protocol::model`] | entries, requests and responses |
 //! | storage | [`tables`] | rows and indexes; implements the engine's payload trait |
 //! | access | [`moderation`], [`viewer`] | the only way from a stored post to a response |
 //! | features | one folder each | the [`declaration`] of its collections, its rules and its queries |
@@ -57,5 +57,3 @@ pub(crate) mod trends;
 pub mod uploads;
 pub(crate) mod viewer;
 pub(crate) mod withdrawal;
-
-pub use gaggle_protocol::model;

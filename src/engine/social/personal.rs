@@ -3,12 +3,6 @@
 use crate::replica::meta;
 use crate::replica::requests::RequestRow;
 use crate::social::auth::{devices, issuers};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::personal::{AccountOptions, PersonalQuery};
-use crate::social::model::record::operator_id;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
 use crate::social::posts::deleted;
 use crate::social::tables::names;
 use crate::social::viewer::{Viewer, mutes};
@@ -18,6 +12,12 @@ use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::personal::{AccountOptions, PersonalQuery};
 use gaggle_protocol::unknown_variant;
 
 /// Evaluates a query.

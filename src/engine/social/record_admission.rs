@@ -4,9 +4,6 @@ use crate::replica::keys;
 use crate::social::auth::devices;
 use crate::social::context::{Context, Intent, Source, bad_request};
 use crate::social::declaration::Registered;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{Record, RecordKey, Value, operator_id};
-use crate::social::model::text;
 use crate::social::posts::publish;
 use crate::social::search::hashtags;
 use crate::social::tables::policy::{self, Declared, Flag, KeyType, Writers};
@@ -15,6 +12,9 @@ use crate::social::{counts, repeats, uploads};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Hashtag, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
+use gaggle_protocol::model::text;
 
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {

@@ -11,15 +11,15 @@ use crate::replica::entry;
 use crate::replica::fork::Missed;
 use crate::replica::log::{self, LogReader};
 use crate::replica::rows::{self, Rows};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::tables::records;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, UserId, VersionVector};
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 
 /// Logs a notice of each write, except of notices.
 pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {

@@ -1,4 +1,4 @@
-//! Finds the restricted posts that were hidden until a part of their [exclusions](super::model::exclusion) arrived.
+//! Finds the restricted posts that were hidden until a part of their [exclusions](gaggle_protocol::model::posts::exclusion) arrived.
 //!
 //! Causal order brings each part before the posts that name it. So a post that is held, names a part, and precedes every
 //! entry of it that was known here, has overtaken it in a fork. Cursors may have passed that post while it was hidden, and
@@ -11,11 +11,6 @@ use crate::replica::keys::Timestamp;
 use crate::replica::payload::Carrier;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
-use crate::social::model::collection::Collection;
-use crate::social::model::exclusion::ExclusionNode;
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::PostId;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::item::Item;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
@@ -23,6 +18,11 @@ use crate::social::tables::view::View;
 use crate::social::tables::{exclusions, lists, posts};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::exclusion::ExclusionNode;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::RecordKey;
 
 /// A part of an author's tree that has arrived.
 struct Arrival {

@@ -12,17 +12,17 @@
 use crate::replica::payload::Payload as _;
 use crate::replica::rows::Rows;
 use crate::social::context::Context;
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{ScheduledPost, Task, scheduled_key};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Change, PostId};
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::posts::backdate::NextEntry;
 use crate::social::tables::posts;
 use gaggle_base::capability;
 use gaggle_base::id::{Origin, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{ScheduledPost, Task, scheduled_key};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Change, PostId};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 
 /// The request id of every withdrawal.
 pub(crate) const REQUEST: &str = "scheduled-withdrawn";

@@ -5,10 +5,10 @@ use super::push;
 use super::staff;
 use super::twins;
 use crate::replica::entry::backdated;
-use crate::social::model::job::{Job, Task};
 use crate::social::repair_notices;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
+use gaggle_protocol::model::job::{Job, Task};
 
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.
 pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {

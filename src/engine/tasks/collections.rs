@@ -1,7 +1,7 @@
 //! Background jobs that wait, and how far the log is handled.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::job::{Checkpoint, Job};
+use gaggle_protocol::model::job::{Checkpoint, Job};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Job, Id, typed::<Job>(), Operators, Cluster),

@@ -1,13 +1,6 @@
 //! The jobs that posts and votes cause: the end of a poll, and the preview of a link.
 
 use crate::social::dates;
-use crate::social::model::activity_id;
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{PostId, Revision};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::remote::ENDLESS_POLL_SECONDS;
 use crate::social::polls;
 use crate::social::posts::links;
 use crate::social::tables::schema::Entry;
@@ -15,6 +8,13 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
 use crate::social::viewer::embeds;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::activity_id;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{PostId, Revision};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::remote::ENDLESS_POLL_SECONDS;
 use gaggle_protocol::unknown_variant;
 
 /// The jobs of an entry.

@@ -13,12 +13,6 @@ mod twins;
 use crate::replica::log::LogReader;
 use crate::replica::rows::Walk;
 use crate::replica::{entry, meta};
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{Checkpoint, Job, JobPage, Task};
-use crate::social::model::payload::Payload;
-use crate::social::model::record::{RecordKey, Value, operator_id};
-use crate::social::model::response::QueryResponse;
-use crate::social::model::tagged;
 use crate::social::moderation;
 use crate::social::records::list;
 use crate::social::tables::calendar;
@@ -29,6 +23,12 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Checkpoint, Job, JobPage, Task};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::tagged;
 
 /// The most bytes of due jobs in a page.
 const DUE_BYTES_MAX: usize = 64 << 10;

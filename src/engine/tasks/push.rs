@@ -5,10 +5,6 @@ use std::collections::BTreeSet;
 
 use crate::social::auth::devices;
 use crate::social::dates;
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::Payload;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
@@ -17,6 +13,10 @@ use crate::social::tables::{self, names};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::RecordKey;
 
 /// One job for each subscription of each account that the entry may notify.
 pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {

@@ -3,20 +3,20 @@
 use super::push::subscriptions;
 use crate::replica::meta;
 use crate::social::dates;
-use crate::social::model::access::SignUp;
-use crate::social::model::admin::{Report, Role};
-use crate::social::model::alert::{Channel, StaffTopic};
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::Payload;
-use crate::social::model::record::{Record, RecordKey, operator_id};
-use crate::social::model::remote::is_remote_key;
 use crate::social::records::list;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::cluster::alert::{Channel, StaffTopic};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{Record, RecordKey, operator_id};
+use gaggle_protocol::model::remote::is_remote_key;
+use gaggle_protocol::model::users::access::SignUp;
+use gaggle_protocol::model::users::admin::{Report, Role};
 use gaggle_protocol::unknown_variant;
 
 /// One job for each recipient, so that a retry repeats nobody else's message.

@@ -2,13 +2,13 @@
 
 use crate::replica::meta;
 use crate::social::dates;
-use crate::social::model::job::{Job, Task};
-use crate::social::model::payload::Payload;
 use crate::social::tables::names;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::limits;
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::payload::Payload;
 
 /// The jobs of a registration. It may be the earlier one, if that arrives last.
 pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {

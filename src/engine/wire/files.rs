@@ -6,10 +6,10 @@
 use minicbor::{Decode, Encode};
 
 use crate::replica::repair::{Finding, RepairRequest};
-use crate::social::model::files::{FileHash, FileRef};
 use crate::wire::events::EventExchange;
 use crate::wire::repair::Handover;
 use gaggle_base::id::VersionVector;
+use gaggle_protocol::model::media::files::{FileHash, FileRef};
 pub use gaggle_protocol::wire::ALPN_FILES;
 
 /// Identifies a file's content.

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use crate::replica::log::EntryBatch;
 use crate::replica::log_digest::LogDigest;
 use crate::replica::snapshot::Part;
-use crate::social::model::tagged;
 use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::repair::RepairMessage;
@@ -15,6 +14,7 @@ use gaggle_base::capability;
 use gaggle_base::id::{Epoch, HostId, VersionVector};
 use gaggle_base::limits::{VERSION_5, VERSION_10};
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::tagged;
 
 /// The first frame in each direction of a connection between processes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

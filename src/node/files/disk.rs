@@ -17,8 +17,8 @@ use super::plan::Listed;
 use crate::store::disk_bytes;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::wire::files::Content;
+use gaggle_protocol::model::media::files::FileHash;
 
 /// The name of the folder in a host's data folder.
 const FOLDER: &str = "media";

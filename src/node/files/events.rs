@@ -14,8 +14,8 @@ use super::disk;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
-use gaggle_engine::social::model::tagged;
 use gaggle_engine::wire::events::{Event, EventExchange, Recorded};
+use gaggle_protocol::model::tagged;
 
 /// Bytes of an encoded event, with space for the fields of later releases.
 const EVENT_BYTES_MAX: usize = 4 * limits::EVENT_TEXT_BYTES_MAX;

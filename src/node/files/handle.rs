@@ -20,9 +20,9 @@ use crate::demo::DemoFolder;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::topology::{MediaConfig, Role, Settings, Topology};
-use gaggle_engine::social::model::files::FileRef;
 use gaggle_engine::wire::files::{Content, Copies, FileRequest, FileResponse};
 use gaggle_net::Keyring;
+use gaggle_protocol::model::media::files::FileRef;
 
 /// A process's access to the cluster's files. Clones share it.
 #[derive(Clone)]

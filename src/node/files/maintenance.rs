@@ -25,10 +25,10 @@ use super::{disk, report};
 use gaggle_base::limits;
 use gaggle_base::time::micros;
 use gaggle_base::topology::Role;
-use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::social::tables::files as references;
 use gaggle_engine::social::uploads::{self, Needed};
 use gaggle_engine::wire::files::{Content, Proposal};
+use gaggle_protocol::model::media::files::FileHash;
 
 /// The pause between passes, and what each stored file adds to it, so that large sites spend little time on them.
 const PAUSE: Duration = Duration::from_secs(2);

@@ -21,9 +21,9 @@ use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_engine::replica::meta::Meta;
 use gaggle_engine::replica::rows::Rows;
-use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::social::uploads::{self, Needed};
 use gaggle_engine::wire::files::{Consent, Proposal};
+use gaggle_protocol::model::media::files::FileHash;
 
 /// The number of shards. A file's shard is the first byte of its hash.
 const SHARDS: u64 = 256;

@@ -17,8 +17,8 @@ use super::plan::Listed;
 use super::transfer::{Fetches, blocking, on_transfer_thread};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{BucketConfig, Topology};
-use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::wire::files::Content;
+use gaggle_protocol::model::media::files::FileHash;
 
 /// The storage of one host. Clones share it.
 #[derive(Clone)]

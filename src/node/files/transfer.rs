@@ -21,12 +21,12 @@ use tokio_util::task::AbortOnDropHandle;
 use super::disk::Draft;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
-use gaggle_engine::social::model::files::FileHash;
-use gaggle_engine::social::model::tagged;
 use gaggle_engine::wire::files::Content;
 use gaggle_engine::wire::frame;
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_net::{RecvStream, SendStream};
+use gaggle_protocol::model::media::files::FileHash;
+use gaggle_protocol::model::tagged;
 
 /// Bytes that are read or written at once.
 const CHUNK_BYTES: u64 = 128 << 10;

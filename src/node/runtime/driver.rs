@@ -36,11 +36,11 @@ use gaggle_engine::service::answer::QueryRequest;
 use gaggle_engine::service::feed::{self, LiveRead, StreamSubscription};
 use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::{commit, device, log, log_digest};
-use gaggle_engine::social::model::query::{Query, Scope};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, ServerFrame};
 use gaggle_engine::wire::heartbeat::Life;
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{FrameSender, LocalStatus, Usage};
+use gaggle_protocol::model::requests::query::{Query, Scope};
 
 /// Events taken from the queue at once. Timeouts are checked in between.
 const EVENTS_AT_ONCE: usize = 128;

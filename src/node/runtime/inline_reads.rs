@@ -11,7 +11,7 @@ use gaggle_engine::service::answer::QueryRequest;
 use gaggle_engine::service::cache::Cache;
 use gaggle_engine::service::commit;
 use gaggle_engine::service::rows::Limited;
-use gaggle_engine::social::model::response::QueryResponse;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The rows that a query may visit on the driver: a quarter of a millisecond. A timeline of 20 posts needs 150.
 const INLINE_ROWS: usize = 500;

@@ -8,10 +8,10 @@ use tokio::time::timeout;
 
 use gaggle_base::id::{FeedId, SessionToken, VersionVector};
 use gaggle_base::limits;
-use gaggle_engine::social::model::response::StreamEvent;
 use gaggle_engine::wire::client::FeedFrame;
 use gaggle_engine::wire::frame;
 use gaggle_engine::wire::multiplex::Packer;
+use gaggle_protocol::model::requests::response::StreamEvent;
 
 /// A frame of one stream that waits for the multiplexer.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use crate::files::disk;
 use gaggle_base::topology::shared::{KEYS, Key, Layers, LocalCopy, Location, Setting};
-use gaggle_engine::social::model::tagged::encode;
+use gaggle_protocol::model::tagged::encode;
 
 /// The modes of files with and without secrets.
 const PRIVATE: u32 = 0o600;

@@ -8,7 +8,7 @@ use gaggle_base::topology::shared::{LocalCopy, Setting};
 use gaggle_client::ClientError;
 use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of};
-use gaggle_engine::social::model::record::Stored;
+use gaggle_protocol::model::record::Stored;
 
 /// The settings that the cluster holds, to be merged. It has none before version 10.
 pub async fn fetch(client: &Client) -> Result<Vec<Setting>, ClientError> {

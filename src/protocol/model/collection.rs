@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use super::post::AUDIENCES_SINCE;
+use super::posts::post::AUDIENCES_SINCE;
 use super::tagged::positional;
 use gaggle_base::limits;
 

@@ -4,14 +4,14 @@
 
 use minicbor::{Decode, Encode};
 
-use super::account::Profile;
 use super::activity_id::Purpose;
-use super::admin::Report;
 use super::consent::{Interaction, QuoteDecision};
 use super::key::key_of;
-use super::poll::Poll;
-use super::post::{PostId, Presentation, Visibility};
+use super::posts::poll::Poll;
+use super::posts::post::{PostId, Presentation, Visibility};
 use super::remote::{Body, BodyPart, Migration, RemoteActor, RemoteContent, RemotePost, RemoteState, RemoteTally};
+use super::users::account::Profile;
+use super::users::admin::Report;
 use gaggle_base::id::{EntryId, PostText, UserId};
 use gaggle_base::limits;
 use gaggle_base::positional;

@@ -2,12 +2,12 @@
 
 use minicbor::{Decode, Encode};
 
-use super::access::Mail;
 use super::activity_id::{self, Purpose};
-use super::alert::{Channel, StaffTopic};
-use super::files::MediaId;
-use super::post::{NewPost, PostId};
+use super::cluster::alert::{Channel, StaffTopic};
+use super::media::files::MediaId;
+use super::posts::post::{NewPost, PostId};
 use super::tagged;
+use super::users::access::Mail;
 use gaggle_base::id::{ProcessId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 

@@ -2,11 +2,13 @@
 
 use minicbor::{Decode, Encode};
 
-use super::alert::Incident;
+use super::cluster::alert::Incident;
+use super::cluster::{acme, host};
 use super::collection::Collection;
 use super::federation::{DomainRule, FederationSite, ServerStatus};
+use super::job;
 use super::relay::Relay;
-use super::{access, acme, host, job};
+use super::users::access;
 use gaggle_base::topology::shared::Setting;
 
 /// The value type of a collection of the cluster's own records.

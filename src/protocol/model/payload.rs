@@ -4,14 +4,14 @@
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::account::Register;
 use super::collection::Collection;
-use super::evidence::Evidence;
-use super::files::MediaFiles;
-use super::post::{Post, PostExtension, PostId, Presentation, Revision};
+use super::media::files::MediaFiles;
+use super::posts::evidence::Evidence;
+use super::posts::post::{Post, PostExtension, PostId, Presentation, Revision};
 use super::record::Record;
 use super::remote::Federated;
 use super::tagged::{self, positional};
+use super::users::account::Register;
 use crate::order::Trim;
 use gaggle_base::id::PostText;
 

@@ -7,14 +7,14 @@ use std::fmt;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::attachment::Attachment;
 use super::collection::Collection;
-use super::files::MediaId;
 use super::job::ScheduledPost;
 pub use super::key::key_of;
+use super::media::attachment::Attachment;
+use super::media::files::MediaId;
 pub use super::operator_record::OperatorRecord;
-use super::post::PostId;
-use super::preview::LinkPreview;
+use super::posts::post::PostId;
+use super::posts::preview::LinkPreview;
 use super::tagged::{self, positional};
 use gaggle_base::convert::join;
 use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};

@@ -1,11 +1,11 @@
 //! The posts that the values of records refer to.
 
-use super::admin::Report;
 use super::collection::Collection;
 use super::job::ScheduledPost;
-use super::personal::FilterRule;
-use super::post::PostId;
+use super::posts::post::PostId;
 use super::record::Value;
+use super::users::admin::Report;
+use super::users::personal::FilterRule;
 
 /// Changes the id of each post that a value of this collection holds.
 pub fn change_posts(collection: Collection, value: &mut Value, mut change: impl FnMut(&mut PostId)) {

@@ -2,8 +2,8 @@
 
 use super::plan::{Condition, Facts, Plan};
 use crate::model::collection::Collection;
-use crate::model::operation::Operation;
 use crate::model::record::{RecordKey, Value};
+use crate::model::requests::operation::Operation;
 use gaggle_base::error::Refusal;
 use gaggle_base::limits;
 

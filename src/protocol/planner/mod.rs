@@ -11,8 +11,8 @@ mod staff;
 
 use plan::{Condition, Facts, Plan};
 
-use crate::model::command::Action;
-use crate::model::operation::Operation;
+use crate::model::requests::command::Action;
+use crate::model::requests::operation::Operation;
 use crate::rejection::bad_request;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::RequestId;

@@ -4,15 +4,15 @@
 //! command's id and from what the step writes, not from its position. A retry there finds those steps, and adds the rest.
 
 use crate::model::activity_id::Purpose;
-use crate::model::attachment::Attachment;
 use crate::model::collection::Collection;
-use crate::model::command::{Outcome, PostRef};
-use crate::model::credentials::step_id;
-use crate::model::operation::Operation;
-use crate::model::poll::Poll;
-use crate::model::post::{PostId, Visibility};
+use crate::model::media::attachment::Attachment;
+use crate::model::posts::poll::Poll;
+use crate::model::posts::post::{PostId, Visibility};
 use crate::model::record::{RecordKey, Value, key_of};
-use crate::model::response::PostView;
+use crate::model::requests::command::{Outcome, PostRef};
+use crate::model::requests::credentials::step_id;
+use crate::model::requests::operation::Operation;
+use crate::model::requests::response::PostView;
 use crate::model::tagged;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};

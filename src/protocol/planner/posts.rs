@@ -2,16 +2,16 @@
 
 use super::plan::{Condition, Facts, Plan, Target};
 use super::settings;
-use crate::model::attachment::Attachment;
 use crate::model::collection::Collection;
-use crate::model::command::{Draft, MediaChoice, PostRef};
-use crate::model::files::MediaId;
 use crate::model::job::ScheduledPost;
-use crate::model::operation::Operation;
-use crate::model::post::{NewPost, PostId, Revision, Visibility};
-use crate::model::query::Scope;
-use crate::model::quote::QuotePolicy;
+use crate::model::media::attachment::Attachment;
+use crate::model::media::files::MediaId;
+use crate::model::posts::post::{NewPost, PostId, Revision, Visibility};
+use crate::model::posts::quote::QuotePolicy;
 use crate::model::record::{RecordKey, Value, key_of};
+use crate::model::requests::command::{Draft, MediaChoice, PostRef};
+use crate::model::requests::operation::Operation;
+use crate::model::requests::query::Scope;
 use crate::rejection::bad_request;
 use crate::rejection::no_such_post;
 use gaggle_base::convert::to_usize;

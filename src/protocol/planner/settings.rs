@@ -2,14 +2,14 @@
 
 use super::plan::{Condition, Facts, Plan};
 use crate::model::collection::Collection;
-use crate::model::command::{FilterUpdate, ProfileUpdate};
 use crate::model::numbered;
-use crate::model::operation::Operation;
-use crate::model::personal::{FilterSettings, PostingDefaults};
-use crate::model::post::Visibility;
-use crate::model::preferences::Preferences;
-use crate::model::query::Query;
+use crate::model::posts::post::Visibility;
 use crate::model::record::{RecordKey, Value};
+use crate::model::requests::command::{FilterUpdate, ProfileUpdate};
+use crate::model::requests::operation::Operation;
+use crate::model::requests::query::Query;
+use crate::model::users::personal::{FilterSettings, PostingDefaults};
+use crate::model::users::preferences::Preferences;
 use crate::rejection::bad_request;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::PostText;

@@ -1,11 +1,11 @@
 //! Audited actions.
 
 use super::plan::{Condition, Plan};
-use crate::model::admin::{Event, Role};
 use crate::model::collection::Collection;
-use crate::model::credentials::step_id;
-use crate::model::operation::Operation;
 use crate::model::record::{RecordKey, Value, key_of};
+use crate::model::requests::credentials::step_id;
+use crate::model::requests::operation::Operation;
+use crate::model::users::admin::{Event, Role};
 use gaggle_base::id::UserId;
 
 /// The events come first, so that no host holds an action without them. An action that changes nothing is stored with them

@@ -1,9 +1,9 @@
 //! Profiles, and relations between accounts.
 
 use super::read::{Read, decoder};
-use crate::model::account::{Profile, Relationship};
-use crate::model::personal::{AccountOptions, PersonalQuery};
-use crate::model::query::{DirectoryOrder, Query, Related, TimeRange};
+use crate::model::requests::query::{DirectoryOrder, Query, Related, TimeRange};
+use crate::model::users::account::{Profile, Relationship};
+use crate::model::users::personal::{AccountOptions, PersonalQuery};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 

@@ -1,11 +1,11 @@
 //! Administration. The primary serves operators, and staff through a gateway.
 
 use super::read::{Read, decoder};
-use crate::model::admin::{AccountFilter, ReportFilter};
-use crate::model::admin_views::{AccountView, EventView, Listing, ModeratedPost, ReportView, SiteInfo};
 use crate::model::collection::Collection;
-use crate::model::query::{AdminQuery, Query, Related, TimeRange};
-use crate::model::response::PostView;
+use crate::model::requests::admin_views::{AccountView, EventView, Listing, ModeratedPost, ReportView, SiteInfo};
+use crate::model::requests::query::{AdminQuery, Query, Related, TimeRange};
+use crate::model::requests::response::PostView;
+use crate::model::users::admin::{AccountFilter, ReportFilter};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 

@@ -1,11 +1,11 @@
 //! Apps, tokens, invites and the protection of accounts. Only gateways and operators may read most of these.
 
 use super::read::{Read, decoder};
-use crate::model::access::{Mailbox, OpenInvite, Security, SignUp};
 use crate::model::collection::Collection;
-use crate::model::personal::PersonalQuery;
-use crate::model::query::Query;
 use crate::model::record::{RecordKey, Value};
+use crate::model::requests::query::Query;
+use crate::model::users::access::{Mailbox, OpenInvite, Security, SignUp};
+use crate::model::users::personal::PersonalQuery;
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::time::Wall;
 

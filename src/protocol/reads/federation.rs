@@ -2,10 +2,10 @@
 
 use super::read::{Read, decoder};
 use crate::model::federation::{AccountState, FederationQuery, Object, Outgoing, Page, RemoteAccount};
-use crate::model::operation::Operation;
-use crate::model::post::PostId;
-use crate::model::query::Query;
-use crate::model::response::PostView;
+use crate::model::posts::post::PostId;
+use crate::model::requests::operation::Operation;
+use crate::model::requests::query::Query;
+use crate::model::requests::response::PostView;
 use gaggle_base::id::UserId;
 
 /// What each of up to 100 URIs names, if it is stored.

@@ -2,12 +2,12 @@
 
 use super::read::{Read, decoder};
 use crate::model::collection::Collection;
-use crate::model::inbox::InboxState;
 use crate::model::job::PushSubscription;
-use crate::model::personal::PersonalQuery;
-use crate::model::query::{Query, ReadOnes};
 use crate::model::record::RecordKey;
-use crate::model::response::Notification;
+use crate::model::requests::query::{Query, ReadOnes};
+use crate::model::requests::response::Notification;
+use crate::model::users::inbox::InboxState;
+use crate::model::users::personal::PersonalQuery;
 use crate::order::Timestamp;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;

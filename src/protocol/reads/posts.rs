@@ -1,13 +1,13 @@
 //! Posts and their attachments. The client pages through timelines itself.
 
 use super::read::{Read, decoder};
-use crate::model::attachment::Attachment;
 use crate::model::collection::Collection;
-use crate::model::files::MediaId;
-use crate::model::personal::PersonalQuery;
-use crate::model::post::PostId;
-use crate::model::query::Query;
-use crate::model::response::PostView;
+use crate::model::media::attachment::Attachment;
+use crate::model::media::files::MediaId;
+use crate::model::posts::post::PostId;
+use crate::model::requests::query::Query;
+use crate::model::requests::response::PostView;
+use crate::model::users::personal::PersonalQuery;
 use gaggle_base::id::RequestId;
 
 /// The ids of a post and its ancestors.

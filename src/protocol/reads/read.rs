@@ -2,8 +2,8 @@
 
 use minicbor::Decode;
 
-use crate::model::query::Query;
-use crate::model::response::QueryResponse;
+use crate::model::requests::query::Query;
+use crate::model::requests::response::QueryResponse;
 
 /// A query whose result is a `T`.
 #[derive(Debug, Clone)]
@@ -43,7 +43,7 @@ impl<T> Read<T> {
 macro_rules! decoder {
     ($variant:ident $fields:tt => $result:expr) => {
         |response| {
-            let $crate::model::response::QueryResponse::$variant $fields = response else { return None };
+            let $crate::model::requests::response::QueryResponse::$variant $fields = response else { return None };
             let result = $result;
             Some(result)
         }

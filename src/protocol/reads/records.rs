@@ -2,9 +2,9 @@
 
 use super::read::{Read, decoder};
 use crate::model::collection::Collection;
-use crate::model::personal::PersonalQuery;
-use crate::model::query::Query;
 use crate::model::record::{Item, RecordKey, Value};
+use crate::model::requests::query::Query;
+use crate::model::users::personal::PersonalQuery;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 

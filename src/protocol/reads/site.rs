@@ -1,10 +1,10 @@
 //! The site as a whole.
 
 use super::read::{Read, decoder};
-use crate::model::calendar::Calendar;
-use crate::model::export::{ExportCursor, ExportItem};
+use crate::model::cluster::calendar::Calendar;
 use crate::model::job::JobPage;
-use crate::model::query::{Query, Scope};
+use crate::model::requests::export::{ExportCursor, ExportItem};
+use crate::model::requests::query::{Query, Scope};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Wall;
 

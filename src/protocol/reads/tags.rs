@@ -1,8 +1,8 @@
 //! Hashtags.
 
 use super::read::{Read, decoder};
-use crate::model::personal::PersonalQuery;
-use crate::model::query::{Query, TimeRange};
+use crate::model::requests::query::{Query, TimeRange};
+use crate::model::users::personal::PersonalQuery;
 use gaggle_base::time::Hlc;
 
 /// The hashtags of public posts that start with a text.

@@ -1,9 +1,9 @@
 //! What is popular at a time.
 
 use super::read::{Read, decoder};
-use crate::model::query::Query;
-use crate::model::response::PostView;
-use crate::model::trend::{Activity, Trend, TrendKind};
+use crate::model::requests::query::Query;
+use crate::model::requests::response::PostView;
+use crate::model::requests::trend::{Activity, Trend, TrendKind};
 use gaggle_base::time::Wall;
 
 /// Hashtags, the most popular first.

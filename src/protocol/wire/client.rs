@@ -13,13 +13,13 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::accepted::Accepted;
-pub use crate::model::act::{ActTerms, Attempt};
-use crate::model::command::Action;
-pub use crate::model::command::{Command, Outcome};
-use crate::model::operation::Operation;
-use crate::model::query::{Query, Scope, StreamKind};
-use crate::model::response::{QueryResponse, StreamEvent};
+use crate::model::requests::accepted::Accepted;
+pub use crate::model::requests::act::{ActTerms, Attempt};
+use crate::model::requests::command::Action;
+pub use crate::model::requests::command::{Command, Outcome};
+use crate::model::requests::operation::Operation;
+use crate::model::requests::query::{Query, Scope, StreamKind};
+use crate::model::requests::response::{QueryResponse, StreamEvent};
 use crate::model::tagged;
 use crate::wire::frame::{self, FrameError};
 use crate::wire::health::ClusterHealth;

@@ -2,10 +2,10 @@
 //! kind of notification, collection or field of an entry, and would reconnect without end.
 
 use super::client::{FeedFrame, Response, ServerFrame};
-use crate::model::export::ExportItem;
 use crate::model::payload::Payload;
-use crate::model::post::{Change, Post, Revision};
-use crate::model::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
+use crate::model::posts::post::{Change, Post, Revision};
+use crate::model::requests::export::ExportItem;
+use crate::model::requests::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
 use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10, VERSION_13};
 
 impl ServerFrame {

@@ -7,7 +7,7 @@ use std::net::{Ipv6Addr, SocketAddr};
 
 use minicbor::{Decode, Encode};
 
-use crate::model::alert::ActiveAlarm;
+use crate::model::cluster::alert::ActiveAlarm;
 use gaggle_base::id::{HostId, ProcessId};
 
 /// The characters of each text of an alarm, which may quote a CA's whole error. The rest is cut off.

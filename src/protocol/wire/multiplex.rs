@@ -9,7 +9,7 @@ use minicbor::bytes::ByteVec;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use crate::model::response::StreamEvent;
+use crate::model::requests::response::StreamEvent;
 use crate::model::tagged;
 use crate::wire::client::FeedFrame;
 use crate::wire::frame::FrameError;

@@ -16,7 +16,7 @@ use gaggle_client::v2::remote::{Body, BodyPart, RemoteContent, RemoteMedia, Remo
 use gaggle_client::v2::{Poll, PostId, Presentation, Visibility};
 use gaggle_client::{Part, parts};
 use gaggle_federation::{AttachmentKind, Audience, Document, Note, Reference, authority, html};
-use gaggle_protocol::model::preview::first_link;
+use gaggle_protocol::model::posts::preview::first_link;
 
 /// A fetched post that is older than this is not news.
 const NEWS_AGE: Duration = Duration::from_secs(3_600);

@@ -14,7 +14,7 @@ use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 pub use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::{Client, Collection, Operation, Profile, Role, Value, reads};
-use gaggle_engine::social::model::record::operator_key;
+use gaggle_protocol::model::record::operator_key;
 
 /// A user with a role.
 pub struct Staff {

@@ -5,9 +5,9 @@ use gaggle_base::limits;
 use gaggle_base::time::micros;
 use gaggle_base::topology::PostsKept;
 use gaggle_engine::service::commit::{Write, WriteId, store_state};
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::payload::Payload;
 use gaggle_engine::social::tables::schema::Entry;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
 
 use super::dice::SeededRng;
 use super::faults::Undo;

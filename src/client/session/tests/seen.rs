@@ -1,7 +1,7 @@
 //! Which own writes are repeated when they are missing.
 
 use super::*;
-use gaggle_protocol::model::post::PostId;
+use gaggle_protocol::model::posts::post::PostId;
 
 /// As after a restore, which is meant to undo them all.
 #[test]

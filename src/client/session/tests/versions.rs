@@ -2,8 +2,8 @@
 
 use super::*;
 use gaggle_base::build;
-use gaggle_protocol::model::operation::Operation;
-use gaggle_protocol::model::post::{AUDIENCES_SINCE, NewPost, Visibility};
+use gaggle_protocol::model::posts::post::{AUDIENCES_SINCE, NewPost, Visibility};
+use gaggle_protocol::model::requests::operation::Operation;
 
 /// A session whose server, on connection 2, is of the release before audiences.
 fn with_old_server() -> Rig {

@@ -6,8 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::core::cluster::membership::ClusterView;
-use crate::social::model::alert::ActiveAlarm;
-use crate::social::model::calendar::CREDIBLE_SINCE;
 use crate::wire::VERSION_OLDEST;
 use crate::wire::client::{HostStatus, ProcessStatus};
 use crate::wire::heartbeat::{Fitness, HostView, Life};
@@ -18,6 +16,8 @@ use gaggle_base::id::{EntryId, HostId, ProcessId, Seq};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall};
 use gaggle_base::topology::{Role, Topology};
+use gaggle_protocol::model::cluster::alert::ActiveAlarm;
+use gaggle_protocol::model::cluster::calendar::CREDIBLE_SINCE;
 
 /// All alarms. `differences` are places where the logs of two hosts differ.
 pub(crate) fn alarms(

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use crate::core::monitoring::clones::CLONED;
-use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::health::{
     Alarm, ClusterHealth, FAILOVER_GAUGES, GatewayReport, GatewayStatus, Gauge, ProcessReport, RESTART_GAUGE,
@@ -19,6 +18,7 @@ use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits::{self, VERSION_5};
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Topology;
+use gaggle_protocol::model::cluster::alert::ActiveAlarm;
 
 /// The alarms and the gauges of one process. More are dropped.
 const ITEMS_MAX: usize = 32;

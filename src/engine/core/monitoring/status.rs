@@ -3,12 +3,12 @@
 use crate::core::cluster::membership::ClusterView;
 use crate::core::monitoring::alarms::alarms;
 use crate::core::monitoring::reports::Reports;
-use crate::social::model::alert::ActiveAlarm;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::heartbeat::{Duty, HostRecord, HostView, Life};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::HostSpec;
+use gaggle_protocol::model::cluster::alert::ActiveAlarm;
 
 /// The status of everything, and its alarms with their keys.
 pub(crate) fn cluster_status(

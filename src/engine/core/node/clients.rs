@@ -7,10 +7,6 @@ use crate::core::share::Share;
 use crate::dispatch::query::{is_for_operators, reads_secrets};
 use crate::service::feed::StreamStep;
 use crate::service::query::{Answer, Question};
-use crate::social::model::operation::Operation;
-use crate::social::model::query::{PostsQuery, Query};
-use crate::social::model::record::{operator_id, operator_key};
-use crate::social::model::response::QueryResponse;
 use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
@@ -19,6 +15,10 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now};
+use gaggle_protocol::model::record::{operator_id, operator_key};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{PostsQuery, Query};
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 fn respond(client: ClientId, number: u64, result: Result<Response, Refusal>, out: &mut Outputs) {
     let frame = ServerFrame::Response { number, token: SessionToken::default(), result };

@@ -8,12 +8,6 @@ use crate::service::answer::QueryRequest;
 use crate::service::commit::Write;
 use crate::service::query::Query;
 use crate::social::context::Intent;
-use crate::social::model::command::Action;
-use crate::social::model::personal::PersonalQuery;
-use crate::social::model::query::Scope;
-use crate::social::model::record::operator_key;
-use crate::social::model::remote::is_remote_key;
-use crate::social::model::tagged;
 use crate::wire::client::{Request, RequestBody};
 use gaggle_base::capability;
 use gaggle_base::convert;
@@ -21,6 +15,12 @@ use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Now;
+use gaggle_protocol::model::record::operator_key;
+use gaggle_protocol::model::remote::is_remote_key;
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::personal::PersonalQuery;
 
 /// Whether a request counts against its account's quota.
 fn is_counted(body: &RequestBody) -> bool {
@@ -115,7 +115,7 @@ impl Primary {
                 length,
             });
         } else if let RequestBody::Query(mut query) = body {
-            if let crate::social::model::query::Query::Personal(PersonalQuery::Inbox(stable)) = &mut query {
+            if let gaggle_protocol::model::requests::query::Query::Personal(PersonalQuery::Inbox(stable)) = &mut query {
                 *stable = self.stability.advance(self.store_state.hlc, &self.progress);
             }
             let request = QueryRequest { key: user, query, scope: Scope::All, readers, high_watermark };

@@ -6,12 +6,12 @@ use crate::core::requests::pending_acks::{PendingAck, PendingResult};
 use crate::dispatch::commands::stored::Performed;
 use crate::service::answer::QueryRequest;
 use crate::service::commit::WriteOutcome;
-use crate::social::model::query::Scope;
 use crate::wire::client::{Response, ServerFrame, Written};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{ClientId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
+use gaggle_protocol::model::requests::query::Scope;
 
 impl Primary {
     /// The store has committed or rejected a request. `before` is what it held until then.

@@ -550,7 +550,7 @@ fn other_servers_cannot_take_the_last_space_of_local_users() {
         primary.handle_request(at(1), ClientRequest { key, ..ask(1, 1, 3, body) }, &mut out);
         matches!(out[..], [Output::Persist { .. }])
     };
-    let keys = [PublicKey([1; 32]), crate::social::model::remote::remote_key("https://eve.example/actor")];
+    let keys = [PublicKey([1; 32]), gaggle_protocol::model::remote::remote_key("https://eve.example/actor")];
     assert_eq!(keys.map(|key| is_written(limits::DISK_RESERVE * 2, key)), [true, true]);
     assert_eq!(keys.map(|key| is_written(limits::DISK_RESERVE * 2 - 1, key)), [true, false]);
 }

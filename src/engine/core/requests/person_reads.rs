@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use crate::core::io::Length;
 use crate::core::share::Share;
-use crate::social::model::query::Query;
 use gaggle_base::budget::Counts;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::ClientId;
 use gaggle_base::limits;
+use gaggle_protocol::model::requests::query::Query;
 
 /// Who reads, and whether that may take long.
 type Reader = (Share, bool);

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use crate::core::io::{Output, Outputs, Rank};
 use crate::core::share::Share;
-use crate::social::model::record::operator_key;
 use crate::wire::client::ServerFrame;
 use gaggle_base::budget::Budget;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -14,6 +13,7 @@ use gaggle_base::id::{ClientId, Epoch, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Budgets;
+use gaggle_protocol::model::record::operator_key;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 /// A front door that has asked nothing for so long serves nobody: its connection stays.

@@ -1,9 +1,5 @@
 //! Which role may take an audited action.
 
-use crate::social::model::admin::Role;
-use crate::social::model::collection::Collection;
-use crate::social::model::operation::Operation;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::roles::needs;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
@@ -11,6 +7,10 @@ use crate::social::tables::view::View;
 use crate::social::{moderation, roles};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::users::admin::Role;
 
 /// Rejects operations that the role of an account does not allow.
 pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Result<(), Refusal> {

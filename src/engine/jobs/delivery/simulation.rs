@@ -10,13 +10,13 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
 use super::{Attempt, Deliveries, ITEM_LOAD, Progress, QUEUE_KEPT, after};
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{Activity, Outgoing, ServerId};
-use crate::social::model::operation::Operation;
-use crate::social::model::record::{Record, RecordKey, Value};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Activity, Outgoing, ServerId};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
 
 const SEEDS: u64 = 8;
 /// All times here are in seconds.

@@ -116,7 +116,7 @@ fn who_has_thousands_of_devices_is_answered_quickly() {
         id: &id,
         wall: host.wall,
         rules: &host.rules,
-        scope: crate::social::model::query::Scope::Unrestricted,
+        scope: gaggle_protocol::model::requests::query::Scope::Unrestricted,
         version: 3,
     };
     let revoke = |key| {

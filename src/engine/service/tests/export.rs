@@ -8,8 +8,8 @@ use crate::service::post::PostId;
 use crate::service::query::{Answer, PostList, Question};
 use crate::service::register::Source;
 use crate::service::trim::RetentionLimits;
-use crate::social::model::record::operator_key;
 use gaggle_base::time::{DAY, micros};
+use gaggle_protocol::model::record::operator_key;
 
 impl Host {
     fn export_by(&self, user: UserId, cursor: ExportCursor) -> QueryResult {

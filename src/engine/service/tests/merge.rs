@@ -8,9 +8,9 @@ use crate::replica::requests::RequestRow;
 use crate::replica::{keys, request_age};
 use crate::service::post::PostId;
 use crate::service::{commit, digest_of, snapshot};
-use crate::social::model::payload::Kind;
-use crate::social::model::record::operator_key;
 use gaggle_base::id::PostText;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::record::operator_key;
 
 /// What a random entry is made of: host, user, request, kind, followee or name (or how far a trim reaches).
 pub(super) type Recipe = (u8, u8, u8, u8, u8);

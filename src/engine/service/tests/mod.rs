@@ -36,11 +36,11 @@ use crate::service::revision::Revision;
 use crate::service::set::{Set, Setting, Subject, Value};
 use crate::service::tables::Tables;
 use crate::service::trim::Trim;
-use crate::social::model::payload as model;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{EntryId, Epoch, FeedId, Origin, ProcessId, PublicKey, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::payload as model;
 
 impl Tables {
     /// Only the rows that the digest covers.

@@ -6,9 +6,9 @@ use crate::service::entry::Timestamp;
 use crate::service::feed;
 use crate::service::post::PostId;
 use crate::service::query::{Answer, ListPart, PostList, Query, ReadOnes};
-use crate::social::model::record::operator_key;
 use gaggle_base::limits;
 use gaggle_base::topology::Registration;
+use gaggle_protocol::model::record::operator_key;
 
 impl Host {
     /// Asks for a name as clients do.

@@ -12,15 +12,15 @@ use crate::dispatch::commands::stored::{CommandRequest, Performed, StoredFacts};
 use crate::replica::fork::Conflict;
 use crate::replica::requests::RequestRow;
 use crate::social::federation::settle;
-use crate::social::model::command::Action;
-use crate::social::model::federation::Received;
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::record::operator_id;
-use crate::social::model::remote::remote_key;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Seq, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::federation::Received;
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::remote::remote_key;
+use gaggle_protocol::model::requests::command::Action;
 
 impl Writer<'_> {
     pub(super) fn command(&mut self, request: &CommandRequest) -> Result<Performed, Refusal> {

@@ -4,15 +4,15 @@ use super::{WriteOutcome, Writer, refused};
 use crate::replica::payload::Payload as _;
 use crate::replica::trim::RetentionLimits;
 use crate::social::dates::{self, retention};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Change, PostId};
-use crate::social::model::record::operator_id;
 use crate::social::tables::calendar;
 use crate::social::tables::posts;
 use gaggle_base::capability;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Change, PostId};
+use gaggle_protocol::model::record::operator_id;
 
 impl Writer<'_> {
     /// Makes the timestamps of further entries encode the time of this commit.

@@ -4,12 +4,6 @@ use super::Writer;
 use crate::dispatch::admission::Accepted;
 use crate::dispatch::commands::stored::Performed;
 use crate::replica::{request_age, rows};
-use crate::social::model::collection::Collection;
-use crate::social::model::command::Outcome;
-use crate::social::model::inbox::InboxCheckpoint;
-use crate::social::model::payload::Payload;
-use crate::social::model::query::Scope;
-use crate::social::model::record::{Record, RecordKey, Value, key_of};
 use crate::social::notifications::late::Inbox;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
@@ -19,6 +13,12 @@ use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
+use gaggle_protocol::model::requests::command::Outcome;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::users::inbox::InboxCheckpoint;
 
 impl Writer<'_> {
     /// The outcome's `next` is the position up to which the inbox may be shown. It has none while further notices are due.

@@ -5,13 +5,13 @@ use crate::dispatch::commands::stored::Performed;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::context::AdmissionRules;
 use crate::social::federation::expiry::Expiry;
-use crate::social::model::activity_id;
-use crate::social::model::command::Outcome;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::activity_id;
+use gaggle_protocol::model::requests::command::Outcome;
 
 /// The key in Meta of the entry at which this host's pass continues.
 const POSITION: &[u8] = b"expiry position";

@@ -5,14 +5,14 @@ use crate::dispatch::admission::Accepted;
 use crate::dispatch::commands::stored::Performed;
 use crate::replica::{request_age, rows};
 use crate::social::federation::{reach, restoration};
-use crate::social::model::command::Outcome;
-use crate::social::model::payload::Payload;
-use crate::social::model::record::key_of;
-use crate::social::model::remote::{RemoteActor, remote_id};
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::{build, limits};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::key_of;
+use gaggle_protocol::model::remote::{RemoteActor, remote_id};
+use gaggle_protocol::model::requests::command::Outcome;
 
 impl Writer<'_> {
     /// Writes one batch. The outcome says whether another is needed.

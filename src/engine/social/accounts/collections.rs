@@ -2,10 +2,10 @@
 
 use super::profile;
 use crate::social::declaration::prelude::*;
-use crate::social::model::account::ProfileExtras;
-use crate::social::model::personal::Note;
-use crate::social::model::text;
 use crate::social::records::checks::{check_count, check_text, new_value};
+use gaggle_protocol::model::text;
+use gaggle_protocol::model::users::account::ProfileExtras;
+use gaggle_protocol::model::users::personal::Note;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::DisplayName, Own, Text(limits::DISPLAY_NAME_CHARS_MAX), Owner(ANY), Public)

@@ -5,11 +5,6 @@ use std::collections::BTreeSet;
 use super::profile;
 use crate::replica::keys;
 use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::ListPart;
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::QueryResponse;
-use crate::social::model::text::{fold, has_word, terms};
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::names::{self, Claims, NameRow};
@@ -20,6 +15,11 @@ use crate::social::viewer::{Follows, Viewer};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::query::ListPart;
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::text::{fold, has_word, terms};
 
 /// One page of the accounts in whose name or display name each word of a text starts a word, sorted by name, after the name
 /// `after`.

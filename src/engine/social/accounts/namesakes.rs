@@ -3,10 +3,10 @@
 use std::iter::successors;
 
 use crate::replica::rows::Rows;
-use crate::social::model::post::PostId;
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::posts::post::PostId;
 
 /// The ancestors of a reply that are searched for a claimant.
 const ANCESTORS_MAX: usize = 100;

@@ -9,17 +9,6 @@ use crate::replica::keys::Timestamp;
 use crate::replica::rows;
 use crate::social::context::{Context, bad_request};
 use crate::social::counts::Counter;
-use crate::social::model::account::{Profile, ProfileExtras};
-use crate::social::model::attachment::Attachment;
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::Object;
-use crate::social::model::payload::Kind;
-use crate::social::model::personal::PostingDefaults;
-use crate::social::model::post::{Audience, Post, Visibility};
-use crate::social::model::query::Scope;
-use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::model::remote::{Migration, remote_id};
-use crate::social::model::text::{self, Syntax};
 use crate::social::moderation;
 use crate::social::roles;
 use crate::social::tables::derived::{Derived, Index};
@@ -37,6 +26,17 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::Object;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::{Audience, Post, Visibility};
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::remote::{Migration, remote_id};
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::text::{self, Syntax};
+use gaggle_protocol::model::users::account::{Profile, ProfileExtras};
+use gaggle_protocol::model::users::personal::PostingDefaults;
 
 /// The first registration of an account that readers see; `None` while it is suspended.
 pub(crate) fn registration(view: View<'_>, user: UserId) -> Option<(Timestamp, UserRow)> {

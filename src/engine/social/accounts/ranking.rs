@@ -6,9 +6,6 @@ use std::collections::BTreeMap;
 use super::profile;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::{DirectoryOrder, TimeRange};
-use crate::social::model::response::QueryResponse;
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
@@ -20,6 +17,9 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::requests::query::{DirectoryOrder, TimeRange};
+use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::unknown_variant;
 
 /// About how many rows it takes to rank one account.

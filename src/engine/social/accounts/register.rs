@@ -5,11 +5,11 @@
 
 use crate::social::auth::{devices, invites};
 use crate::social::context::{Context, Source};
-use crate::social::model::account::{Login, Register};
 use crate::social::tables::names;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, UserId, UserName};
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::users::account::{Login, Register};
 
 /// The held registration that a login only confirms, whatever its request id was.
 pub(crate) fn done_before(cx: Context<'_>, login: &Login) -> Option<(EntryId, Hlc)> {

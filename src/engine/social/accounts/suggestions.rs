@@ -5,9 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{profile, ranking};
 use crate::social::counts::Counter;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::QueryResponse;
 use crate::social::moderation::Hidden;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
@@ -15,6 +12,9 @@ use crate::social::viewer::{Follows, Viewer};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The follows of each account that count until the derived rows are built.
 const UNINDEXED_FOLLOWS_MAX: usize = 200;

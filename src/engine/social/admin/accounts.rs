@@ -1,16 +1,16 @@
 //! Accounts as moderators see them: the public profile, also while it is suspended.
 
 use crate::social::accounts::{profile, ranking};
-use crate::social::model::admin::AccountFilter;
-use crate::social::model::admin_views::{AccountView, Listing};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::{Scope, TimeRange};
-use crate::social::model::text::fold;
 use crate::social::tables::journal::Pager;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
 use crate::social::{moderation, roles};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::requests::admin_views::{AccountView, Listing};
+use gaggle_protocol::model::requests::query::{Scope, TimeRange};
+use gaggle_protocol::model::text::fold;
+use gaggle_protocol::model::users::admin::AccountFilter;
 
 /// An account, unless it is deleted.
 pub(super) fn read(view: View<'_>, user: UserId) -> Option<AccountView> {

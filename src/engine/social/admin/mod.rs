@@ -7,18 +7,18 @@ mod site;
 
 use crate::social::dates::annotate;
 use crate::social::federation::size::fit;
-use crate::social::model::admin::{Event, Role};
-use crate::social::model::admin_views::{EventView, Listing};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::{AdminQuery, TimeRange};
-use crate::social::model::record::{Value, operator_id};
-use crate::social::model::response::QueryResponse;
 use crate::social::roles;
 use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Value, operator_id};
+use gaggle_protocol::model::requests::admin_views::{EventView, Listing};
+use gaggle_protocol::model::requests::query::{AdminQuery, TimeRange};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::admin::{Event, Role};
 use gaggle_protocol::unknown_variant;
 
 /// Evaluates a query. `user` is the account that the request acts for.

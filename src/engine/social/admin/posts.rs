@@ -5,15 +5,6 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use crate::replica::rows::Walk;
-use crate::social::model::admin::Report;
-use crate::social::model::admin_views::{Listing, ModeratedPost, SinceReport};
-use crate::social::model::collection::Collection;
-use crate::social::model::evidence::Evidence;
-use crate::social::model::post::PostId;
-use crate::social::model::query::{Scope, TimeRange};
-use crate::social::model::quote::QuoteState;
-use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::model::response::{PostView, Quote};
 use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
@@ -22,6 +13,15 @@ use crate::social::viewer::{Filter, Reader, Renderer, Viewer};
 use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::evidence::Evidence;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::posts::quote::QuoteState;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::requests::admin_views::{Listing, ModeratedPost, SinceReport};
+use gaggle_protocol::model::requests::query::{Scope, TimeRange};
+use gaggle_protocol::model::requests::response::{PostView, Quote};
+use gaggle_protocol::model::users::admin::Report;
 
 /// A post, whatever its audience, and also if it is removed. The caller has decided that moderators may see it.
 fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {

@@ -2,16 +2,16 @@
 
 use super::{accounts, posts};
 use crate::social::evidence;
-use crate::social::model::admin::{Report, ReportFilter, Triage};
-use crate::social::model::admin_views::{Listing, ReportView};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::TimeRange;
-use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::requests::admin_views::{Listing, ReportView};
+use gaggle_protocol::model::requests::query::TimeRange;
+use gaggle_protocol::model::users::admin::{Report, ReportFilter, Triage};
 
 /// One page of reports, by the time at which they were filed. Evidence expires, so it is included only if `now` is known.
 pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now: Option<Wall>) -> Listing<ReportView> {

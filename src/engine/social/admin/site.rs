@@ -1,12 +1,12 @@
 //! The site's settings and announcements.
 
 use crate::social::announcements::reactions;
-use crate::social::model::admin::Text;
-use crate::social::model::admin_views::{Announcement, SiteInfo};
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::records::list;
 use crate::social::tables::view::View;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::requests::admin_views::{Announcement, SiteInfo};
+use gaggle_protocol::model::users::admin::Text;
 
 /// All settings and announcements.
 pub(super) fn read(view: View<'_>) -> SiteInfo {

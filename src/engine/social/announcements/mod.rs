@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::social::counts::Counter;
 use crate::social::declaration::prelude::*;
-use crate::social::model::admin;
-use crate::social::model::admin_views::Announcement;
-use crate::social::model::record::operator_id;
 use crate::social::records::checks::limit_acts;
 use crate::social::records::list;
 use crate::social::tables::view::View;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::requests::admin_views::Announcement;
+use gaggle_protocol::model::users::admin;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Announcement, Id, typed::<admin::Text>(), Operators, Private)

@@ -4,8 +4,8 @@ use super::{invites, recovery};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::declaration::prelude::*;
-use crate::social::model::access::{AppSlot, EmailAddress, InviteTerms, SignUp, Totp};
 use crate::social::tables::records::{self, RecordRow};
+use gaggle_protocol::model::users::access::{AppSlot, EmailAddress, InviteTerms, SignUp, Totp};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Device, Id, Toggle, Owner(ANY), Local)

@@ -4,7 +4,6 @@
 //! device too. The account of a key is looked up in the transaction that admits a write or answers a query, so a
 //! revocation takes effect as soon as a host has it.
 
-use super::credentials::{GRANT, code_id, code_key, factors};
 use super::invites::{self, last_lockout};
 use super::totp;
 use crate::replica::keys::{self, Timestamp};
@@ -12,12 +11,6 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Walk};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::dates;
-use crate::social::model::account::Device;
-use crate::social::model::collection::Collection;
-use crate::social::model::job::job_account;
-use crate::social::model::payload::Payload;
-use crate::social::model::query::TimeRange;
-use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
@@ -27,6 +20,13 @@ use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::job_account;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
+use gaggle_protocol::model::requests::credentials::{GRANT, code_id, code_key, factors};
+use gaggle_protocol::model::requests::query::TimeRange;
+use gaggle_protocol::model::users::account::Device;
 
 /// The error for a key that was revoked.
 pub(crate) fn revoked() -> Refusal {

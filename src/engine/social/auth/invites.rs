@@ -4,17 +4,12 @@ use std::cmp::Reverse;
 use std::iter::successors;
 use std::time::Duration;
 
-use super::credentials::{GRANT, invite_id, invite_key, recovery_text};
 use super::issuers;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::context::{Context, bad_request};
 use crate::social::dates;
-use crate::social::model::access::{InviteTerms, OpenInvite};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::record::{RecordKey, Value, operator_id};
 use crate::social::moderation;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
@@ -25,6 +20,11 @@ use gaggle_base::id::{PostText, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Registration;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
+use gaggle_protocol::model::requests::credentials::{GRANT, invite_id, invite_key, recovery_text};
+use gaggle_protocol::model::users::access::{InviteTerms, OpenInvite};
 
 /// The longest that an invite is valid.
 const INVITE_MAX: Duration = Duration::from_hours(24 * limits::INVITE_DAYS_MAX);

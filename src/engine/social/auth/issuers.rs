@@ -9,11 +9,6 @@ use std::time::Duration;
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Walk;
-use crate::social::model::access::InviteTerms;
-use crate::social::model::admin::{Event, Role};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::TimeRange;
-use crate::social::model::record::{RecordKey, key_of, operator_id};
 use crate::social::moderation;
 use crate::social::tables::journal;
 use crate::social::tables::records;
@@ -21,6 +16,11 @@ use crate::social::tables::view::View;
 use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{RecordKey, key_of, operator_id};
+use gaggle_protocol::model::requests::query::TimeRange;
+use gaggle_protocol::model::users::access::InviteTerms;
+use gaggle_protocol::model::users::admin::{Event, Role};
 
 /// The longest time between a record and an event that was written separately.
 const EVENT_DISTANCE_MAX: Duration = Duration::from_secs(60);

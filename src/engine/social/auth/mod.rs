@@ -2,7 +2,6 @@
 
 pub(crate) mod collections;
 
-pub(crate) use gaggle_protocol::model::credentials;
 pub(crate) mod devices;
 pub(crate) mod invites;
 pub(crate) mod issuers;

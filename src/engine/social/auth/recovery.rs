@@ -3,8 +3,6 @@
 use super::invites::credential;
 use super::totp;
 use crate::social::context::{Context, Source, bad_request};
-use crate::social::model::access::{EmailAddress, Mailbox, Security};
-use crate::social::model::collection::Collection;
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::names;
@@ -12,6 +10,8 @@ use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::users::access::{EmailAddress, Mailbox, Security};
 
 /// The most accounts that are found for one address. A family may share one.
 const MAILBOXES_MAX: usize = 5;

@@ -3,16 +3,16 @@
 //! The primary checks the code in the transaction that adds the device, so no client or gateway can skip it. A login's
 //! request id is derived from its code, which makes each code single-use. During a partition, each side may accept it once.
 
-use super::credentials::second_factor_id;
 use super::invites::credential;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::social::context::Context;
-use crate::social::model::access::Totp;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::requests::credentials::second_factor_id;
+use gaggle_protocol::model::users::access::Totp;
 
 fn is_used(rows: &dyn Rows, held: &VersionVector, user: UserId, code: &str) -> bool {
     RequestRow::<Payload>::get(rows, user, &second_factor_id(code)).is_some_and(|row| row.first_in(held).is_some())

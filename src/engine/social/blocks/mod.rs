@@ -6,8 +6,8 @@
 use crate::replica::rows::Rows;
 use crate::social::declaration::Registered;
 use crate::social::declaration::prelude::*;
-use crate::social::model::personal::MuteOptions;
 use crate::social::tables::view::View;
+use gaggle_protocol::model::users::personal::MuteOptions;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Mute, Account, Toggle, Owner(FEW), Private)

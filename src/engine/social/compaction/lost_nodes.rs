@@ -1,4 +1,4 @@
-//! Rebuilds the nodes of [exclusions](crate::social::model::exclusion) that a post names and this host lacks.
+//! Rebuilds the nodes of [exclusions](gaggle_protocol::model::posts::exclusion) that a post names and this host lacks.
 //!
 //! A node is named by its hash. So a rebuilt one is written only if it is the lost one, and no audience can widen.
 
@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::replica::commit::Commit;
 use crate::replica::keys;
 use crate::replica::rows::{Limited, Rows, Table, Walk};
-use crate::social::model::exclusion::ExclusionNode;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::PostId;
-use crate::social::model::record::operator_id;
 use crate::social::posts::exclusion_tree;
 use crate::social::tables::exclusions;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::{repair_notices, revealed_posts};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::exclusion::ExclusionNode;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::operator_id;
 
 /// Checks the trees of the posts from a key on. Returns where to continue.
 pub(super) fn rebuild(commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<Vec<u8>> {

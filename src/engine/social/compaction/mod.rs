@@ -16,9 +16,6 @@ use crate::replica::commit::Commit;
 use crate::replica::cutoff::Scope;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{entry, keys};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::record::Value;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records;
 use crate::social::tables::records::RecordRow;
@@ -26,6 +23,9 @@ use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::Value;
 use plan::History;
 
 /// One step of a pass.

@@ -6,14 +6,14 @@ use super::streamed;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::replica::{keys, request_age};
 use crate::social::auth::invites;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::Value;
 use crate::social::moderation;
 use crate::social::tables::policy::{Access, Declared, Flag, Writers};
 use crate::social::tables::records::RecordRow;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::Value;
 use gaggle_protocol::unknown_variant;
 
 /// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.

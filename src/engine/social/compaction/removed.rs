@@ -8,10 +8,6 @@ use crate::replica::payload::Payload as _;
 use crate::replica::rows::Rows;
 use crate::replica::{keys, request_age};
 use crate::social::context::Context;
-use crate::social::model::collection::Collection;
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::record::{Record, RecordKey, Value, key_of};
 use crate::social::record_admission::resolve;
 use crate::social::tables::policy::{Declared, KeyType};
 use crate::social::tables::records;
@@ -19,6 +15,10 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
+use gaggle_protocol::model::requests::operation::Operation;
 
 /// Rejects a write that may be the repetition of a removed one.
 ///

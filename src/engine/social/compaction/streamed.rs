@@ -4,13 +4,13 @@
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Walk};
 use crate::social::counts;
-use crate::social::model::collection::Collection;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
 
 /// The most writes of one record that stay for streams.
 pub(super) const WRITES_MAX: usize = 64;

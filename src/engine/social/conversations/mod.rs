@@ -8,12 +8,6 @@ use std::collections::BTreeSet;
 
 use crate::replica::keys::{self, Timestamp};
 use crate::social::declaration::prelude::*;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::personal::Marker;
-use crate::social::model::post::{Audience, ConversationId, Post};
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::{Conversation, QueryResponse};
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
@@ -21,6 +15,12 @@ use crate::social::viewer::{Filter, Reader, Viewer};
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::{Audience, ConversationId, Post};
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::{Conversation, QueryResponse};
+use gaggle_protocol::model::users::personal::Marker;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::ConversationRead, Id, typed::<Marker>(), Owner(ANY), Local).verb("read", "read"),

@@ -3,12 +3,12 @@
 //! A timestamp that also serves as an id gets its date in a second field. Any other is replaced by its date.
 
 use crate::replica::rows::Rows;
-use crate::social::model::account::Profile;
-use crate::social::model::admin_views::{AccountView, Listing, ModeratedPost, ReportView, SiteInfo};
-use crate::social::model::calendar::{Calendar, PostDates};
-use crate::social::model::response::{Notification, PostView, QueryResponse, StreamEvent};
 use crate::social::tables::calendar;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::cluster::calendar::{Calendar, PostDates};
+use gaggle_protocol::model::requests::admin_views::{AccountView, Listing, ModeratedPost, ReportView, SiteInfo};
+use gaggle_protocol::model::requests::response::{Notification, PostView, QueryResponse, StreamEvent};
+use gaggle_protocol::model::users::account::Profile;
 use gaggle_protocol::unknown_variant;
 
 /// A response, or a part of one, that has timestamps.

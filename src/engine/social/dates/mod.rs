@@ -13,14 +13,14 @@ use std::time::Duration;
 
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::calendar::{CREDIBLE_SINCE, Calendar, Correction};
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::calendar;
 use crate::social::tables::names;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_protocol::model::cluster::calendar::{CREDIBLE_SINCE, Calendar, Correction};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 
 /// When the entry with this timestamp was written.
 pub(crate) fn of(rows: &dyn Rows, hlc: Hlc) -> Wall {

@@ -7,11 +7,11 @@ use crate::replica::keys;
 use crate::replica::payload::Cause;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::trim::RetentionLimits;
-use crate::social::model::post::PostId;
 use crate::social::tables::calendar;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::posts::post::PostId;
 
 /// The request id of these deletes. Exports omit them, as they omit trims.
 pub(crate) const REQUEST: &str = "expired-by-retention";

@@ -8,8 +8,8 @@ mod tests;
 
 use crate::replica::rows::Rows;
 use crate::social::declaration::prelude::*;
-use crate::social::model::record::key_of;
 use crate::social::tables::remote;
+use gaggle_protocol::model::record::key_of;
 
 /// The longest DNS name, with a port.
 const DOMAIN_BYTES_MAX: usize = 253 + ":65535".len();

@@ -4,15 +4,15 @@ use crate::service::commit::Write;
 use crate::service::tests::privacy::federation::{EVE, FAY, connected, current};
 use crate::service::tests::privacy::{ANN, BOB, new_post};
 use crate::service::tests::{Host, user};
-use crate::social::model::collection::Collection;
-use crate::social::model::command::Action;
-use crate::social::model::federation::{Received, Toggle};
-use crate::social::model::operation::Operation;
-use crate::social::model::post::Visibility;
-use crate::social::model::query::{Scope, StreamKind, Timeline};
-use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Received, Toggle};
+use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{Scope, StreamKind, Timeline};
 
 fn set(value: Value) -> Operation {
     Operation::set(Collection::DomainBlock, RecordKey::Id(key_of("eve.example")), value)

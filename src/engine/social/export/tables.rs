@@ -2,10 +2,6 @@
 
 use crate::replica::keys;
 use crate::replica::rows::{Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::export::{ExportCursor, TablePlace};
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::record::{Record, RecordKey, operator_id};
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::records::RecordRow;
@@ -13,6 +9,10 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::viewer::Follows;
 use gaggle_base::id::{EntryId, RequestId, VersionVector};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::record::{Record, RecordKey, operator_id};
+use gaggle_protocol::model::requests::export::{ExportCursor, TablePlace};
 use gaggle_protocol::unknown_variant;
 
 /// One walk over a table.

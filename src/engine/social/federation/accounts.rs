@@ -12,19 +12,19 @@ use crate::replica::commit::Commit;
 use crate::replica::keys;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::social::auth::credentials::derived_id;
-use crate::social::model::activity_id;
-use crate::social::model::admin::Report;
-use crate::social::model::collection::Collection;
-use crate::social::model::job::ScheduledPost;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::PostId;
-use crate::social::model::record::{Record, RecordKey, Value, key_of};
 use crate::social::posts::federated;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, remote};
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_protocol::model::activity_id;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::ScheduledPost;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
+use gaggle_protocol::model::requests::credentials::derived_id;
+use gaggle_protocol::model::users::admin::Report;
 use gaggle_protocol::unknown_variant;
 
 /// The collections in which a remote account describes itself.

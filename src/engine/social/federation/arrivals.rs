@@ -8,14 +8,14 @@ use crate::replica::keys;
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::social::model::activity_id::Purpose;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::record::key_of;
 use crate::social::tables::calendar;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_protocol::model::activity_id::Purpose;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::key_of;
 
 /// A stored request with its id.
 pub(crate) type Stored = (RequestId, RequestRow<Payload>);

@@ -1,13 +1,13 @@
 //! The site's identity, its outbox, and what it stores of other servers.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::consent::Stamps;
-use crate::social::model::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
-use crate::social::model::relay::Relay;
-use crate::social::model::remote::{Migration, RemoteActor, RemoteState, RemoteTally, VerifiedLink};
 use crate::social::tables::records;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::consent::Stamps;
+use gaggle_protocol::model::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
+use gaggle_protocol::model::relay::Relay;
+use gaggle_protocol::model::remote::{Migration, RemoteActor, RemoteState, RemoteTally, VerifiedLink};
 use minicbor::bytes::ByteVec;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[

@@ -12,12 +12,6 @@ use crate::replica::payload::{Carrier, Payload as _};
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Walk};
-use crate::social::model::activity_id;
-use crate::social::model::calendar::Calendar;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::PostId;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::calendar;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};
@@ -27,6 +21,12 @@ use crate::social::tables::{names, records, remote};
 use gaggle_base::id::{EntryId, RequestId, Seq, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::activity_id;
+use gaggle_protocol::model::cluster::calendar::Calendar;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 
 /// The request id of the deletes with which version 11 expired posts. Such a post is stored again under a new id, which
 /// follows from that delete. So those stay.

@@ -3,12 +3,12 @@
 use super::settle;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::activity_id;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::Record;
 use crate::social::tables::records::RecordRow;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::activity_id;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::Record;
 
 /// The request ids of the writes of a record that can go. Only its oldest writes are considered, while they are old.
 pub(super) fn unneeded(

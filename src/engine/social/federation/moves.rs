@@ -1,19 +1,19 @@
 //! Carries what users have chosen about an account over to its successor.
 
-use crate::social::model::account::FollowState;
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::Page;
-use crate::social::model::numbered::member_key;
-use crate::social::model::operation::Operation;
-use crate::social::model::personal::{ListMember, MuteOptions};
-use crate::social::model::query::Scope;
-use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::names;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::viewer::{Follows, Viewer, mutes};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::Page;
+use gaggle_protocol::model::numbered::member_key;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::users::account::FollowState;
+use gaggle_protocol::model::users::personal::{ListMember, MuteOptions};
 
 /// The writes for the users after an id. Each item succeeds or fails on its own, so a rejected follow costs no mute.
 pub(super) fn writes(

@@ -6,12 +6,6 @@
 use std::collections::{BTreeSet, BinaryHeap};
 
 use crate::replica::rows::{self, Rows};
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{Activity, Outgoing, Page, Toggle};
-use crate::social::model::payload::Kind;
-use crate::social::model::post::PostId;
-use crate::social::model::query::Scope;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -25,6 +19,12 @@ use crate::social::{blocks, moderation};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Activity, Outgoing, Page, Toggle};
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::query::Scope;
 
 const SCANNED: usize = limits::FEDERATION_ACCOUNTS_SCANNED;
 

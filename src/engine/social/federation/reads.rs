@@ -5,18 +5,6 @@ use crate::replica::meta;
 use crate::replica::rows::{self, Walk};
 use crate::social::accounts::profile;
 use crate::social::blocks;
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{
-    AccountState, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState,
-    account_uri,
-};
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Kind;
-use crate::social::model::post::PostId;
-use crate::social::model::query::Scope;
-use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
-use crate::social::model::remote::{RemoteEmoji, remote_id};
-use crate::social::model::response::QueryResponse;
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::records::RecordRow;
@@ -29,6 +17,18 @@ use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{
+    AccountState, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState,
+    account_uri,
+};
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::remote::{RemoteEmoji, remote_id};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Result<QueryResponse, Refusal> {
     if user != operator_id() {

@@ -3,14 +3,14 @@
 //! It keeps its id, so blocks, mutes and sanctions still apply. But it may be another person's now, so it follows nobody,
 //! and keeps its followers only if it has its old key.
 
-use crate::social::model::collection::Collection;
-use crate::social::model::job::Task;
-use crate::social::model::record::{Record, RecordKey, Value, operator_id};
-use crate::social::model::remote::RemoteActor;
 use crate::social::moderation;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
+use gaggle_protocol::model::remote::RemoteActor;
 
 /// The records that remain to be written, each with its owner. The last one ends the deletion.
 pub(crate) fn remaining(view: View<'_>, user: UserId, actor: &RemoteActor) -> Vec<(UserId, Record)> {

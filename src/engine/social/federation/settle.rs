@@ -27,12 +27,6 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::model::activity_id::{self, Purpose};
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{Activity, Outgoing};
-use crate::social::model::payload::Payload;
-use crate::social::model::poll::Vote;
-use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use crate::social::polls;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
@@ -40,6 +34,12 @@ use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::activity_id::{self, Purpose};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Activity, Outgoing};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::Vote;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 
 /// The prefix in Meta of the records that wait for the end of a snapshot; the owner and the subject follow.
 const WAITING: &[u8] = b"q";

@@ -5,12 +5,12 @@
 
 use std::cmp::Reverse;
 
-use crate::social::model::account::Profile;
-use crate::social::model::admin_views::{AccountView, Listing, ModeratedPost, ReportView};
-use crate::social::model::remote::{Migration, RemoteContent, RemoteProfile};
-use crate::social::model::response::{PostView, QueryResponse};
-use crate::social::model::tagged;
 use gaggle_base::limits;
+use gaggle_protocol::model::remote::{Migration, RemoteContent, RemoteProfile};
+use gaggle_protocol::model::requests::admin_views::{AccountView, Listing, ModeratedPost, ReportView};
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::account::Profile;
 use gaggle_protocol::unknown_variant;
 
 /// What another server has written.

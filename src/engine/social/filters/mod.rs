@@ -1,8 +1,8 @@
 //! Filters for keywords and posts. `viewer::preferences` marks the posts that match.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::personal::{FilterRule, FilterSettings};
 use crate::social::records::checks::{check_count, check_text, new_value};
+use gaggle_protocol::model::users::personal::{FilterRule, FilterSettings};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Filter, Id, typed::<FilterSettings>(), Owner(FEW), Private)

@@ -3,13 +3,13 @@
 use super::{check_approval, check_follow};
 use crate::replica::keys::Timestamp;
 use crate::social::declaration::prelude::*;
-use crate::social::model::personal::FollowOptions;
 use crate::social::moderation::is_suspended;
 use crate::social::records::checks::new_value;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use gaggle_base::id::Language;
+use gaggle_protocol::model::users::personal::FollowOptions;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Follow, Account, Toggle, Owner(FEW), Public)

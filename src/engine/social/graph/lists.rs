@@ -3,11 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::social::accounts::{self, profile};
-use crate::social::model::account::{FollowState, Profile, Relationship};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::{Related, TimeRange};
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::QueryResponse;
 use crate::social::moderation;
 use crate::social::tables::derived::{Count, Derived, Index};
 use crate::social::tables::names;
@@ -20,6 +15,11 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::query::{Related, TimeRange};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::account::{FollowState, Profile, Relationship};
 use gaggle_protocol::unknown_variant;
 
 /// A [`Related`] with its names resolved and its access checked.

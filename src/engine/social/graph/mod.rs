@@ -5,17 +5,17 @@
 pub(crate) mod collections;
 pub(crate) mod lists;
 
-use crate::social::auth::credentials::derived_id;
 use crate::social::blocks;
 use crate::social::context::{Context, Intent, bad_request};
-use crate::social::model::account::FollowState;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::names;
 use crate::social::viewer::Follows;
 use crate::social::{moderation, repeats};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::credentials::derived_id;
+use gaggle_protocol::model::users::account::FollowState;
 use gaggle_protocol::unknown_variant;
 
 /// Rejects a follow that would deliver no posts: one account blocks the other, or the followee is suspended.

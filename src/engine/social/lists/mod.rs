@@ -1,10 +1,10 @@
 //! Lists of followed accounts. `viewer::preferences` applies them to timelines.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::numbered::{ids_in, key, member_key};
-use crate::social::model::personal::{ListMember, ListSettings};
 use crate::social::records::checks::{check_count, check_text, new_value};
 use crate::social::tables::names;
+use gaggle_protocol::model::numbered::{ids_in, key, member_key};
+use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::List, Id, typed::<ListSettings>(), Owner(FEW), Private)

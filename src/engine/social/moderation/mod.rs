@@ -1,13 +1,13 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
 use crate::replica::rows::Rows;
-use crate::social::model::collection::Collection;
-use crate::social::model::post::PostId;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::item::Item;
 use crate::social::tables::records;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::RecordKey;
 
 /// Whether an account is suspended or deleted.
 pub(crate) fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {

@@ -1,9 +1,9 @@
 //! What users have read, dismissed and filtered, and their push subscriptions.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::inbox::InboxCheckpoint;
-use crate::social::model::job::{PushKey, PushSubscription};
-use crate::social::model::personal::{NotificationPolicy, RequestDecision};
+use gaggle_protocol::model::job::{PushKey, PushSubscription};
+use gaggle_protocol::model::users::inbox::InboxCheckpoint;
+use gaggle_protocol::model::users::personal::{NotificationPolicy, RequestDecision};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::NotificationsRead, Own, Text(20), Owner(ANY), Local).verb("read", "read"),

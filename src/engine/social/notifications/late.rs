@@ -18,15 +18,7 @@ use std::collections::BTreeSet;
 use super::sources;
 use crate::replica::keys::Timestamp;
 use crate::replica::{log, rows};
-use crate::social::auth::credentials::derived_id;
 use crate::social::dates;
-use crate::social::model::collection::Collection;
-use crate::social::model::inbox::{InboxCheckpoint, InboxState};
-use crate::social::model::numbered::{ids_in, key};
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::{Post, PostId};
-use crate::social::model::record::{Record, RecordKey, Value, key_of};
-use crate::social::model::response::Notification;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts;
@@ -39,6 +31,14 @@ use gaggle_base::build;
 use gaggle_base::id::{EntryId, RequestId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::numbered::{ids_in, key};
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::post::{Post, PostId};
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
+use gaggle_protocol::model::requests::credentials::derived_id;
+use gaggle_protocol::model::requests::response::Notification;
+use gaggle_protocol::model::users::inbox::{InboxCheckpoint, InboxState};
 
 /// The notices in a viewer's inbox.
 pub(super) struct Notices<'a> {

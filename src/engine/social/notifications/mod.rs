@@ -9,13 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::personal::Verdict;
-use crate::social::model::post::Visibility;
-use crate::social::model::query::{ReadOnes, Scope};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::{Notification, NotificationKind, PostView, QueryResponse};
 use crate::social::moderation;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Merged;
@@ -27,6 +20,13 @@ use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::query::{ReadOnes, Scope};
+use gaggle_protocol::model::requests::response::{Notification, NotificationKind, PostView, QueryResponse};
+use gaggle_protocol::model::users::personal::Verdict;
 
 /// The viewer's notifications, the newest first. Hidden accounts and repeated toggles take no space among them.
 pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp>, limit: u32) -> QueryResponse {

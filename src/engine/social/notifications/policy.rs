@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use crate::replica::keys::Timestamp;
-use crate::social::model::collection::Collection;
-use crate::social::model::numbered::key;
-use crate::social::model::personal::{NotificationPolicy, RequestDecision, Verdict};
-use crate::social::model::post::Visibility;
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::{Notification, NotificationKind};
 use crate::social::moderation;
 use crate::social::tables::calendar;
 use crate::social::viewer::{Follows, Viewer};
 use gaggle_base::id::UserId;
 use gaggle_base::time::micros;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::numbered::key;
+use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::{Notification, NotificationKind};
+use gaggle_protocol::model::users::personal::{NotificationPolicy, RequestDecision, Verdict};
 
 /// An account is new for so long.
 const NEW_ACCOUNT: Duration = Duration::from_secs(30 * 86_400);

@@ -1,10 +1,10 @@
 //! The lists from which an account's notifications are read.
 
-use crate::social::model::collection::Collection;
 use crate::social::tables::lists::Source;
 use crate::social::tables::names;
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::Viewer;
+use gaggle_protocol::model::collection::Collection;
 
 /// The viewer's inbox, the mentions of its name, and the posts of the accounts that it has subscribed to.
 pub(super) fn of(viewer: &Viewer<'_>) -> Vec<Source> {

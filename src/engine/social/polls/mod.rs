@@ -6,13 +6,13 @@
 use crate::replica::rows::Rows;
 use crate::social::dates;
 use crate::social::declaration::prelude::*;
-use crate::social::model::poll::{Poll, Vote};
-use crate::social::model::post::PostId;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::viewer::{Viewer, embeds, unknown_post};
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::posts::poll::{Poll, Vote};
+use gaggle_protocol::model::posts::post::PostId;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Vote, Post, typed::<Vote>(), Owner(ANY), Private)

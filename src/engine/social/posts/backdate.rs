@@ -9,7 +9,6 @@ use crate::replica::keys;
 use crate::replica::payload::Carrier;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::context::{Context, bad_request};
-use crate::social::model::post::Post;
 use crate::social::tables::calendar;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
@@ -17,6 +16,7 @@ use crate::social::tables::{backdated, posts};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::Origin;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::posts::post::Post;
 
 /// The start of 1990. The API takes much smaller ids for dates in Mastodon's format.
 const EARLIEST: Hlc = Hlc::at(Wall(631_152_000_000_000));

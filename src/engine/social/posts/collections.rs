@@ -2,10 +2,10 @@
 
 use super::links;
 use crate::social::declaration::prelude::*;
-use crate::social::model::act::Attempt;
-use crate::social::model::exclusion::ExclusionNode;
-use crate::social::model::personal::PostingDefaults;
-use crate::social::model::preview::LinkPreview;
+use gaggle_protocol::model::posts::exclusion::ExclusionNode;
+use gaggle_protocol::model::posts::preview::LinkPreview;
+use gaggle_protocol::model::requests::act::Attempt;
+use gaggle_protocol::model::users::personal::PostingDefaults;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::PostingDefaults, Own, typed::<PostingDefaults>(), Owner(ANY), Private)

@@ -8,10 +8,6 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::log::{self, LogReader};
 use crate::replica::payload::Carrier;
 use crate::replica::rows::Table;
-use crate::social::model::evidence::Evidence;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Post, PostExtension, PostId};
-use crate::social::model::response::PostView;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
@@ -20,6 +16,10 @@ use crate::social::viewer::{Renderer, Viewer};
 use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::evidence::Evidence;
+use gaggle_protocol::model::posts::post::{Post, PostExtension, PostId};
+use gaggle_protocol::model::requests::response::PostView;
 
 /// The viewer's post that this request has deleted, if that is among the site's recent revisions.
 pub(crate) fn by_request(viewer: &Viewer<'_>, request: &RequestId) -> Option<PostView> {

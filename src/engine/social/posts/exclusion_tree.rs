@@ -1,4 +1,4 @@
-//! Ties each restricted post and edit to its author's [exclusions](crate::social::model::exclusion) (P12).
+//! Ties each restricted post and edit to its author's [exclusions](gaggle_protocol::model::posts::exclusion) (P12).
 //!
 //! The tree is a function of the exclusions. So a post writes only the nodes that have changed, and hosts that write
 //! the same node write the same request.
@@ -25,12 +25,6 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::replica::{keys, meta};
 use crate::social::context::Context;
-use crate::social::model::collection::Collection;
-use crate::social::model::exclusion::{self, Exclusion, ExclusionKind, ExclusionNode, FANOUT};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Audience, Revision, Visibility};
-use crate::social::model::record::{Record, RecordKey, Value, key_of, operator_id};
-use crate::social::model::tagged;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::scan::{Direction, keys_in};
@@ -38,6 +32,12 @@ use crate::social::tables::{exclusions, posts};
 use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::exclusion::{self, Exclusion, ExclusionKind, ExclusionNode, FANOUT};
+use gaggle_protocol::model::posts::post::{Audience, Revision, Visibility};
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::tagged;
 use gaggle_protocol::unknown_variant;
 
 /// The nodes of a tree with their hashes, each after its children.

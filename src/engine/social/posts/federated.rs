@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, bad_request};
-use crate::social::model::post::{NewPost, Post, PostId};
-use crate::social::model::remote::Federated;
-use crate::social::model::text;
 use crate::social::tables::{names, remote};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::posts::post::{NewPost, Post, PostId};
+use gaggle_protocol::model::remote::Federated;
+use gaggle_protocol::model::text;
 
 /// What a new post stores, if other servers know it.
 pub(super) fn of_new(cx: Context<'_>, request: &NewPost) -> Result<Option<Box<Federated>>, Refusal> {

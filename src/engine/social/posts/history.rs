@@ -1,14 +1,14 @@
 //! The versions of an edited post.
 
-use crate::social::model::payload::Payload;
-use crate::social::model::poll::{Poll, PollView};
-use crate::social::model::post::PostId;
-use crate::social::model::response::{PostView, QueryResponse, shown_text};
 use crate::social::tables::{posts, remote};
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Filter, Reader, Viewer};
 use gaggle_base::build;
 use gaggle_base::error::Refusal;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::{Poll, PollView};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse, shown_text};
 
 /// All versions of a post, the oldest first. If they do not fit in one response, the oldest are omitted.
 pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<QueryResponse, Refusal> {

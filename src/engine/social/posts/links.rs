@@ -1,14 +1,14 @@
 //! Which link of a post gets a preview, and the admission of that preview.
 
 use crate::replica::rows::Rows;
-use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::preview::{LinkPreview, first_link};
-use crate::social::model::record::Value;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::remote;
 use crate::social::viewer::unknown_post;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::posts::preview::{LinkPreview, first_link};
+use gaggle_protocol::model::record::Value;
 
 /// The first link of a post's current text. A direct message has none, because fetching a one-time link would use it up.
 pub(crate) fn previewed(rows: &dyn Rows, post: &PostId) -> Option<String> {

@@ -7,13 +7,6 @@ use crate::replica::rows::Rows;
 use crate::social::accounts::{namesakes, profile};
 use crate::social::blocks;
 use crate::social::context::{Context, bad_request};
-use crate::social::model::collection::Collection;
-use crate::social::model::consent::Interaction;
-use crate::social::model::payload::Kind;
-use crate::social::model::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
-use crate::social::model::query::Scope;
-use crate::social::model::record::RecordKey;
-use crate::social::model::text::{self, Syntax};
 use crate::social::polls;
 use crate::social::quotes;
 use crate::social::tables::item::Item;
@@ -29,6 +22,13 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::consent::Interaction;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::text::{self, Syntax};
 
 /// Admits a post.
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {

@@ -9,8 +9,6 @@ use super::{federated, publish};
 use crate::replica::payload::{Carrier, KnownRevision};
 use crate::replica::requests::RequestRow;
 use crate::social::context::{Context, bad_request};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Change, Post, PostId, Revision};
 use crate::social::polls;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, posts, remote};
@@ -21,6 +19,8 @@ use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision};
 
 /// The held entry that has already done what a revision asks for.
 pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revision) -> Option<Carrier> {

@@ -7,8 +7,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::Table;
-use crate::social::model::post::{Post, PostId};
-use crate::social::model::response::{PostView, QueryResponse};
 use crate::social::moderation::Hidden;
 use crate::social::tables::derived::Derived;
 use crate::social::tables::item::Item;
@@ -21,6 +19,8 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::posts::post::{Post, PostId};
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 
 /// After so many replies beyond their authors' shares, the index by author is cheaper than scanning on.
 const SKIPS_WITH_INDEX: usize = 32;

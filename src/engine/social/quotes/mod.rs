@@ -1,11 +1,11 @@
 //! The admission of quotes and their revocation. A policy applies when a quote is written; changing it leaves earlier quotes.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::quote::QuotePolicy;
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::viewer::{Viewer, embeds, unknown_post};
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::unknown_variant;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[

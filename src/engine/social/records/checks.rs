@@ -4,8 +4,8 @@ use minicbor::Decode;
 
 use crate::social::context::{Context, Intent, bad_request};
 use crate::social::counts;
-use crate::social::model::record::{Record, Value};
 use gaggle_base::error::Refusal;
+use gaggle_protocol::model::record::{Record, Value};
 
 /// The value that a write sets; `None` for a tombstone and in an import.
 pub(crate) fn new_value<T: for<'a> Decode<'a, ()>>(cx: Context<'_>, record: &Record) -> Option<T> {

@@ -3,14 +3,14 @@
 use super::list;
 use crate::replica::rows::Rows;
 use crate::social::context::bad_request;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{OperatorRecord, RecordKey, Stored, Value, operator_id};
-use crate::social::model::response::QueryResponse;
 use crate::social::tables::policy::Declared;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{OperatorRecord, RecordKey, Stored, Value, operator_id};
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// One page of a collection. `user` is the account that the request acts for, so a gateway cannot read it for a user.
 pub fn read(

@@ -2,12 +2,12 @@
 
 use std::iter::successors;
 
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
 pub use gaggle_protocol::model::record::Item;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The keys that one page covers, including deleted ones.
 const PAGE_KEYS: usize = 128;

@@ -1,14 +1,14 @@
 //! Reports and the audit log. A report opens its posts to moderators, so the reporter must be able to read them.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::admin::Report;
-use crate::social::model::admin::{Event, Triage};
-use crate::social::model::evidence::Evidence;
-use crate::social::model::record::operator_id;
 use crate::social::records::checks::limit_acts;
 use crate::social::tables::{names, records};
 use crate::social::viewer::Viewer;
 use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_protocol::model::posts::evidence::Evidence;
+use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::users::admin::Report;
+use gaggle_protocol::model::users::admin::{Event, Triage};
 
 pub(crate) const COLLECTIONS: &[Declaration] =
     &[

@@ -5,12 +5,12 @@
 
 use crate::replica::rows::Table;
 use crate::social::declaration::prelude::*;
-use crate::social::model::admin::Role;
-use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::moderation;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
 use gaggle_base::error::ErrorCode;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::users::admin::Role;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Role, Account, typed::<Role>(), Operators, Private)

@@ -1,9 +1,9 @@
 //! What moderators do to accounts and posts. [`super::moderation`] applies it to reads.
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::admin::Warning;
 use crate::social::moderation;
 use crate::social::posts::publish;
+use gaggle_protocol::model::users::admin::Warning;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Suspend, Account, Toggle, Operators, Public)

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::job::{ScheduledPost, scheduled_key};
-use crate::social::model::post::Visibility;
 use crate::social::posts::publish;
 use crate::social::tables::jobs;
 use crate::social::withdrawal::Generations;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::time::micros;
+use gaggle_protocol::model::job::{ScheduledPost, scheduled_key};
+use gaggle_protocol::model::posts::post::Visibility;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::ScheduledPost, Id, large::<ScheduledPost>(), Owner(ANY), Private)

@@ -5,10 +5,6 @@ use std::ops::Range;
 use super::operators::{Operator, Property, Search};
 use super::words::{Words, too_many};
 use crate::social::accounts;
-use crate::social::model::collection::Collection;
-use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::record::RecordKey;
-use crate::social::model::text::Part;
 use crate::social::posts::links;
 use crate::social::tables::calendar;
 use crate::social::tables::posts::PostRow;
@@ -18,6 +14,10 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::text::Part;
 
 /// A stored post that is being tested.
 pub(super) struct Candidate<'a> {

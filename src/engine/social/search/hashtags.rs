@@ -3,10 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::replica::rows::Limited;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::QueryResponse;
-use crate::social::model::text::tag_key;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::spellings::TagIndex;
 use crate::social::tables::topic::Topic;
@@ -14,6 +10,10 @@ use crate::social::tables::view::View;
 use crate::social::viewer::{Filter, Reader, Viewer};
 use gaggle_base::id::{Hashtag, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::text::tag_key;
 
 /// The newest posts of a hashtag that are scanned for one that the viewer sees.
 const POSTS_SCANNED: usize = 50;

@@ -11,11 +11,11 @@ use super::dictionary::Dictionary;
 use super::words::{self, Words};
 use crate::replica::keys;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
-use crate::social::model::text::terms;
 use crate::social::tables::derived;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::search_state::SearchState;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::text::terms;
 
 /// Posts in a block, in blocks of the log: one step keeps the writer for some 5 ms.
 const BLOCK: u64 = 4;

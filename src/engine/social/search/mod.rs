@@ -12,10 +12,10 @@ mod words;
 pub use operators::is_operator;
 
 use crate::replica::keys::Timestamp;
-use crate::social::model::response::QueryResponse;
 use crate::social::viewer::Viewer;
 use gaggle_base::error::Refusal;
 use gaggle_base::limits;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The newest `limit` posts before a timestamp that match a search.
 pub fn posts(viewer: &Viewer<'_>, text: &str, before: Option<Timestamp>, limit: u32) -> Result<QueryResponse, Refusal> {

@@ -8,8 +8,6 @@ use std::cell::Cell;
 use super::criteria::{Candidate, Criteria};
 use super::index::Candidates;
 use crate::replica::keys::{self, Timestamp};
-use crate::social::model::payload::Kind;
-use crate::social::model::response::QueryResponse;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};
@@ -20,6 +18,8 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// One query of a search.
 pub(crate) struct Scan<'a> {

@@ -7,13 +7,13 @@ use std::cell::Cell;
 
 use crate::replica::keys;
 use crate::replica::rows::Rows;
-use crate::social::model::remote::RemoteContent;
-use crate::social::model::text::{fold, has_word, is_variant, terms};
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::remote;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::PostText;
 use gaggle_base::limits;
+use gaggle_protocol::model::remote::RemoteContent;
+use gaggle_protocol::model::text::{fold, has_word, is_variant, terms};
 
 /// Letters and digits from the most frequent to the rarest, roughly as texts have them.
 const FREQUENT: &[u8] = b"etaoinsrhldcumfpgwybvkxjqz0123456789";

@@ -3,12 +3,12 @@
 use std::iter::successors;
 
 use crate::social::declaration::prelude::*;
-use crate::social::model::admin;
-use crate::social::model::attachment::Attachment;
-use crate::social::model::files::MediaFiles;
-use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::model::site::{SitePictures, shortcode};
 use crate::social::tables::view::View;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::media::files::MediaFiles;
+use gaggle_protocol::model::media::site::{SitePictures, shortcode};
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::users::admin;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::SiteIcon, Own, Media, Operators, Public).verb("set an icon for", "set an icon for"),

@@ -11,9 +11,9 @@ use super::subscribers::{Slot, StreamSubscription, Subscribers};
 use crate::replica::dependencies::Dependencies;
 use crate::replica::meta::Meta;
 use crate::replica::rows::{Changed, Rows, RowsVersion};
-use crate::social::model::query::StreamKind;
 use crate::social::tables::view::View;
 use gaggle_base::id::{Epoch, FeedId, VersionVector};
+use gaggle_protocol::model::requests::query::StreamKind;
 use gaggle_protocol::unknown_variant;
 
 /// One step of the streams that keep up, and how that set has changed since the previous step.

@@ -13,9 +13,6 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::log::{self, LogReader};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Walk;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::record::{RecordKey, operator_id};
 use crate::social::repair_notices;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
@@ -24,6 +21,9 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, spellings};
 use gaggle_base::id::{EntryId, Seq, UserId, VersionVector};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::unknown_variant;
 
 /// The entries between two cursors.

@@ -4,12 +4,12 @@ use super::subscribers::Subscribers;
 use super::{source, walk};
 use crate::replica::rows::{Limited, Rows};
 use crate::social::dates::Annotate;
-use crate::social::model::response::StreamEvent;
 use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{FeedId, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::model::requests::response::StreamEvent;
 
 /// What is new in one stream.
 #[derive(Debug, Clone, PartialEq, Eq)]

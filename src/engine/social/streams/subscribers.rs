@@ -8,12 +8,6 @@ use crate::replica::keys::Timestamp;
 use crate::replica::rows::{Rows, Walk};
 use crate::social::auth::devices;
 use crate::social::blocks;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::post::{Audience, Visibility};
-use crate::social::model::query::{Scope, StreamKind};
-use crate::social::model::record::RecordKey;
-use crate::social::model::text;
 use crate::social::tables::spellings::{self, TagIndex};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
@@ -23,6 +17,12 @@ use crate::social::viewer::{Filter, Follows, Viewer, mutes};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{FeedId, UserId};
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::{Audience, Visibility};
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::query::{Scope, StreamKind};
+use gaggle_protocol::model::text;
 use gaggle_protocol::unknown_variant;
 
 /// A stream: whose it is, and what it delivers.

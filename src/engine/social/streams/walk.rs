@@ -15,11 +15,6 @@ use crate::replica::keys::Timestamp;
 use crate::replica::payload::{KnownRevision, Payload as _};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::{Audience, Change, Post, PostId, Revision, Visibility};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::{PostView, StreamEvent};
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::item::Item;
 use crate::social::tables::schema;
@@ -31,6 +26,11 @@ use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer};
 use crate::social::{notifications, repair_notices, timelines};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::post::{Audience, Change, Post, PostId, Revision, Visibility};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::response::{PostView, StreamEvent};
 use gaggle_protocol::unknown_variant;
 
 /// The streams that are at one cursor, while they advance.

@@ -4,8 +4,8 @@ use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carrier, Known};
 use crate::replica::rows::{Rows, RowsMut, Table};
-use crate::social::model::payload::Payload;
 use gaggle_base::id::Seq;
+use gaggle_protocol::model::payload::Payload;
 
 /// The prefix of its keys in Topics. The timestamp and the entry's sequence number follow.
 pub(crate) const PREFIX: &[u8] = &[91];

@@ -3,10 +3,10 @@
 use super::records::RecordRow;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::calendar::{Calendar, Correction};
-use crate::social::model::collection::Collection;
-use crate::social::model::record::operator_id;
 use gaggle_base::limits;
+use gaggle_protocol::model::cluster::calendar::{Calendar, Correction};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::operator_id;
 
 /// The newest corrections that a host holds. Usually there are none, and this is one seek.
 pub fn load(rows: &dyn Rows) -> Calendar {

@@ -1,4 +1,4 @@
-//! Which stored writes are [exclusions](crate::social::model::exclusion), and whether a host has those that a post names.
+//! Which stored writes are [exclusions](gaggle_protocol::model::posts::exclusion), and whether a host has those that a post names.
 
 use std::collections::BTreeSet;
 
@@ -7,17 +7,17 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Carrier;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::exclusion::{self, Exclusion, ExclusionKind, ExclusionNode};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::Post;
-use crate::social::model::record::{Record, RecordKey, Value, operator_id};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::exclusion::{self, Exclusion, ExclusionKind, ExclusionNode};
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
 
 /// Why a reader is in an audience.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

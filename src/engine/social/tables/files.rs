@@ -9,12 +9,12 @@ use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Cause, Effect};
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::files::{FileHash, MediaFiles, MediaId};
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::record::RecordKey;
-use crate::social::model::tagged;
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::files::{FileHash, MediaFiles, MediaId};
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::tagged;
 use gaggle_protocol::unknown_variant;
 
 /// The prefix in Topics of the references by file hash. The prefixes of lists are below it.

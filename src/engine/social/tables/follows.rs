@@ -6,13 +6,13 @@
 
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::Table;
-use crate::social::model::account::FollowState;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::records;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::users::account::FollowState;
 
 /// The follows in a view.
 #[derive(Clone, Copy)]

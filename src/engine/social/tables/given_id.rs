@@ -11,15 +11,15 @@
 use crate::replica::meta;
 use crate::replica::payload::Carrier;
 use crate::replica::rows::Rows;
-use crate::social::model::act::{Attempt, KEYED_PREFIX};
-use crate::social::model::collection::Collection;
-use crate::social::model::post::PostId;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::{posts, records};
 use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::act::{Attempt, KEYED_PREFIX};
 use gaggle_protocol::unknown_variant;
 
 /// The id of a post among all of its stored entries.

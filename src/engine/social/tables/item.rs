@@ -5,12 +5,12 @@ use crate::replica::memo::Cached;
 use crate::replica::payload::{Carriers, Cause, Effect, Payload as _};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table};
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::PostId;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::{Topic, TopicRow};
 use crate::social::tables::{backdated, posts};
 use gaggle_base::id::{EntryId, RequestId, Seq, UserId, VersionVector};
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::post::PostId;
 
 /// The table and key of an effect's row.
 pub(super) fn locate(&Effect { user, kind, subject, at }: &Effect<'_, Kind>) -> (Table, Vec<u8>) {

@@ -3,12 +3,12 @@
 use crate::replica::digest::Digested;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{Job, ScheduledPost};
-use crate::social::model::record::{Record, Value};
 use crate::social::tables::records;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Job, ScheduledPost};
+use gaggle_protocol::model::record::{Record, Value};
 
 /// The prefix in Topics of the records by due time, collection, owner and key.
 const BY_DUE: u8 = 0x88;

@@ -4,11 +4,6 @@ use minicbor::Encode;
 
 use crate::replica::keys;
 use crate::replica::rows::{self, Table, Walk};
-use crate::social::model::admin_views::Listing;
-use crate::social::model::collection::Collection;
-use crate::social::model::query::TimeRange;
-use crate::social::model::record::{Record, operator_id};
-use crate::social::model::tagged;
 use crate::social::tables::item::Item;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::Topic;
@@ -16,6 +11,11 @@ use crate::social::tables::view::View;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, operator_id};
+use gaggle_protocol::model::requests::admin_views::Listing;
+use gaggle_protocol::model::requests::query::TimeRange;
+use gaggle_protocol::model::tagged;
 
 /// Fills a page up to the limit of its range, or of a response.
 pub(crate) struct Pager<T> {

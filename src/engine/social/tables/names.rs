@@ -12,14 +12,14 @@ use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::model::account::Register;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{RecordKey, key_of};
-use crate::social::model::remote::{RemoteActor, is_remote_key};
 use crate::social::tables::records;
 use gaggle_base::convert::folded_handle;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, UserName};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{RecordKey, key_of};
+use gaggle_protocol::model::remote::{RemoteActor, is_remote_key};
+use gaggle_protocol::model::users::account::Register;
 use gaggle_protocol::unknown_variant;
 
 /// The fewest digits of a suffix.

@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::memo::{Cached, Memo};
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::item::Item;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::{BY, Topic};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
 
 /// Authors whose newest timestamp is kept. Each takes about 48 bytes.
 const AUTHORS_MAX: usize = limits::CACHE_BYTES_MAX / 64;

@@ -3,12 +3,12 @@
 use minicbor::{Decode, Encode};
 
 use super::topic::Topic;
-use crate::social::model::attachment::Attachment;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{Record, RecordKey, Value, operator_id};
-use crate::social::model::tagged;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
+use gaggle_protocol::model::tagged;
 
 /// How many code points a profile's text may have for each character of its limit, because admission counts graphemes.
 const CODE_POINTS_PER_CHAR: usize = 5;

@@ -7,17 +7,17 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carrier, Carriers, Cause, KnownRevision};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::{Audience, Change, Post, PostExtension, PostId, Presentation};
-use crate::social::model::remote::Federated;
-use crate::social::model::tagged;
-use crate::social::model::text::Part;
 use crate::social::tables::topic::{Topic, TopicRow};
 use gaggle_base::build;
 use gaggle_base::convert;
 use gaggle_base::id::{Hashtag, PostText, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::post::{Audience, Change, Post, PostExtension, PostId, Presentation};
+use gaggle_protocol::model::remote::Federated;
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::text::Part;
 
 /// The prefix in Meta of the aliases; the timestamp of a retry follows. No other key of Meta starts with it.
 const ALIAS: &[u8] = b"a";

@@ -13,11 +13,11 @@ use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Cause;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::policy::{Declared, Flag, KeyType};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::unknown_variant;
 
 /// A row of the table of records.

@@ -5,20 +5,20 @@ use minicbor::bytes::ByteVec;
 
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::activity_id;
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{FederationSite, SITE_KEY, post_uri};
-use crate::social::model::post::PostId;
-use crate::social::model::record::{RecordKey, Value, key_of, operator_id};
-use crate::social::model::remote::{
-    Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile, RemoteState,
-};
-use crate::social::model::tagged;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, records};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::activity_id;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{FederationSite, SITE_KEY, post_uri};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::remote::{
+    Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile, RemoteState,
+};
+use gaggle_protocol::model::tagged;
 
 /// The last stored value of a record.
 pub(crate) fn value(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey) -> Value {

@@ -5,10 +5,10 @@ use std::iter::{from_fn, successors};
 
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::records;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
 
 /// Rows that one seek reads ahead at most.
 const READ_AHEAD_MAX: usize = 32;

@@ -5,12 +5,6 @@ use crate::replica::digest::Digested;
 use crate::replica::payload::{self, Action, Cause, Effect, Known, Lifetime};
 use crate::replica::rows::{self, Rows, Table};
 use crate::replica::trim::Trim;
-use crate::social::model::activity_id;
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::{Kind, Payload};
-use crate::social::model::post::{Change, PostId, Revision};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::remote::is_remote_key;
 use crate::social::tables::policy::{self, Declared, Flag};
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, remote, topic};
@@ -18,6 +12,12 @@ use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::activity_id;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::post::{Change, PostId, Revision};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::remote::is_remote_key;
 use gaggle_protocol::unknown_variant;
 
 /// The lists in which the effect appears. They depend on nothing else, so the order of entries does not matter.

@@ -10,12 +10,12 @@ use unicode_normalization::UnicodeNormalization;
 
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::text::{self, VARIANTS};
 use crate::social::tables::records;
 use crate::social::tables::topic::Topic;
 use gaggle_base::id::{Hashtag, UserId, spelling};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::text::{self, VARIANTS};
 
 /// Prefixes that one walk visits at most, because anybody can make up spellings.
 const PREFIXES_MAX: usize = 4 * limits::HASHTAG_CHARS_MAX;

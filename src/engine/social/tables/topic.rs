@@ -6,10 +6,10 @@ use crate::replica::digest::Digested;
 use crate::replica::keys;
 use crate::replica::payload::{Carriers, Effect};
 use crate::replica::rows::{self, RowsMut, Table};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::post::{ConversationId, PostId};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::{ConversationId, PostId};
 
 /// The first byte of the keys of all [`Topic::By`].
 pub(super) const BY: u8 = 0;

@@ -7,10 +7,6 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::PostId;
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::social::tables::item::Item;
 use crate::social::tables::names::{self, UserRow};
 use crate::social::tables::newest::NewestCache;
@@ -18,6 +14,10 @@ use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 
 /// A scan steps over so many writes of one record. After that, a seek to the last write is cheaper.
 const WRITES_SCANNED: usize = 16;

@@ -9,7 +9,6 @@ use super::sources::Sources;
 use crate::replica::log::{self, LogReader};
 use crate::replica::rows::{Table, Walk};
 use crate::replica::{entry, keys};
-use crate::social::model::payload::Payload;
 use crate::social::repair_notices;
 use crate::social::tables::backdated;
 use crate::social::tables::item::Item;
@@ -20,6 +19,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload::Payload;
 
 /// The notices after a cursor, by the timestamp and account of their items.
 pub(super) struct Repaired(BTreeMap<(Hlc, UserId), EntryId>);

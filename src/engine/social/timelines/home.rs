@@ -5,14 +5,14 @@
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Table;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::{IMPORTED, Topic};
 use crate::social::tables::{backdated, spellings};
 use crate::social::viewer::{Filter, Follows, Viewer};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
 
 use super::sources::{Author, Sources};
 

@@ -12,9 +12,6 @@ use super::arrivals::{Arrivals, Repaired};
 use super::sources::Sources;
 use crate::replica::keys::Timestamp;
 use crate::replica::log;
-use crate::social::model::query::PostsQuery;
-use crate::social::model::response::{PostView, QueryResponse};
-use crate::social::model::tagged::PAGE_RESERVED_MAX;
 use crate::social::repair_notices;
 use crate::social::tables::item::Item;
 use crate::social::tables::view::View;
@@ -23,6 +20,9 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::{Origin, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
+use gaggle_protocol::model::tagged::PAGE_RESERVED_MAX;
 
 /// Items after a page that are scanned for one of each origin.
 const LATER_ITEMS: usize = 256;

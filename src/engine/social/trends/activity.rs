@@ -3,9 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::replica::rows::{Table, Walk};
-use crate::social::model::post::PostId;
-use crate::social::model::response::QueryResponse;
-use crate::social::model::trend::Activity;
 use crate::social::moderation::Hidden;
 use crate::social::tables::calendar;
 use crate::social::tables::derived::{Count, Derived, Index, week_of};
@@ -15,6 +12,9 @@ use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
 use gaggle_base::build;
 use gaggle_base::time::{DAY, Wall, micros};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::requests::trend::Activity;
 
 /// The weeks that the activity covers.
 const WEEKS: u16 = 12;

@@ -10,11 +10,6 @@ use std::collections::BTreeSet;
 use crate::replica::rows::Table;
 use crate::social::accounts::ranking;
 use crate::social::counts::Counter;
-use crate::social::model::collection::Collection;
-use crate::social::model::post::PostId;
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::QueryResponse;
-use crate::social::model::trend::{Activity, Trend, TrendKind};
 use crate::social::moderation::Hidden;
 use crate::social::tables::derived::{self, Count, Derived, Index, day_of};
 use crate::social::tables::item::Item;
@@ -27,6 +22,11 @@ use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
 
 /// The days that count for a trend.
 const DAYS: u16 = 7;

@@ -16,14 +16,14 @@ use crate::social::context::{Context, Source, bad_request};
 use crate::social::dates;
 use crate::social::declaration::prelude::*;
 use crate::social::evidence;
-use crate::social::model::files::{FileHash, MediaFiles, MediaId};
-use crate::social::model::post::PostId;
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::calendar;
 use crate::social::tables::files::{self, Reference, Referrer};
 use crate::social::tables::policy::Declared;
 use crate::social::tables::{posts, records};
 use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::media::files::{FileHash, MediaFiles, MediaId};
+use gaggle_protocol::model::posts::post::PostId;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Upload, Id, Media, Owner(ANY), Local).verb("upload", "uploaded").flags(&[

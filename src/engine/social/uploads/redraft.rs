@@ -4,14 +4,14 @@
 //! send the old ids, which a record in `Redraft` maps to the new ones.
 
 use crate::social::context::Context;
-use crate::social::model::collection::Collection;
-use crate::social::model::files::MediaId;
-use crate::social::model::post::PostId;
-use crate::social::model::record::{Record, Value, key_of};
 use crate::social::moderation::Hidden;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::files::MediaId;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, Value, key_of};
 
 /// The caller's records that keep the attachments of a post that is being deleted. `seed` is random.
 pub fn keep(cx: Context<'_>, post: &PostId, seed: MediaId) -> Vec<Record> {

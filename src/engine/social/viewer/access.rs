@@ -5,15 +5,6 @@ use std::collections::BTreeMap;
 
 use super::preferences::Preferences;
 use crate::replica::{meta, rows};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::personal::Annotations;
-use crate::social::model::poll::Vote;
-use crate::social::model::post::{Audience, PostExtension, PostId, Visibility};
-use crate::social::model::query::Scope;
-use crate::social::model::quote::QuotePolicy;
-use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::model::response::{PostDetails, PostView};
 use crate::social::moderation::Hidden;
 use crate::social::tables::exclusions::Role;
 use crate::social::tables::follows::Follows;
@@ -25,6 +16,15 @@ use crate::social::tables::{exclusions, names, posts, records};
 use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::poll::Vote;
+use gaggle_protocol::model::posts::post::{Audience, PostExtension, PostId, Visibility};
+use gaggle_protocol::model::posts::quote::QuotePolicy;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::requests::response::{PostDetails, PostView};
+use gaggle_protocol::model::users::personal::Annotations;
 
 /// Whether an account may have marked a post, judging by its details alone.
 type MayHave = fn(&PostDetails, UserId) -> bool;

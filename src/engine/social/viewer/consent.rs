@@ -1,18 +1,18 @@
 //! Applies the interaction policies of remote posts, and finds out whether a quote has its approval.
 
 use crate::replica::rows::Rows;
-use crate::social::model::collection::Collection;
-use crate::social::model::consent::{Group, Interaction, InteractionRule, Stamps};
-use crate::social::model::post::PostId;
-use crate::social::model::quote::QuotePolicy;
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::PostView;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, remote};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::consent::{Group, Interaction, InteractionRule, Stamps};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::posts::quote::QuotePolicy;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::PostView;
 
 fn rule(rows: &dyn Rows, post: &PostId, interaction: Interaction) -> Option<InteractionRule> {
     remote::state(rows, post).rules.into_iter().find(|rule| rule.interaction == interaction)

@@ -4,16 +4,16 @@
 use super::consent;
 use crate::replica::rows::Rows;
 use crate::social::counts::Counter;
-use crate::social::model::collection::Collection;
-use crate::social::model::poll::{PollView, Vote};
-use crate::social::model::post::PostId;
-use crate::social::model::preview::LinkPreview;
-use crate::social::model::quote::QuotePolicy;
-use crate::social::model::record::{RecordKey, operator_id};
-use crate::social::model::remote::RemoteTally;
 use crate::social::tables::records;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::poll::{PollView, Vote};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::posts::preview::LinkPreview;
+use gaggle_protocol::model::posts::quote::QuotePolicy;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::remote::RemoteTally;
 
 /// Whether the end of a post's poll has been recorded.
 pub(crate) fn is_poll_closed(rows: &dyn Rows, post: &PostId) -> bool {

@@ -8,10 +8,6 @@ use super::preferences::Preferences;
 use super::render::Rendered;
 use crate::replica::keys::Timestamp;
 use crate::social::blocks;
-use crate::social::model::collection::Collection;
-use crate::social::model::post::Visibility;
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::PostDetails;
 use crate::social::moderation;
 use crate::social::tables::calendar;
 use crate::social::tables::derived::{Derived, Index};
@@ -23,6 +19,10 @@ use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::PostDetails;
 use gaggle_protocol::unknown_variant;
 
 /// The mutes and follows of one user. Each is looked up when a post needs it, because there may be thousands.

@@ -5,12 +5,12 @@
 use crate::replica::log;
 use crate::social::blocks;
 use crate::social::dates;
-use crate::social::model::collection::Collection;
-use crate::social::model::personal::MuteOptions;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::users::personal::MuteOptions;
 
 /// The options of an owner's current mute of an account.
 pub(crate) fn options(view: View<'_>, owner: UserId, account: UserId) -> MuteOptions {

@@ -2,9 +2,9 @@
 //! stores it.
 
 use super::access::Viewer;
-use crate::social::model::collection::Collection;
-use crate::social::model::record::RecordKey;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
 
 impl Viewer<'_> {
     /// Whether the viewer may know that one of these accounts follows the other. Either can hide it, because a hidden

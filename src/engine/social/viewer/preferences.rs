@@ -7,19 +7,19 @@ use std::iter::successors;
 use minicbor::Decode;
 
 use super::mutes;
-use crate::social::model::collection::Collection;
-use crate::social::model::numbered::{ids_in, key, member_key};
-use crate::social::model::personal::{
-    FilterMatch, FilterRule, FilterSettings, FollowOptions, ListMember, ListSettings, RepliesPolicy,
-};
-use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::record::RecordKey;
-use crate::social::model::response::{PostDetails, PostView};
-use crate::social::model::text::{FilteredText, Keyword};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::numbered::{ids_in, key, member_key};
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::{PostDetails, PostView};
+use gaggle_protocol::model::text::{FilteredText, Keyword};
+use gaggle_protocol::model::users::personal::{
+    FilterMatch, FilterRule, FilterSettings, FollowOptions, ListMember, ListSettings, RepliesPolicy,
+};
 
 /// A filter with its rules, and their keywords as they are compared.
 type LoadedFilter = (u64, FilterSettings, Vec<(FilterRule, Option<Keyword>)>);

@@ -3,12 +3,12 @@
 use super::access::Viewer;
 use super::interests::Interests;
 use super::render::{PostCache, Renderer};
-use crate::social::model::payload::Kind;
-use crate::social::model::post::{Post, Visibility};
-use crate::social::model::record::operator_id;
-use crate::social::model::response::{PostDetails, PostView};
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::{Post, Visibility};
+use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::requests::response::{PostDetails, PostView};
 
 /// What a list omits, besides what the viewer may not read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

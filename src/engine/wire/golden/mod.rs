@@ -44,14 +44,14 @@ use crate::replica::keys::Timestamp;
 use crate::replica::log::EntryBatch;
 use crate::replica::log_digest::LogDigest;
 use crate::replica::snapshot::Part;
-use crate::social::model::account::Device;
-use crate::social::model::export::ExportCursor;
-use crate::social::model::query::{ListPart, ReadOnes};
 use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, ProcessId, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::{AckLevel, Role};
+use gaggle_protocol::model::requests::export::ExportCursor;
+use gaggle_protocol::model::requests::query::{ListPart, ReadOnes};
+use gaggle_protocol::model::users::account::Device;
 
 /// Whether these bytes mean the message.
 type Reads = Box<dyn Fn(&[u8]) -> bool>;

@@ -2,25 +2,27 @@
 
 use super::{Sample, check, origin, sample, token, user, vector};
 use crate::replica::keys::Timestamp;
-use crate::social::model::account::{FollowState, Profile, Relationship};
-use crate::social::model::collection::Collection;
-use crate::social::model::export::{ExportCursor, ExportItem};
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::personal::Marker;
-use crate::social::model::post::{
-    Audience, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Visibility,
-};
-use crate::social::model::query::{ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, Timeline};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::{
-    Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
-};
 use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, Response};
 use gaggle_base::build;
 use gaggle_base::id::{PostText, PublicKey, Seq, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{
+    Audience, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Visibility,
+};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{
+    ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, Timeline,
+};
+use gaggle_protocol::model::requests::response::{
+    Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
+};
+use gaggle_protocol::model::users::account::{FollowState, Profile, Relationship};
+use gaggle_protocol::model::users::personal::Marker;
 
 const NAME: &str = "ann";
 

@@ -6,16 +6,16 @@ use crate::replica::fork::Missed;
 use crate::replica::log::EntryBatch;
 use crate::replica::payload::Carrier;
 use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span, SpanHash};
-use crate::social::model::collection::Collection;
-use crate::social::model::exclusion::{Exclusion, ExclusionKind, ExclusionNode};
-use crate::social::model::job::Task;
-use crate::social::model::post::{Audience, Change};
-use crate::social::model::query::Query;
-use crate::social::model::record::Value;
 use crate::wire::files::{FileRequest, FileResponse, Replica};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::{Handover, RepairMessage};
 use gaggle_base::build;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::posts::exclusion::{Exclusion, ExclusionKind, ExclusionNode};
+use gaggle_protocol::model::posts::post::{Audience, Change};
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::query::Query;
 
 fn exclusion_node() -> ExclusionNode {
     let kinds = [ExclusionKind::Unfollow, ExclusionKind::Block, ExclusionKind::Lock(gaggle_base::time::Hlc(5))];

@@ -2,10 +2,10 @@
 
 use super::v10_values::value;
 use super::{check, host, sample, user};
-use crate::social::model::alert::{Channel, Incident, StaffTopic, Stage};
-use crate::social::model::collection::Collection;
-use crate::social::model::job::Task;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::cluster::alert::{Channel, Incident, StaffTopic, Stage};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::Task;
 
 #[test]
 fn alerts_have_their_golden_bytes() {

@@ -2,17 +2,17 @@
 
 use super::tagged::{notification, post_id};
 use super::{check, sample, user};
-use crate::social::model::account::Profile;
-use crate::social::model::admin::{AccountFilter, Sanction, Warning};
-use crate::social::model::attachment::Attachment;
-use crate::social::model::collection::Collection;
-use crate::social::model::files::{MediaFiles, MediaId};
-use crate::social::model::personal::PersonalQuery;
-use crate::social::model::preview::LinkPreview;
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::{Notification, NotificationKind};
 use gaggle_base::build;
 use gaggle_base::limits::VERSION_10;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
+use gaggle_protocol::model::posts::preview::LinkPreview;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::response::{Notification, NotificationKind};
+use gaggle_protocol::model::users::account::Profile;
+use gaggle_protocol::model::users::admin::{AccountFilter, Sanction, Warning};
+use gaggle_protocol::model::users::personal::PersonalQuery;
 
 #[test]
 fn sanctions_and_preview_pictures_have_their_golden_bytes() {

@@ -3,22 +3,22 @@
 use super::tagged::{notification, post_id, post_view};
 use super::{Sample, host, process, sample, user};
 use crate::replica::payload::{Payload as _, Scope};
-use crate::social::model::access::AppSlot;
-use crate::social::model::account::Profile;
-use crate::social::model::calendar::{Calendar, Correction, PostDates};
-use crate::social::model::collection::Collection;
-use crate::social::model::dated::{Dated, DatedWrite};
-use crate::social::model::export::{ExportCursor, ExportItem};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Change, Revision};
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::Notification;
-use crate::social::model::tagged;
 use crate::wire::events::{Event, EventExchange, EventKind, Recorded};
 use crate::wire::files::{FileRequest, FileResponse};
 use gaggle_base::build;
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::cluster::calendar::{Calendar, Correction, PostDates};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Change, Revision};
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
+use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
+use gaggle_protocol::model::requests::response::Notification;
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::access::AppSlot;
+use gaggle_protocol::model::users::account::Profile;
 
 /// A sample of a CBOR value, which must also decode.
 pub(super) fn value<T: minicbor::Encode<()> + for<'a> minicbor::Decode<'a, ()> + PartialEq>(

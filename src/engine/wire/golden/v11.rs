@@ -4,27 +4,27 @@ use minicbor::{Decode, Encode};
 
 use super::tagged::{post_id, text};
 use super::{Sample, check, entry, sample, user};
-use crate::social::model::account::{Profile, Register};
-use crate::social::model::admin::{Classification, Report};
-use crate::social::model::collection::Collection;
-use crate::social::model::command::Action;
-use crate::social::model::federation::{
+use gaggle_base::build;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{
     AccountState, Activity, ActorDraft, DomainRule, FederationQuery, FederationSite, Object, Outgoing, Page, Received,
     Registration, RemoteAccount, RemoteDraft, SanctionState, ServerId, ServerStatus, Severity, Toggle, account_uri,
     post_uri,
 };
-use crate::social::model::payload::Payload;
-use crate::social::model::poll::Poll;
-use crate::social::model::post::{Change, NewPost, Post, PostExtension, Presentation, Visibility};
-use crate::social::model::query::{Query, Timeline};
-use crate::social::model::record::Value;
-use crate::social::model::remote::{
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::posts::post::{Change, NewPost, Post, PostExtension, Presentation, Visibility};
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::remote::{
     Body, Federated, FederatedView, Migration, RemoteActor, RemoteContent, RemoteEmoji, RemoteMedia, RemotePost,
     RemoteProfile, RemoteTally, remote_key,
 };
-use crate::social::model::response::PostDetails;
-use gaggle_base::build;
-use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::query::{Query, Timeline};
+use gaggle_protocol::model::requests::response::PostDetails;
+use gaggle_protocol::model::users::account::{Profile, Register};
+use gaggle_protocol::model::users::admin::{Classification, Report};
 
 /// The sample of a tagged value, which must also decode to itself.
 fn value<T: Encode<()> + for<'a> Decode<'a, ()> + PartialEq>(name: &str, value: T) -> Sample {

@@ -2,10 +2,10 @@
 
 use super::{check, host, sample};
 use crate::replica::payload::{EntrySet, Payload as _, Scope};
-use crate::social::model::payload::Payload;
 use gaggle_base::id::Origin;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload::Payload;
 
 #[test]
 fn version_12_has_its_golden_bytes() {

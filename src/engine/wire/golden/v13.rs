@@ -1,17 +1,17 @@
 //! Golden bytes of version 13: the acts of apps, and the records of late notifications.
 
 use super::{check, host, sample};
-use crate::social::model::act::{ActTerms, Attempt};
-use crate::social::model::collection::Collection;
-use crate::social::model::command::{Action, Command};
-use crate::social::model::inbox::{InboxCheckpoint, InboxState};
-use crate::social::model::personal::PersonalQuery;
-use crate::social::model::query::Query;
-use crate::social::model::record::Value;
 use crate::wire::client::{ClientFrame, Request, RequestBody};
 use gaggle_base::build;
 use gaggle_base::id::{Origin, RequestId, Seq, SessionToken, UserId};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::act::{ActTerms, Attempt};
+use gaggle_protocol::model::requests::command::{Action, Command};
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::users::inbox::{InboxCheckpoint, InboxState};
+use gaggle_protocol::model::users::personal::PersonalQuery;
 
 #[test]
 fn version_13_has_its_golden_bytes() {

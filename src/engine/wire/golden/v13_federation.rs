@@ -1,24 +1,24 @@
 //! Golden bytes of what version 13 adds to federation: consent, counts, relays and the return of accounts.
 
 use super::{Sample, check, sample};
-use crate::social::model::account::Profile;
-use crate::social::model::collection::Collection;
-use crate::social::model::command::{Action, FilterUpdate};
-use crate::social::model::consent::{Group, Interaction, InteractionRule, QuoteDecision, Stamps};
-use crate::social::model::federation::{
-    AccountState, Activity, Arrival, FederationQuery, Outgoing, Received, Registration, RemoteDraft,
-};
-use crate::social::model::personal::FilterSettings;
-use crate::social::model::post::{PostId, Presentation, Visibility};
-use crate::social::model::record::Value;
-use crate::social::model::relay::{Relay, RelayState};
-use crate::social::model::remote::{
-    Body, FederatedView, Migration, RemoteContent, RemoteDetails, RemoteMedia, RemotePost, RemoteProfile, RemoteState,
-};
-use crate::social::model::response::NotificationKind;
 use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::consent::{Group, Interaction, InteractionRule, QuoteDecision, Stamps};
+use gaggle_protocol::model::federation::{
+    AccountState, Activity, Arrival, FederationQuery, Outgoing, Received, Registration, RemoteDraft,
+};
+use gaggle_protocol::model::posts::post::{PostId, Presentation, Visibility};
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::relay::{Relay, RelayState};
+use gaggle_protocol::model::remote::{
+    Body, FederatedView, Migration, RemoteContent, RemoteDetails, RemoteMedia, RemotePost, RemoteProfile, RemoteState,
+};
+use gaggle_protocol::model::requests::command::{Action, FilterUpdate};
+use gaggle_protocol::model::requests::response::NotificationKind;
+use gaggle_protocol::model::users::account::Profile;
+use gaggle_protocol::model::users::personal::FilterSettings;
 
 const USER: UserId = UserId([7; 16]);
 

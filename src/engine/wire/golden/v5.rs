@@ -1,19 +1,19 @@
 //! The messages and entries that wire version 5 adds. `tests/formats/wire-5.txt` holds their bytes.
 
 use super::{Sample, check, host, process, sample, status, user};
-use crate::social::model::acme;
-use crate::social::model::collection::Collection;
-use crate::social::model::host::{ConfigurationPart, Grant, Machine, Member, Removal};
-use crate::social::model::payload::Payload;
-use crate::social::model::query::Query;
-use crate::social::model::record::{OperatorRecord, Record, RecordKey, Value};
-use crate::social::model::response::QueryResponse;
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::peer::PeerMessage;
 use gaggle_base::build;
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::cluster::acme;
+use gaggle_protocol::model::cluster::host::{ConfigurationPart, Grant, Machine, Member, Removal};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{OperatorRecord, Record, RecordKey, Value};
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The entry that writes one of the cluster's own records.
 fn record<T: OperatorRecord>(value: &T) -> Sample {

@@ -2,23 +2,23 @@
 
 use super::tagged::{post_id, post_view, text};
 use super::{Sample, check, host, sample, user, vector};
-use crate::social::model::account::{Profile, Relationship};
-use crate::social::model::attachment::{Attachment, Processing};
-use crate::social::model::collection::Collection;
-use crate::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision};
-use crate::social::model::query::{DirectoryOrder, Query, Related, TimeRange};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::QueryResponse;
-use crate::social::model::site::SitePictures;
-use crate::social::model::tagged;
-use crate::social::model::text::Syntax;
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::files::{Consent, Content, Copies, FileRequest, FileResponse, Proposal};
 use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::attachment::{Attachment, Processing};
+use gaggle_protocol::model::media::files::{FileHash, FileRef, MediaFiles, MediaId};
+use gaggle_protocol::model::media::site::SitePictures;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Change, NewPost, Post, PostExtension, Revision};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{DirectoryOrder, Query, Related, TimeRange};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::text::Syntax;
+use gaggle_protocol::model::users::account::{Profile, Relationship};
 
 fn lists_and_tokens() -> Vec<Sample> {
     let range = build!(TimeRange {

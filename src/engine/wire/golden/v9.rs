@@ -3,23 +3,6 @@
 use super::{Sample, check, entry, host, origin, sample, status, user};
 use crate::dispatch::admission::Accepted;
 use crate::replica::keys::Timestamp;
-use crate::social::auth::credentials::step_id;
-use crate::social::model::account::{Login, Profile, ProfileExtras};
-use crate::social::model::admin::{Event, ReportFilter};
-use crate::social::model::admin_views::{ModeratedPost, SinceReport};
-use crate::social::model::collection::Collection;
-use crate::social::model::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
-use crate::social::model::dated::{Dated, DatedWrite};
-use crate::social::model::evidence::Evidence;
-use crate::social::model::files::MediaId;
-use crate::social::model::job::{Job, Task};
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{Change, NewPost, PostExtension, PostId, Revision, Visibility};
-use crate::social::model::query::{AdminQuery, Query, Scope, TimeRange};
-use crate::social::model::quote::QuotePolicy;
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::QueryResponse;
 use crate::social::tables::schema::Entry;
 use crate::wire::client::{RequestBody, Response, Written};
 use crate::wire::health::ClusterHealth;
@@ -27,6 +10,23 @@ use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::AckLevel;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::media::files::MediaId;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::evidence::Evidence;
+use gaggle_protocol::model::posts::post::{Change, NewPost, PostExtension, PostId, Revision, Visibility};
+use gaggle_protocol::model::posts::quote::QuotePolicy;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::admin_views::{ModeratedPost, SinceReport};
+use gaggle_protocol::model::requests::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
+use gaggle_protocol::model::requests::credentials::step_id;
+use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{AdminQuery, Query, Scope, TimeRange};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::account::{Login, Profile, ProfileExtras};
+use gaggle_protocol::model::users::admin::{Event, ReportFilter};
 
 fn post() -> PostId {
     PostId { author: user(), request: "a".parse().unwrap() }

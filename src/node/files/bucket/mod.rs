@@ -30,8 +30,8 @@ use super::transfer::{Chunks, blocking};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::BucketConfig;
-use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::wire::files::Content;
+use gaggle_protocol::model::media::files::FileHash;
 use http::{NO_RESPONSE, Patience};
 
 /// Larger files are uploaded in parts, of which one is in memory at a time. S3 allows none smaller, and no more.

@@ -8,15 +8,15 @@ use gaggle_base::limits::{self, DAY};
 use gaggle_base::time::Hlc;
 use gaggle_engine::service::commit::Write;
 use gaggle_engine::social::evidence;
-use gaggle_engine::social::model::admin::{Classification, Report, Triage};
-use gaggle_engine::social::model::attachment::Attachment;
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::files::MediaId;
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::post::PostId;
-use gaggle_engine::social::model::record::{RecordKey, Value, operator_id, operator_key};
 use gaggle_engine::social::tables::view::View;
 use gaggle_engine::social::uploads::{self, redraft};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::media::files::MediaId;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::users::admin::{Classification, Report, Triage};
 
 const BOB: PublicKey = PublicKey([2; 32]);
 

@@ -10,9 +10,9 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_engine::service::admission::Source;
 use gaggle_engine::service::commit::Write;
 use gaggle_engine::service::trim::RetentionLimits;
-use gaggle_engine::social::model::files::FileHash;
-use gaggle_engine::social::model::operation::Operation;
 use gaggle_engine::social::uploads::{self, Needed};
+use gaggle_protocol::model::media::files::FileHash;
+use gaggle_protocol::model::requests::operation::Operation;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 

@@ -16,11 +16,11 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_engine::service::commit::{self, Write};
 use gaggle_engine::service::trim::RetentionLimits;
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::post::PostId;
-use gaggle_engine::social::model::record::Value;
 use gaggle_engine::social::uploads;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
 
 const SEEDS: u64 = 40;
 const STEPS: usize = 300;

@@ -15,16 +15,16 @@ use gaggle_engine::service::admission::{AdmissionRules, OperationRequest, Source
 use gaggle_engine::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
 use gaggle_engine::service::log::read_log;
 use gaggle_engine::service::tables::Tables;
-use gaggle_engine::social::model::attachment::Attachment;
-use gaggle_engine::social::model::collection::Collection;
-use gaggle_engine::social::model::files::{FileHash, FileRef, MediaFiles, MediaId};
-use gaggle_engine::social::model::operation::Operation;
-use gaggle_engine::social::model::post::{NewPost, PostId};
-use gaggle_engine::social::model::query::Scope;
-use gaggle_engine::social::model::record::Value;
 use gaggle_engine::social::tables::records;
 use gaggle_engine::social::uploads;
 use gaggle_engine::wire::files::{Consent, Proposal};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::media::files::{FileHash, FileRef, MediaFiles, MediaId};
+use gaggle_protocol::model::posts::post::{NewPost, PostId};
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Scope;
 
 pub(super) const HOSTS: usize = 3;
 pub(super) const ALL: [usize; HOSTS] = [0, 1, 2];

@@ -12,8 +12,8 @@ use crate::files::disk::{self, Draft};
 use crate::files::{Content, FileError, Peers, Storage, block_on_transfer_thread};
 use crate::runtime::place::HostPlace;
 use crate::store::{BackupReader, Progress};
-use gaggle_engine::social::model::files::FileHash;
 use gaggle_net::Keyring;
+use gaggle_protocol::model::media::files::FileHash;
 
 /// After so many fetches in a row that reached no host, the other hosts are taken to be down. Each attempt waits for a timeout.
 const FAILED_FETCHES_MAX: u32 = 5;

@@ -4,11 +4,11 @@ use super::super::testing::{End, PATIENCE, pair, soon};
 use super::*;
 use gaggle_base::id::{Origin, Seq, SessionToken, VersionVector};
 use gaggle_engine::service::query::{LiveList, Question};
-use gaggle_engine::social::model::query::StreamKind;
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::client::{Request, RequestBody};
 use gaggle_engine::wire::multiplex::MultiplexFrame;
 use gaggle_net::{ClientEndpoint, CloseReason, FrameSender, Identity};
+use gaggle_protocol::model::requests::query::StreamKind;
 
 /// A client that has said `Hello`.
 struct Caller {

@@ -7,8 +7,8 @@ use std::fs::File;
 use std::io::{self, Read};
 
 use gaggle_base::limits;
-use gaggle_engine::social::model::files::FileHash;
 use gaggle_engine::wire::files::Content;
+use gaggle_protocol::model::media::files::FileHash;
 
 /// The kind of a frame with a part of a file.
 pub(super) const FILE: u8 = 3;

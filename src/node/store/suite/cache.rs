@@ -19,7 +19,7 @@ use gaggle_engine::service::register::Register;
 use gaggle_engine::service::rows::{Limited, Rows};
 use gaggle_engine::service::set::{Setting, Value};
 use gaggle_engine::service::trim::RetentionLimits;
-use gaggle_engine::social::model::record::operator_key;
+use gaggle_protocol::model::record::operator_key;
 
 const NAMES: [&str; 3] = ["ann", "bob", "eve"];
 

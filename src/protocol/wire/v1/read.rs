@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::setting::Setting;
 use super::write::Exported;
-use crate::model::account::Device;
-use crate::model::export::ExportCursor;
-use crate::model::post::{PostId, Presentation};
-use crate::model::query::{ListPart, ReadOnes};
+use crate::model::posts::post::{PostId, Presentation};
+use crate::model::requests::export::ExportCursor;
+use crate::model::requests::query::{ListPart, ReadOnes};
+use crate::model::users::account::Device;
 use crate::order::Timestamp;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};

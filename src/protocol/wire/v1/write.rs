@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::setting::Setting;
-use crate::model::account::{Login, Register};
-use crate::model::export::ExportCursor;
-use crate::model::post::{PostId, Presentation};
+use crate::model::posts::post::{PostId, Presentation};
+use crate::model::requests::export::ExportCursor;
+use crate::model::users::account::{Login, Register};
 use crate::order::Trim;
 use gaggle_base::id::{Hashtag, PostText, PublicKey, RequestId, UserId};
 use gaggle_base::time::Hlc;

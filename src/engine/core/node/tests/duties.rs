@@ -4,11 +4,11 @@ use std::collections::VecDeque;
 
 use super::*;
 use crate::core::testing::{config, pair, two_hosts};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::Query;
 use crate::wire::health::{Alarm, GatewayReport, ProcessReport};
 use crate::wire::heartbeat::{Heartbeat, Pulse};
 use gaggle_base::build;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::requests::query::Query;
 
 /// Two nodes that exchange more messages than this in one moment are taken for talking without end.
 const MESSAGES_MAX: usize = 200;

@@ -5,8 +5,8 @@ mod late;
 use super::*;
 use crate::service::repair::{Finding, RepairQuery, RepairRequest, Span};
 use crate::service::rows::{RowsMut, Table};
-use crate::social::model::record::Record;
 use crate::social::tables::derived::{Derived, STATE_KEY};
+use gaggle_protocol::model::record::Record;
 
 /// Follows Ann, and is never excluded.
 const EVE: PublicKey = PublicKey([3; 32]);

@@ -2,19 +2,19 @@
 
 use super::steps::{Sender, remove_parts, update};
 use crate::replica::meta;
-use crate::social::auth::credentials::derived_id;
 use crate::social::context::bad_request;
-use crate::social::model::activity_id::{self, Purpose};
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::ActorDraft;
-use crate::social::model::operation::Operation;
-use crate::social::model::record::{RecordKey, Value, key_of};
-use crate::social::model::remote::remote_id;
 use crate::social::tables::remote;
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserName;
 use gaggle_base::limits;
+use gaggle_protocol::model::activity_id::{self, Purpose};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::ActorDraft;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of};
+use gaggle_protocol::model::remote::remote_id;
+use gaggle_protocol::model::requests::credentials::derived_id;
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// Writes what differs from the stored account.

@@ -2,12 +2,12 @@
 
 use super::steps::{Sender, update};
 use crate::dispatch::commands::plan::Plan;
-use crate::social::model::collection::Collection;
-use crate::social::model::consent::{Interaction, Stamps};
-use crate::social::model::post::PostId;
-use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::consent::{Interaction, Stamps};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{RecordKey, Value};
 
 fn stamps(sender: Sender<'_>, key: &RecordKey) -> Stamps {
     sender.view.value(sender.user, Collection::Stamps, key).get().unwrap_or_default()

@@ -18,18 +18,18 @@ use steps::{name, update};
 use crate::replica::rows;
 use crate::social::context::bad_request;
 use crate::social::federation::arrivals::{Arrivals, Form};
-use crate::social::model::activity_id::Purpose;
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{Received, Toggle};
-use crate::social::model::operation::Operation;
-use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::record::{RecordKey, Value, key_of};
 use crate::social::moderation;
 use crate::social::tables::{names, records};
 use crate::social::viewer::consent::quote_with_stamp;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
+use gaggle_protocol::model::activity_id::Purpose;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Received, Toggle};
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::record::{RecordKey, Value, key_of};
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// Plans the command with this id.

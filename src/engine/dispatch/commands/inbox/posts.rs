@@ -4,18 +4,8 @@ use std::collections::BTreeSet;
 
 use super::steps::{Sender, name, remove_parts, update};
 use crate::replica::payload::KnownRevision;
-use crate::social::auth::credentials::derived_id;
 use crate::social::counts::Counter;
 use crate::social::federation::expiry;
-use crate::social::model::activity_id::Purpose;
-use crate::social::model::collection::Collection;
-use crate::social::model::federation::{Arrival, RemoteDraft};
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::poll::{Poll, Vote};
-use crate::social::model::post::{Change, NewPost, PostId, Revision};
-use crate::social::model::record::{RecordKey, Value, key_of};
-use crate::social::model::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteState};
 use crate::social::polls;
 use crate::social::tables::{names, posts, remote};
 use gaggle_base::build;
@@ -23,6 +13,16 @@ use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::activity_id::Purpose;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Arrival, RemoteDraft};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::{Poll, Vote};
+use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision};
+use gaggle_protocol::model::record::{RecordKey, Value, key_of};
+use gaggle_protocol::model::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteState};
+use gaggle_protocol::model::requests::credentials::derived_id;
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// The id of the post whose URI has this key. A delete is permanent, so a post that version 11 has expired gets a new one.

@@ -1,14 +1,14 @@
 //! What the plans of all activities share.
 
 use crate::replica::meta;
-use crate::social::model::collection::Collection;
-use crate::social::model::operation::Operation;
-use crate::social::model::record::{RecordKey, Value};
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// The account whose activity is planned, and all that the host holds.

@@ -3,13 +3,13 @@
 use super::acts::{act, upgraded};
 use super::*;
 use crate::dispatch::query::QueryRequest;
-use crate::social::model::act::ActTerms;
-use crate::social::model::admin::{Classification, Report};
-use crate::social::model::command::FilterUpdate;
-use crate::social::model::numbered;
-use crate::social::model::personal::{FilterAction, FilterContext, FilterSettings};
-use crate::social::model::query::Scope;
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::numbered;
+use gaggle_protocol::model::requests::act::ActTerms;
+use gaggle_protocol::model::requests::command::FilterUpdate;
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::users::admin::{Classification, Report};
+use gaggle_protocol::model::users::personal::{FilterAction, FilterContext, FilterSettings};
 use gaggle_protocol::reads;
 
 #[test]

@@ -6,8 +6,8 @@ use super::*;
 use crate::replica::digest::Digested;
 use crate::replica::{entry, merge};
 use crate::service::tables::Tables;
-use crate::social::model::query::{PostsQuery, Timeline};
 use crate::social::tables::view::View;
+use gaggle_protocol::model::requests::query::{PostsQuery, Timeline};
 
 /// What happens, at which host, and two numbers that select the details.
 type Event = (u8, usize, usize, usize);

@@ -1,10 +1,10 @@
 //! A stream that resumes after compaction delivers what it would have before.
 
 use super::*;
-use crate::social::model::query::StreamKind;
-use crate::social::model::response::StreamEvent;
 use crate::social::streams::{StreamSubscription, advance_streams};
 use gaggle_base::id::FeedId;
+use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::response::StreamEvent;
 
 /// The posts of Bob's home stream from the beginning.
 pub(super) fn streamed(host: &Host) -> Vec<RequestId> {

@@ -4,13 +4,13 @@ use super::*;
 use crate::dispatch::commands::stored::CommandRequest;
 use crate::social::auth::devices;
 use crate::social::context::Source;
-use crate::social::model::access::InviteTerms;
-use crate::social::model::admin::{Event, Role};
-use crate::social::model::command::Action;
-use crate::social::model::record::{RecordKey, key_of, operator_key};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Readers, Registration};
+use gaggle_protocol::model::record::{RecordKey, key_of, operator_key};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::users::access::InviteTerms;
+use gaggle_protocol::model::users::admin::{Event, Role};
 
 const UNTIL: Wall = Wall(1_000_000_000);
 

@@ -2,16 +2,16 @@
 
 use super::*;
 use crate::replica::trim::RetentionLimits;
-use crate::social::model::job::{Job, Task};
-use crate::social::model::personal::MuteOptions;
-use crate::social::model::poll::{Poll, Vote};
-use crate::social::model::record::{RecordKey, operator_key};
 use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use crate::tasks;
 use gaggle_base::build;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::posts::poll::{Poll, Vote};
+use gaggle_protocol::model::record::{RecordKey, operator_key};
+use gaggle_protocol::model::users::personal::MuteOptions;
 
 const NOW: u64 = 1_780_000_000_000_000;
 const HOUR: u64 = 3_600_000_000;

@@ -1,7 +1,7 @@
 //! Conversations: the direct messages among one set of accounts.
 
 use super::*;
-use crate::social::model::post::ConversationId;
+use gaggle_protocol::model::posts::post::ConversationId;
 
 impl Host {
     /// The last message of each conversation, and whether it is unread.

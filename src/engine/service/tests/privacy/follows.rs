@@ -1,7 +1,7 @@
 //! Locked accounts, follow requests and blocks, also across a partition.
 
 use super::*;
-use crate::social::model::account::FollowState;
+use gaggle_protocol::model::users::account::FollowState;
 
 impl Host {
     fn follow_state(&self, who: u8) -> FollowState {

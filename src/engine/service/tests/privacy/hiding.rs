@@ -1,7 +1,7 @@
 //! What blocks, mutes and removals hide, and what they must not.
 
 use super::*;
-use crate::social::model::personal::FollowOptions;
+use gaggle_protocol::model::users::personal::FollowOptions;
 
 #[test]
 fn a_blocked_user_adds_no_text_below_the_blockers_post() {

@@ -3,11 +3,11 @@
 use super::*;
 use crate::service::admission::AdmissionRules;
 use crate::service::snapshot;
-use crate::social::model::dated::{Dated, DatedWrite};
-use crate::social::model::export::ExportCursor;
 use gaggle_base::build;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
+use gaggle_protocol::model::requests::export::ExportCursor;
 
 /// Times in 2020 and 2026.
 const THEN: u64 = 1_600_000_000_000_000;
@@ -233,7 +233,7 @@ fn the_imported_delete_of_a_restricted_post_connects_its_thread_only_for_its_aud
     assert_eq!(host.view(DAN, &leaf).unwrap().details.reply_to, None);
     let exported = [Scope::All, Scope::Unrestricted].map(|scope| {
         let response = host.evaluate(
-            crate::social::model::record::operator_id(),
+            gaggle_protocol::model::record::operator_id(),
             scope,
             Query::Export(ExportCursor::default(), scope),
         );

@@ -3,9 +3,9 @@
 use super::*;
 use crate::dispatch::commands::stored::CommandRequest;
 use crate::social::context::{AdmissionRules, Source};
-use crate::social::model::command::Action;
-use crate::social::model::personal::PersonalQuery;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::users::personal::PersonalQuery;
 
 /// Three replicas. The first has the latest clock, and the last the earliest.
 fn hosts() -> [Host; 3] {

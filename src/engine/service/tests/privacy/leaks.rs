@@ -1,10 +1,10 @@
 //! Nothing that an outsider reads changes when restricted posts are written.
 
 use super::*;
-use crate::social::model::export::ExportCursor;
-use crate::social::model::post::ConversationId;
 use gaggle_base::build;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::posts::post::ConversationId;
+use gaggle_protocol::model::requests::export::ExportCursor;
 
 /// The public part of the site: a post with a hashtag that Dan follows, likes and bookmarks.
 fn public_site() -> (Host, PostId) {
@@ -13,7 +13,7 @@ fn public_site() -> (Host, PostId) {
         DAN,
         Operation::set(
             Collection::FollowTag,
-            crate::social::model::record::RecordKey::Tag("party".parse().unwrap()),
+            gaggle_protocol::model::record::RecordKey::Tag("party".parse().unwrap()),
             Value::On,
         ),
     );

@@ -4,11 +4,11 @@ use super::*;
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Changed, Limited, Rows, RowsVersion, Walk};
 use crate::service::admission::WriteOp;
-use crate::social::model::numbered;
-use crate::social::model::personal::{ListMember, ListSettings, RepliesPolicy};
 use crate::social::streams::{LiveRead, StreamIndex};
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::numbered;
+use gaggle_protocol::model::users::personal::{ListMember, ListSettings, RepliesPolicy};
 
 /// Rows that know how they differ from those of the previous step.
 struct Versioned<'a> {

@@ -24,17 +24,17 @@ use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
 use crate::replica::rows::Table;
 use crate::service::write::{AdmissionResult, Write, WriteOutcome};
-use crate::social::model::collection::Collection;
-use crate::social::model::operation::Operation;
-use crate::social::model::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
-use crate::social::model::query::{PostsQuery, Query, Related, Scope, StreamKind, Timeline};
-use crate::social::model::record::{Value, operator_id, operator_key};
-use crate::social::model::response::{NotificationKind, PostView, QueryResponse, StreamEvent};
 use crate::social::streams::{StreamSubscription, advance_streams};
 use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, PostText, UserId, VersionVector};
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
+use gaggle_protocol::model::record::{Value, operator_id, operator_key};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Related, Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::response::{NotificationKind, PostView, QueryResponse, StreamEvent};
 
 pub(crate) const ANN: u8 = 1;
 /// Follows Ann.

@@ -3,9 +3,9 @@
 use super::*;
 use crate::replica::payload::Payload as _;
 use crate::replica::rows::decode_first;
-use crate::social::model::payload::{Kind, Payload};
 use crate::social::tables::names;
 use gaggle_base::build;
+use gaggle_protocol::model::payload::{Kind, Payload};
 
 const FIRST: u8 = 5;
 const SECOND: u8 = 6;

@@ -1,8 +1,8 @@
 //! Edits that arrive twice, and boosts that are undone.
 
 use super::*;
-use crate::social::model::numbered;
-use crate::social::model::personal::{ListMember, ListSettings};
+use gaggle_protocol::model::numbered;
+use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 
 #[test]
 fn an_edit_that_two_hosts_accept_is_one_version() {

@@ -3,8 +3,8 @@
 use super::*;
 use crate::replica::snapshot::Part;
 use crate::service::salvage::{Carved, VisitRow, Wanted};
-use crate::social::model::post::{Change, Revision};
 use gaggle_base::build;
+use gaggle_protocol::model::posts::post::{Change, Revision};
 
 type Row = (Table, Vec<u8>, Vec<u8>);
 

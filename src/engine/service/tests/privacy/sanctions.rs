@@ -1,10 +1,10 @@
 //! Silenced and warned accounts.
 
 use super::*;
-use crate::social::model::admin::{Sanction, Warning};
-use crate::social::model::query::DirectoryOrder;
-use crate::social::model::record::RecordKey;
 use crate::wire::client::FeedFrame;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::query::DirectoryOrder;
+use gaggle_protocol::model::users::admin::{Sanction, Warning};
 
 #[test]
 fn a_silenced_account_reaches_only_its_followers_and_those_who_look_it_up() {

@@ -2,13 +2,13 @@
 
 use super::*;
 use crate::replica::keys::Timestamp;
-use crate::social::model::poll::Poll;
-use crate::social::model::post::Presentation;
 use crate::social::search::scan::Scan;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
 use gaggle_base::build;
 use gaggle_base::time::{DAY, micros};
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::posts::post::Presentation;
 
 /// The first word of each result.
 fn found(host: &Host, who: u8, search: &str) -> String {

@@ -1,11 +1,11 @@
 //! Versioned parsing, equal hashtags, long texts, mentions that edits add, and threads across deleted posts.
 
 use super::*;
-use crate::social::model::export::ExportCursor;
-use crate::social::model::record::RecordKey;
-use crate::social::model::text::{Part, compose};
 use gaggle_base::build;
 use gaggle_base::limits;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::export::ExportCursor;
+use gaggle_protocol::model::text::{Part, compose};
 
 fn upgrade(host: &mut Host) {
     host.write(Write::RaiseVersion(limits::VERSION_6));
@@ -134,7 +134,8 @@ fn searches_fold_and_match_the_starts_of_words() {
     let mut host = current();
     let texts = ["Grüße aus München", "tomorrow", "Rowing 😀", "東京都庁でＲｕｓｔ", "Łódź"];
     let posts = texts.map(|words| host.publish(ANN, public(words)));
-    let warning = crate::social::model::post::Presentation { warning: Some(text("Café")), ..Default::default() };
+    let warning =
+        gaggle_protocol::model::posts::post::Presentation { warning: Some(text("Café")), ..Default::default() };
     host.publish(
         ANN,
         build!(NewPost { presentation: Some(warning.into()), ..reply(&posts[1], Visibility::Public, "behind") }),

@@ -1,17 +1,17 @@
 //! Every query and every kind of write, as account 0 would send it about its own post.
 
 use super::*;
-use crate::social::model::admin::{AccountFilter, ReportFilter};
-use crate::social::model::command::{Action, Command, PostRef, ProfileUpdate};
-use crate::social::model::export::ExportCursor;
-use crate::social::model::files::MediaId;
-use crate::social::model::numbered;
-use crate::social::model::personal::{FilterRule, PersonalQuery};
-use crate::social::model::post::ConversationId;
-use crate::social::model::query::{AdminQuery, DirectoryOrder, ListPart};
-use crate::social::model::trend::TrendKind;
 use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::media::files::MediaId;
+use gaggle_protocol::model::numbered;
+use gaggle_protocol::model::posts::post::ConversationId;
+use gaggle_protocol::model::requests::command::{Action, Command, PostRef, ProfileUpdate};
+use gaggle_protocol::model::requests::export::ExportCursor;
+use gaggle_protocol::model::requests::query::{AdminQuery, DirectoryOrder, ListPart};
+use gaggle_protocol::model::requests::trend::TrendKind;
+use gaggle_protocol::model::users::admin::{AccountFilter, ReportFilter};
+use gaggle_protocol::model::users::personal::{FilterRule, PersonalQuery};
 
 /// The size of a page.
 pub(super) const PAGE: u32 = 4;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use super::cases::{self, NEW_KEY};
 use super::*;
 use crate::dispatch::commands::stored::CommandRequest;
-use crate::social::model::numbered;
-use crate::social::model::personal::{FilterContext, FilterSettings, ListMember, ListSettings, MuteOptions};
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::numbered;
+use gaggle_protocol::model::users::personal::{FilterContext, FilterSettings, ListMember, ListSettings, MuteOptions};
 
 /// The usual size, which fills a page.
 const USUAL: u32 = cases::PAGE;

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::service::admission::AdmissionRules;
-use crate::social::model::dated::{Dated, DatedWrite};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
 
 const THEN: u64 = 1_600_000_000_000_000;
 

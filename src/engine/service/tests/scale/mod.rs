@@ -20,17 +20,17 @@ use crate::service::write::{Write, WriteId, WriteOutcome, commit_in_blocks};
 use crate::social::cache::Cache;
 use crate::social::context::Source;
 use crate::social::counts::verify;
-use crate::social::model::collection::Collection;
-use crate::social::model::operation::Operation;
-use crate::social::model::poll::Poll;
-use crate::social::model::post::{NewPost, PostId, Visibility};
-use crate::social::model::query::{PostsQuery, Query, Related, Scope, TimeRange, Timeline};
-use crate::social::model::record::{RecordKey, Value, operator_key};
-use crate::social::model::response::{PostView, QueryResponse};
 use gaggle_base::build;
 use gaggle_base::id::{PostText, PublicKey, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
+use gaggle_protocol::model::record::{RecordKey, Value, operator_key};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Related, Scope, TimeRange, Timeline};
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 
 /// The number that stands for the operators.
 const OPERATOR: u32 = u32::MAX;

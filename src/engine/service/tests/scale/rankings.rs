@@ -1,8 +1,8 @@
 //! Trends and suggestions count everything, however much is newer.
 
 use super::*;
-use crate::social::model::trend::TrendKind;
 use gaggle_base::time::{DAY, micros};
+use gaggle_protocol::model::requests::trend::TrendKind;
 
 fn trends(site: &Site, kind: TrendKind) -> Query {
     Query::new_trends(kind, site.host.wall, 0, 3)

@@ -5,8 +5,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::service::commit::forget_origin;
 use crate::service::tests::merge::{entries, recipes};
-use crate::social::model::access::EmailAddress;
 use crate::social::tables::derived;
+use gaggle_protocol::model::users::access::EmailAddress;
 
 const ACCOUNTS: u32 = 4;
 

@@ -10,12 +10,12 @@ use crate::replica::digest::Digested;
 use crate::replica::keys;
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
-use crate::social::model::post::PostId;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, keys_in};
 use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::posts::post::PostId;
 
 /// Whether [`step`] has work, in a cluster of this version.
 pub(crate) fn is_due(rows: &dyn Rows, version: u16) -> bool {

@@ -1,12 +1,12 @@
 //! The layout of the derived keys. A change here or in the rules needs a new `state::FORMAT`, but no cluster version.
 
 use crate::replica::keys;
-use crate::social::model::collection::Collection;
-use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::record::{RecordKey, key_of};
-use crate::social::model::trend::TrendKind;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::record::{RecordKey, key_of};
+use gaggle_protocol::model::requests::trend::TrendKind;
 
 /// The prefix in Meta of all derived rows. No other key of Meta starts with it.
 pub(crate) const PREFIX: &[u8] = b"x";

@@ -4,13 +4,13 @@ use super::index::{Count, Index};
 use super::state::State;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::social::model::post::PostId;
-use crate::social::model::query::TimeRange;
-use crate::social::model::trend::TrendKind;
 use crate::social::tables::scan::{Direction, Ids, keys_in};
 use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::query::TimeRange;
+use gaggle_protocol::model::requests::trend::TrendKind;
 
 /// Derived rows that are completely built.
 #[derive(Clone, Copy)]

@@ -8,12 +8,6 @@ use super::trending::{RankedPost, trend_names};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Effect;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::post::{Post, PostId, Visibility};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::tagged;
-use crate::social::model::text::{fold, terms};
 use crate::social::tables::exclusions;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
@@ -23,6 +17,12 @@ use crate::social::tables::records::{self};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::posts::post::{Post, PostId, Visibility};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::text::{fold, terms};
 
 /// Adds the keys that a record contributes.
 pub(crate) type CountRule = fn(&mut Keys, LastWrite<'_>);

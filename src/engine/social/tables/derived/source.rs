@@ -3,11 +3,11 @@
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Effect;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::social::model::collection::Collection;
-use crate::social::model::payload::Kind;
-use crate::social::model::record::RecordKey;
 use crate::social::tables::{posts, records};
 use gaggle_base::id::UserId;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::record::RecordKey;
 
 /// An account with all its registrations, a post, or a record with all its writes. It need not exist.
 #[derive(Debug, Clone, PartialEq, Eq)]

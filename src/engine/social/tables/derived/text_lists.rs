@@ -4,10 +4,10 @@ use super::source::Source;
 use crate::replica::digest::LOCAL_LISTS;
 use crate::replica::keys;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
-use crate::social::model::payload::Kind;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::topic::TopicRow;
+use gaggle_protocol::model::payload::Kind;
 
 /// The keys of the rows that a post should have in these lists, and their value. The key ends with that of the post.
 fn expected(rows: &dyn Rows, key: &[u8]) -> Option<(Vec<Vec<u8>>, Vec<u8>)> {

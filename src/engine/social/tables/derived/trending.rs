@@ -9,13 +9,13 @@ use super::index::{Count, Index, day_of, marked_post_in};
 use super::read::Derived;
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
-use crate::social::model::post::{PostId, Visibility};
-use crate::social::model::preview::first_link;
-use crate::social::model::record::key_of;
-use crate::social::model::text::{self, Part};
-use crate::social::model::trend::TrendKind;
 use crate::social::tables::posts::{self, PostRow};
 use gaggle_base::id::{Hashtag, UserId};
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::posts::preview::first_link;
+use gaggle_protocol::model::record::key_of;
+use gaggle_protocol::model::requests::trend::TrendKind;
+use gaggle_protocol::model::text::{self, Part};
 
 /// Whether a post counts for trends: it is public, and has no content warning.
 fn may_trend(post: &PostRow<'_>) -> bool {

@@ -12,7 +12,7 @@ use super::trending;
 use crate::replica::keys;
 use crate::replica::payload::Effect;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::model::payload::Kind;
+use gaggle_protocol::model::payload::Kind;
 
 /// The sources of each span that an effect updates in its own transaction.
 const IMMEDIATE_SOURCES: usize = 128;

@@ -1,14 +1,16 @@
 //! The version 7 messages for invites, sign-ups and the protection of accounts.
 
-use crate::social::model::access::{EmailAddress, InviteTerms, Mail, Mailbox, OpenInvite, Security, SignUp, Totp};
-use crate::social::model::job::Task;
-use crate::social::model::query::Query;
-use crate::social::model::record::Value;
-use crate::social::model::response::QueryResponse;
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::golden::{Sample, sample, user};
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::access::{
+    EmailAddress, InviteTerms, Mail, Mailbox, OpenInvite, Security, SignUp, Totp,
+};
 
 pub(super) fn samples() -> Vec<Sample> {
     let value = |name, value| sample(name, Response::Queried(QueryResponse::Value(value)));

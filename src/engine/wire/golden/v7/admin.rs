@@ -1,16 +1,16 @@
 //! The messages and records of administration, which wire version 7 adds.
 
-use crate::social::model::admin::{
-    AccountFilter, Category, Classification, Event, Report, ReportFilter, Role, Text, Triage,
-};
-use crate::social::model::collection::Collection;
-use crate::social::model::post::PostId;
-use crate::social::model::query::{AdminQuery, Query, TimeRange};
-use crate::social::model::record::{Record, RecordKey, Value};
 use crate::wire::client::RequestBody;
 use crate::wire::golden::{Sample, sample, user};
 use gaggle_base::build;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::query::{AdminQuery, Query, TimeRange};
+use gaggle_protocol::model::users::admin::{
+    AccountFilter, Category, Classification, Event, Report, ReportFilter, Role, Text, Triage,
+};
 
 pub(super) fn samples() -> Vec<Sample> {
     let query = |name, query| sample(name, RequestBody::Query(Query::Admin(query)));

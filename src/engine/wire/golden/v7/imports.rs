@@ -1,12 +1,12 @@
 //! The samples of version 7 for posts that keep their original time.
 
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::post::{NewPost, Post, PostExtension};
 use crate::wire::client::RequestBody;
 use crate::wire::golden::{Sample, sample};
 use gaggle_base::build;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{NewPost, Post, PostExtension};
+use gaggle_protocol::model::requests::operation::Operation;
 
 pub(super) fn samples() -> Vec<Sample> {
     let new = build!(NewPost { created: Some(Hlc(400)), ..NewPost::new("old".parse().unwrap()) });

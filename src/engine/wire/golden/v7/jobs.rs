@@ -1,17 +1,19 @@
 //! The messages and entries of background jobs, scheduled posts and Web Push.
 
-use crate::social::model::collection::Collection;
-use crate::social::model::files::MediaId;
-use crate::social::model::job::{Checkpoint, Job, JobPage, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
-use crate::social::model::payload::Payload;
-use crate::social::model::post::NewPost;
-use crate::social::model::query::Query;
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::QueryResponse;
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::golden::{Sample, process, sample, user};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{
+    Checkpoint, Job, JobPage, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task,
+};
+use gaggle_protocol::model::media::files::MediaId;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::NewPost;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 fn record(collection: Collection, value: Value) -> Sample {
     sample(

@@ -8,12 +8,12 @@ mod personal;
 mod polls;
 
 use super::{Sample, check, sample, user};
-use crate::social::model::collection::Collection;
-use crate::social::model::query::Query;
-use crate::social::model::record::{RecordKey, Value};
-use crate::social::model::response::QueryResponse;
 use crate::wire::client::{RequestBody, Response};
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 fn records() -> Vec<Sample> {
     let key = RecordKey::Account(user());

@@ -1,15 +1,15 @@
 //! The messages and record values of lists, filters and the other personal settings.
 
-use crate::social::model::personal::{
-    AccountOptions, Annotations, FilterContext, FilterMatch, FilterRule, FilterSettings, ListMember, ListSettings,
-    NotificationPolicy, PersonalQuery, RequestDecision, Verdict,
-};
-use crate::social::model::query::{PostsQuery, Query, Timeline};
-use crate::social::model::record::Value;
-use crate::social::model::response::QueryResponse;
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::golden::{Sample, sample, user};
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::personal::{
+    AccountOptions, Annotations, FilterContext, FilterMatch, FilterRule, FilterSettings, ListMember, ListSettings,
+    NotificationPolicy, PersonalQuery, RequestDecision, Verdict,
+};
 
 pub(super) fn samples() -> Vec<Sample> {
     let value = |name, value| sample(name, Response::Queried(QueryResponse::Value(value)));

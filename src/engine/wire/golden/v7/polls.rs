@@ -1,23 +1,23 @@
 //! Polls, quotes, link previews and trends in wire version 7.
 
-use crate::social::model::account::Profile;
-use crate::social::model::collection::Collection;
-use crate::social::model::job::{Job, Task};
-use crate::social::model::operation::Operation;
-use crate::social::model::payload::Payload;
-use crate::social::model::poll::{Poll, PollView, Vote};
-use crate::social::model::post::{Change, NewPost, Post, PostExtension, Revision};
-use crate::social::model::preview::LinkPreview;
-use crate::social::model::query::{PostsQuery, Query, Timeline};
-use crate::social::model::quote::{QuotePolicy, QuoteState};
-use crate::social::model::record::{Record, RecordKey, Value};
-use crate::social::model::response::{QueryResponse, Quote};
-use crate::social::model::trend::{Activity, Trend, TrendKind};
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::golden::tagged::{post_id, post_view, text};
 use crate::wire::golden::{Sample, sample};
 use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::{Poll, PollView, Vote};
+use gaggle_protocol::model::posts::post::{Change, NewPost, Post, PostExtension, Revision};
+use gaggle_protocol::model::posts::preview::LinkPreview;
+use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
+use gaggle_protocol::model::requests::response::{QueryResponse, Quote};
+use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
+use gaggle_protocol::model::users::account::Profile;
 
 fn poll() -> Box<Poll> {
     Box::new(build!(Poll { multiple: true, ..Poll::new(&["a".into(), "b".into()], 300) }))

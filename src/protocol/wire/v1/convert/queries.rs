@@ -1,7 +1,7 @@
 //! Converts queries and subscriptions.
 
-use crate::model::query::{PostsQuery, Query, Related, Scope, StreamKind, Timeline};
 use crate::model::record::RecordKey;
+use crate::model::requests::query::{PostsQuery, Query, Related, Scope, StreamKind, Timeline};
 use crate::wire::v1::read::{self as v1, LiveList, PostList, Question};
 use crate::wire::v1::setting::Setting;
 

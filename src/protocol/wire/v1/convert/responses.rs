@@ -1,9 +1,11 @@
 //! Converts responses and stream events.
 
-use crate::model::account::{FollowState, Profile, Relationship};
-use crate::model::export::ExportItem;
 use crate::model::record::Value;
-use crate::model::response::{Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent};
+use crate::model::requests::export::ExportItem;
+use crate::model::requests::response::{
+    Notification, NotificationKind, PostDetails, PostView, QueryResponse, StreamEvent,
+};
+use crate::model::users::account::{FollowState, Profile, Relationship};
 use crate::wire::v1::read::{self as v1, Answer, FeedItem, Relation, ShownPost};
 use crate::wire::v1::setting::Setting;
 use crate::wire::v1::write::Exported;

@@ -1,9 +1,9 @@
 //! Converts writes and entries, and builds version 1 writes from the model's.
 
-use crate::model::operation::Operation;
 use crate::model::payload::Payload;
-use crate::model::post::{Change, NewPost, Post, PostExtension, PostId, Revision, Visibility};
+use crate::model::posts::post::{Change, NewPost, Post, PostExtension, PostId, Revision, Visibility};
 use crate::model::record::{Record, RecordKey, Value};
+use crate::model::requests::operation::Operation;
 use crate::wire::v1::setting::Setting;
 use crate::wire::v1::write::{self as v1, Set, Subject, WriteOp};
 use gaggle_base::id::{InvalidName, PostText, RequestId, UserId, UserName};

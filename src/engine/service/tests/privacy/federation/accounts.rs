@@ -5,15 +5,15 @@ use super::expiry::expire;
 use super::undo::{arrive, is_on, toggles};
 use super::*;
 use crate::social::counts;
-use crate::social::model::admin::{Classification, Report};
-use crate::social::model::job::ScheduledPost;
-use crate::social::model::personal::Note;
-use crate::social::model::record::key_of;
-use crate::social::model::remote::RemoteProfile;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
 use gaggle_base::build;
+use gaggle_protocol::model::job::ScheduledPost;
+use gaggle_protocol::model::record::key_of;
+use gaggle_protocol::model::remote::RemoteProfile;
+use gaggle_protocol::model::users::admin::{Classification, Report};
+use gaggle_protocol::model::users::personal::Note;
 
 fn is_known(host: &Host, remote: Remote<'_>) -> bool {
     host.lookup(&remote.url("actor")).is_some()

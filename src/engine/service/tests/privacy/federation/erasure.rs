@@ -10,9 +10,9 @@ use super::*;
 use crate::replica::commit::Commit;
 use crate::replica::rows::Rows;
 use crate::social::counts;
-use crate::social::model::payload::Payload;
-use crate::social::model::poll::Poll;
-use crate::social::model::remote::RemoteTally;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::remote::RemoteTally;
 
 /// The number and the bytes of all rows except the log and its digests.
 pub(super) fn size(host: &Host) -> (usize, usize) {

@@ -3,17 +3,17 @@
 use super::*;
 use crate::replica::entry;
 use crate::replica::trim::RetentionLimits;
-use crate::social::model::admin::Role;
-use crate::social::model::export::ExportCursor;
-use crate::social::model::federation::ServerId;
-use crate::social::model::payload::Payload;
-use crate::social::model::poll::Poll;
-use crate::social::model::post::{Change, Revision};
-use crate::social::model::query::{DirectoryOrder, ListPart};
-use crate::social::model::remote::{Federated, RemoteProfile, RemoteTally};
-use crate::social::model::tagged;
 use crate::social::tables::remote;
 use gaggle_base::build;
+use gaggle_protocol::model::federation::ServerId;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::posts::post::{Change, Revision};
+use gaggle_protocol::model::remote::{Federated, RemoteProfile, RemoteTally};
+use gaggle_protocol::model::requests::export::ExportCursor;
+use gaggle_protocol::model::requests::query::{DirectoryOrder, ListPart};
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::admin::Role;
 
 fn names(response: QueryResponse) -> Vec<String> {
     let QueryResponse::Profiles { profiles, .. } = response else { panic!("{response:?}") };

@@ -18,18 +18,18 @@ use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::replica::snapshot::Part;
 use crate::service::snapshot;
 use crate::social::context::{AdmissionRules, Source};
-use crate::social::model::command::Action;
-use crate::social::model::federation::{
-    Activity, ActorDraft, FederationQuery, FederationSite, Object, Outgoing, Page, Received, RemoteDraft, SITE_KEY,
-    Toggle, account_uri, post_uri,
-};
-use crate::social::model::post::Presentation;
-use crate::social::model::record::RecordKey;
-use crate::social::model::remote::{Body, BodyPart, RemoteActor, RemoteContent, RemotePost, remote_id, remote_key};
 use crate::social::tables::derived;
 use gaggle_base::id::PublicKey;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::federation::{
+    Activity, ActorDraft, FederationQuery, FederationSite, Object, Outgoing, Page, Received, RemoteDraft, SITE_KEY,
+    Toggle, account_uri, post_uri,
+};
+use gaggle_protocol::model::posts::post::Presentation;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::remote::{Body, BodyPart, RemoteActor, RemoteContent, RemotePost, remote_id, remote_key};
+use gaggle_protocol::model::requests::command::Action;
 
 const BASE: &str = "https://here.example";
 const NOW: u64 = 1_780_000_000_000_000;

@@ -1,8 +1,8 @@
 //! Which writes leave the site, and for which inboxes (P12, P14).
 
 use super::*;
-use crate::social::model::post::{Change, Revision};
 use gaggle_base::build;
+use gaggle_protocol::model::posts::post::{Change, Revision};
 
 fn can_fetch(host: &Host, reader: UserId, post: &PostId) -> bool {
     let response =
@@ -97,7 +97,7 @@ fn an_undo_has_the_id_of_its_toggle_and_a_retry_adds_nothing() {
     for (id, value) in [("on", Value::On), ("on", Value::On), ("off", Value::Off)] {
         host.request(ANN, id, Operation::set_post(Collection::Like, post.clone(), value)).unwrap();
     }
-    let id = crate::social::model::record::key_of("on");
+    let id = gaggle_protocol::model::record::key_of("on");
     let expected = [Activity::Toggle, Activity::Undo].map(|of| (of(id, Toggle::Like(post.clone())), inboxes(&[FAY])));
     assert_eq!(host.drain(), expected);
 }
@@ -127,7 +127,7 @@ fn a_delete_also_reaches_whoever_has_boosted_the_post_or_was_once_mentioned() {
 
 #[test]
 fn a_scheduled_post_that_is_cancelled_in_a_partition_is_deleted_at_other_servers() {
-    use crate::social::model::job::{ScheduledPost, Task};
+    use gaggle_protocol::model::job::{ScheduledPost, Task};
     for is_cut_off in [false, true] {
         let (mut host, key) = (connected(), UserId([7; 16]));
         let post = new_post(Visibility::Public, "later");

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::social::counts;
-use crate::social::model::poll::Poll;
+use gaggle_protocol::model::posts::poll::Poll;
 
 fn sanction(collection: Collection, name: &str, value: Value) -> Operation {
     Operation::set_account(collection, name, value)

@@ -1,11 +1,11 @@
 //! Search reads remote posts whole, and all that comes with them expires.
 
 use super::*;
-use crate::social::model::consent::Interaction;
-use crate::social::model::federation::Arrival;
-use crate::social::model::job::Task;
-use crate::social::model::preview::LinkPreview;
-use crate::social::model::remote::RemoteState;
+use gaggle_protocol::model::consent::Interaction;
+use gaggle_protocol::model::federation::Arrival;
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::posts::preview::LinkPreview;
+use gaggle_protocol::model::remote::RemoteState;
 
 #[test]
 fn search_finds_the_end_of_a_long_post_with_and_without_the_index() {

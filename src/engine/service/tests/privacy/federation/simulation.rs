@@ -9,11 +9,11 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 use super::*;
 use crate::service::log::read_log;
 use crate::social::counts;
-use crate::social::model::poll::Poll;
-use crate::social::model::record::key_of;
 use crate::social::tables::records;
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::record::key_of;
 
 const SEEDS: u64 = 8;
 const HOSTS: usize = 3;

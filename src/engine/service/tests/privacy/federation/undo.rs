@@ -2,13 +2,13 @@
 
 use super::*;
 use crate::social::federation::arrivals::Arrivals;
-use crate::social::model::poll::Poll;
-use crate::social::model::query::ReadOnes;
-use crate::social::model::record::key_of;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
 use gaggle_base::build;
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::record::key_of;
+use gaggle_protocol::model::requests::query::ReadOnes;
 
 /// Ann's post, and each toggle of Fay's with its record.
 pub(super) fn toggles(host: &mut Host) -> [(Toggle, Collection, RecordKey); 4] {

@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::{tagged, text};
+use crate::model::{tagged, text};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::{convert, limits};
 

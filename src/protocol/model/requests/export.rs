@@ -3,9 +3,9 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::payload::Payload;
-use super::post::Visibility;
-use super::tagged::positional;
+use crate::model::payload::Payload;
+use crate::model::posts::post::Visibility;
+use crate::model::tagged::positional;
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::account::Profile;
-use super::post::{Presentation, Visibility};
-use super::quote::QuotePolicy;
+use crate::model::posts::post::{Presentation, Visibility};
+use crate::model::posts::quote::QuotePolicy;
 use gaggle_base::convert;
 
 /// The account settings that only apps use.

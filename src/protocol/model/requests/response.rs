@@ -4,21 +4,21 @@ mod notification_kind;
 
 use minicbor::{Decode, Encode};
 
-use super::account::{Device, Profile, Relationship};
-use super::admin::Warning;
-use super::attachment::Attachment;
-use super::calendar::PostDates;
-use super::collection::Collection;
 use super::export::{ExportCursor, ExportItem};
-use super::personal::Annotations;
-use super::poll::PollView;
-use super::post::{Audience, ConversationId, PostId, Presentation, Visibility};
-use super::preview::LinkPreview;
-use super::quote::{QuotePolicy, QuoteState};
-use super::record::{RecordKey, Value};
-use super::remote::{FederatedView, RemoteContent};
-use super::text::{NO_TEXT, Part, Syntax};
 use super::trend::{Activity, Trend};
+use crate::model::cluster::calendar::PostDates;
+use crate::model::collection::Collection;
+use crate::model::media::attachment::Attachment;
+use crate::model::posts::poll::PollView;
+use crate::model::posts::post::{Audience, ConversationId, PostId, Presentation, Visibility};
+use crate::model::posts::preview::LinkPreview;
+use crate::model::posts::quote::{QuotePolicy, QuoteState};
+use crate::model::record::{RecordKey, Value};
+use crate::model::remote::{FederatedView, RemoteContent};
+use crate::model::text::{NO_TEXT, Part, Syntax};
+use crate::model::users::account::{Device, Profile, Relationship};
+use crate::model::users::admin::Warning;
+use crate::model::users::personal::Annotations;
 use crate::order::Timestamp;
 use gaggle_base::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
@@ -447,7 +447,7 @@ pub enum QueryResponse {
     Posts {
         /// The posts, the oldest first.
         #[n(0)]
-        #[cbor(decode_with = "super::tagged::decode_page")]
+        #[cbor(decode_with = "crate::model::tagged::decode_page")]
         posts: Vec<PostView>,
         /// Whether a response limit cut the page short. Continue before the first post, or after the last cursor.
         #[n(1)]

@@ -7,7 +7,7 @@ use data_encoding::HEXLOWER;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::tagged::positional;
+use crate::model::tagged::positional;
 use gaggle_base::id::UserId;
 
 /// The longest media type of a file, in bytes.

@@ -2,9 +2,9 @@
 
 use minicbor::{Decode, Encode};
 
-use super::account::Login;
-use super::post::{Revision, Visibility};
-use super::record::Record;
+use crate::model::posts::post::{Revision, Visibility};
+use crate::model::record::Record;
+use crate::model::users::account::Login;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 

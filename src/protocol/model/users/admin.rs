@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::post::PostId;
+use crate::model::posts::post::PostId;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -142,10 +142,10 @@ impl Report {
     /// Rejects a report whose comment, or whose record as a whole, is too long.
     pub fn check_length(&self) -> Result<(), String> {
         let max = limits::REPORT_COMMENT_CHARS_MAX;
-        if super::text::graphemes(&self.comment) > max {
+        if crate::model::text::graphemes(&self.comment) > max {
             return Err(format!("A comment can have at most {max} characters"));
         }
-        if super::tagged::encode(self).len() > limits::RECORD_BYTES_MAX {
+        if crate::model::tagged::encode(self).len() > limits::RECORD_BYTES_MAX {
             return Err("The report is too long. Shorten the comment, or attach fewer posts".to_owned());
         }
         Ok(())

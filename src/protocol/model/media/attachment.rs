@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 
 use super::files::MediaFiles;
-use super::tagged;
+use crate::model::tagged;
 use gaggle_base::limits;
 
 /// The characters of a blurhash besides letters and digits.

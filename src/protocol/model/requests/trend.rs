@@ -2,7 +2,7 @@
 
 use minicbor::{Decode, Encode};
 
-use super::preview::LinkPreview;
+use crate::model::posts::preview::LinkPreview;
 use gaggle_base::time::Wall;
 
 /// What is ranked.

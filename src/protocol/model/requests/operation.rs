@@ -2,14 +2,14 @@
 
 use minicbor::{Decode, Encode};
 
-use super::account::Login;
-use super::collection::Collection;
 use super::dated::{Dated, DatedWrite};
-use super::files::MediaId;
-use super::personal::{Marker, PostingDefaults};
-use super::poll::{Poll, Vote};
-use super::post::{Change, ConversationId, NewPost, PostId, Revision, Visibility};
-use super::record::{Record, RecordKey, Value};
+use crate::model::collection::Collection;
+use crate::model::media::files::MediaId;
+use crate::model::posts::poll::{Poll, Vote};
+use crate::model::posts::post::{Change, ConversationId, NewPost, PostId, Revision, Visibility};
+use crate::model::record::{Record, RecordKey, Value};
+use crate::model::users::account::Login;
+use crate::model::users::personal::{Marker, PostingDefaults};
 use gaggle_base::id::{PostText, UserName};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
@@ -207,7 +207,7 @@ impl Dated {
 
 impl NewPost {
     /// See [`Operation::tolerates_lag`].
-    pub(super) fn tolerates_lag(&self) -> bool {
+    pub(crate) fn tolerates_lag(&self) -> bool {
         matches!(self, Self { visibility: Some(visibility), attachments: None, quote: None, .. } if !visibility.is_restricted())
     }
 }

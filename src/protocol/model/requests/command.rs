@@ -2,18 +2,18 @@
 
 use minicbor::{Decode, Encode};
 
-use super::admin::Event;
-use super::attachment::Attachment;
-use super::collection::Collection;
-use super::federation::Received;
-use super::files::MediaId;
 use super::operation::Operation;
-use super::personal::FilterSettings;
-use super::post::{NewPost, PostId, Revision, Visibility};
 use super::query::{PostsQuery, Query, Scope, Timeline};
-use super::quote::QuotePolicy;
-use super::record::Value;
 use super::response::QueryResponse;
+use crate::model::collection::Collection;
+use crate::model::federation::Received;
+use crate::model::media::attachment::Attachment;
+use crate::model::media::files::MediaId;
+use crate::model::posts::post::{NewPost, PostId, Revision, Visibility};
+use crate::model::posts::quote::QuotePolicy;
+use crate::model::record::Value;
+use crate::model::users::admin::Event;
+use crate::model::users::personal::FilterSettings;
 use gaggle_base::error::Refusal;
 use gaggle_base::time::{Hlc, Wall};
 

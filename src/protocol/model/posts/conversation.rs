@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::tagged::positional;
+use crate::model::tagged::positional;
 use gaggle_base::id::UserId;
 
 /// The id of a conversation: all direct messages among one set of accounts.

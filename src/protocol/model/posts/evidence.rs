@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 
 use super::post::{PostExtension, PostId, Presentation};
-use super::tagged;
+use crate::model::tagged;
 use crate::order::Timestamp;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;

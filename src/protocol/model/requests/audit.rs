@@ -1,8 +1,8 @@
 //! The entry of the audit log that describes the removal of a post.
 
-use super::admin::Event;
-use super::record::Value;
 use super::response::PostView;
+use crate::model::record::Value;
+use crate::model::users::admin::Event;
 
 impl Event {
     /// The entry for writing a value to a post's removal. Every moderator reads the log, so it names no restricted post.

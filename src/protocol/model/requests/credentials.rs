@@ -3,12 +3,12 @@
 //! The request that uses a code or an invite has an id derived from it. A second use is then the same request with other
 //! content, and is rejected. During a partition, each side may accept one use.
 
-use crate::model::access::InviteTerms;
-use crate::model::account::Login;
 use crate::model::collection::Collection;
-use crate::model::operation::Operation;
-use crate::model::query::Query;
 use crate::model::record::{Record, RecordKey, Value};
+use crate::model::requests::operation::Operation;
+use crate::model::requests::query::Query;
+use crate::model::users::access::InviteTerms;
+use crate::model::users::account::Login;
 use gaggle_base::id::{InvalidName, PostText, PublicKey, RequestId, UserId};
 use gaggle_base::time::Wall;
 

@@ -4,10 +4,10 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::admin::Role;
-use super::files::MediaFiles;
-use super::post::Visibility;
-use super::remote::{RemoteProfile, VerifiedLink};
-use super::tagged::positional;
+use crate::model::media::files::MediaFiles;
+use crate::model::posts::post::Visibility;
+use crate::model::remote::{RemoteProfile, VerifiedLink};
+use crate::model::tagged::positional;
 use gaggle_base::id::{PostText, PublicKey, UserId, UserName};
 use gaggle_base::time::{Hlc, Wall};
 

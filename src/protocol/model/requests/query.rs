@@ -3,17 +3,17 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::admin::{AccountFilter, ReportFilter};
-use super::collection::Collection;
 use super::export::ExportCursor;
-use super::federation::FederationQuery;
-use super::files::MediaId;
-use super::personal::PersonalQuery;
-use super::post::{ConversationId, PostId};
-use super::record::RecordKey;
-use super::tagged::positional;
 pub use super::time_range::TimeRange;
 use super::trend::TrendKind;
+use crate::model::collection::Collection;
+use crate::model::federation::FederationQuery;
+use crate::model::media::files::MediaId;
+use crate::model::posts::post::{ConversationId, PostId};
+use crate::model::record::RecordKey;
+use crate::model::tagged::positional;
+use crate::model::users::admin::{AccountFilter, ReportFilter};
+use crate::model::users::personal::PersonalQuery;
 use crate::order::Timestamp;
 use gaggle_base::id::{Hashtag, UserId, VersionVector, spelling};
 use gaggle_base::limits;

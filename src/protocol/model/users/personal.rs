@@ -4,8 +4,8 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::post::PostId;
-use super::post::Visibility;
+use crate::model::posts::post::PostId;
+use crate::model::posts::post::Visibility;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use minicbor::{Decode, Encode};
 
-use super::account::Profile;
-use super::admin::{Event, Report, Triage};
-use super::record::key_of;
 use super::response::PostView;
+use crate::model::record::key_of;
+use crate::model::users::account::Profile;
+use crate::model::users::admin::{Event, Report, Triage};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;

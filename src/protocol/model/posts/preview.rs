@@ -2,8 +2,8 @@
 
 use minicbor::{Decode, Encode};
 
-use super::attachment::Attachment;
-use super::text::Part;
+use crate::model::media::attachment::Attachment;
+use crate::model::text::Part;
 
 /// The longest link that gets a preview or can trend, in bytes.
 const LINK_BYTES_MAX: usize = 1_000;

@@ -1,0 +1,5 @@
+//! Files and attachments.
+
+pub mod attachment;
+pub mod files;
+pub mod site;

@@ -1,0 +1,15 @@
+//! What clients send, and what they get back.
+
+pub mod accepted;
+pub mod act;
+pub mod admin_views;
+pub(crate) mod audit;
+pub mod command;
+pub mod credentials;
+pub mod dated;
+pub mod export;
+pub mod operation;
+pub mod query;
+pub mod response;
+pub(crate) mod time_range;
+pub mod trend;

@@ -1,0 +1,9 @@
+//! Accounts, their protection and their settings.
+
+pub mod access;
+pub mod account;
+pub mod admin;
+pub mod inbox;
+pub mod personal;
+pub mod preferences;
+pub(crate) mod totp;
