@@ -7,9 +7,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::topology::shared::{Key, Layers, SettingError};
 use gaggle_client::v2::admin_model::Event;
-use gaggle_client::v2::federation_model::{
-    DomainRule, FederationQuery, FederationSite, Outgoing, Page, ServerStatus, Severity,
-};
+use gaggle_client::v2::federation_model::{DomainRule, FederationSite, Outgoing, Page, ServerStatus, Severity};
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
 use gaggle_federation::domain_list::{self, DomainBlock};
 

@@ -10,7 +10,6 @@ use crate::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
-use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::command::Action;

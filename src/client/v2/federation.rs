@@ -1,16 +1,13 @@
 //! The calls with which gateways and operators' tools federate.
 
-use minicbor::Decode;
-
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::id::UserId;
-use gaggle_protocol::model::federation::{AccountState, FederationQuery, Object, Received};
+use gaggle_protocol::model::federation::{AccountState, Object, Received};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::remote::remote_key;
 use gaggle_protocol::model::requests::command::Action;
-use gaggle_protocol::model::requests::query::Query;
-use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
+use gaggle_protocol::model::requests::response::PostView;
 use gaggle_protocol::reads;
 
 #[doc(hidden)]

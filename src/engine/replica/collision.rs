@@ -6,7 +6,6 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
 use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 /// Moves a request's effect to an earlier timestamp while the effect of another request has its key.

@@ -13,7 +13,6 @@ use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::{NewPost, PostId};

@@ -16,7 +16,6 @@ use crate::social::posts::backdate::NextEntry;
 use crate::social::tables::posts;
 use gaggle_base::capability;
 use gaggle_base::id::{Origin, RequestId, UserId};
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{ScheduledPost, Task, scheduled_key};

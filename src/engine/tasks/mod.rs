@@ -21,7 +21,6 @@ use crate::social::tables::{jobs, records};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
-use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Checkpoint, Job, JobPage, Task};

@@ -8,7 +8,6 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::id::UserId;
-use gaggle_base::limits;
 use gaggle_protocol::model::cluster::alert::{Channel, StaffTopic};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, Task};

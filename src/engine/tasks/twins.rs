@@ -6,7 +6,6 @@ use crate::social::tables::names;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
-use gaggle_base::limits;
 use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::payload::Payload;
 

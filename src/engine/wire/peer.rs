@@ -12,7 +12,6 @@ use crate::wire::report::{HeardHost, HostReport};
 use crate::wire::{VERSION_OLDEST, Versions};
 use gaggle_base::capability;
 use gaggle_base::id::{Epoch, HostId, VersionVector};
-use gaggle_base::limits::{VERSION_5, VERSION_10};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::tagged;
 

@@ -15,7 +15,6 @@ use super::repair::host::is_writer;
 use crate::settings::{Loss, local, records};
 use crate::store::{DataFolder, LmdbStore, Store};
 use gaggle_base::capability;
-use gaggle_base::limits::VERSION_10;
 use gaggle_base::topology::PostsKept;
 use gaggle_base::topology::shared::{KEYS, Layers, LocalCopy, Location, Scope, Setting};
 use gaggle_client::v2::Client;

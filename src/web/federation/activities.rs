@@ -12,7 +12,7 @@ use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::{Classification, Report};
-use gaggle_client::v2::federation_model::{Arrival, FederationQuery, Object, Received, Toggle};
+use gaggle_client::v2::federation_model::{Arrival, Object, Received, Toggle};
 use gaggle_client::v2::{PageOf, PostView, Timeline, reads};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};

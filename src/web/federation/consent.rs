@@ -8,7 +8,7 @@ use super::posts;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_client::v2::consent::{Interaction, QuoteDecision, Stamps};
-use gaggle_client::v2::federation_model::{self, Arrival, FederationQuery, Object, Outgoing, Received};
+use gaggle_client::v2::federation_model::{self, Arrival, Object, Outgoing, Received};
 use gaggle_client::v2::{Collection, Operation, PostId, RecordKey, Value, reads};
 use gaggle_federation::{Activity, Document, Kind, Reference};
 

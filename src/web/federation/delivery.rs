@@ -17,7 +17,8 @@ use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
-use gaggle_client::v2::federation_model::{Activity, FederationQuery, Outgoing, Page, ServerId, ServerStatus};
+use gaggle_client::v2::federation_model::{Activity, Outgoing, Page, ServerId, ServerStatus};
+use gaggle_client::v2::reads;
 use gaggle_engine::jobs::{Attempt, Deliveries, Progress};
 use gaggle_federation::MEDIA_TYPE;
 

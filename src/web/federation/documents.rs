@@ -11,7 +11,7 @@ use crate::error::ApiResult;
 use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::PostId;
-use gaggle_client::v2::federation_model::{AccountState, FederationQuery, Object, post_uri};
+use gaggle_client::v2::federation_model::{AccountState, Object, post_uri};
 use gaggle_client::v2::{Attachment, MediaFiles, PollView, PostView, QuotePolicy, Visibility, reads};
 use gaggle_federation::discovery::published_name;
 use gaggle_federation::outgoing::{

@@ -12,7 +12,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
 use gaggle_client::v2::consent::QuoteDecision;
-use gaggle_client::v2::federation_model::{Activity, FederationQuery, Object, Outgoing, Toggle, post_uri};
+use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, post_uri};
 use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, reads};
 use gaggle_federation::outgoing;
 

@@ -6,8 +6,8 @@ use super::site::{Site, unless_permanent};
 use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
-use gaggle_client::v2::federation_model::{AccountState, FederationQuery, Page};
-use gaggle_client::v2::{Collection, Operation, Query, Related, if_upgraded, reads};
+use gaggle_client::v2::federation_model::{AccountState, Page};
+use gaggle_client::v2::{Collection, Operation, Query, Related, reads};
 
 /// The followers that one query returns.
 const PAGE: u32 = 100;

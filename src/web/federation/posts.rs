@@ -13,7 +13,7 @@ use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::limits;
 use gaggle_client::v2::PostId;
-use gaggle_client::v2::federation_model::{Arrival, FederationQuery, Object, Received};
+use gaggle_client::v2::federation_model::{Arrival, Object, Received};
 use gaggle_client::v2::reads;
 use gaggle_client::v2::remote::remote_id;
 use gaggle_federation::{Document, Note};

@@ -6,9 +6,7 @@ use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_client::ClientError;
-use gaggle_client::v2::federation_model::{
-    DOMAIN_SANCTION, FederationQuery, Page, RemoteAccount, SanctionState, Severity,
-};
+use gaggle_client::v2::federation_model::{DOMAIN_SANCTION, RemoteAccount, SanctionState, Severity};
 use gaggle_client::v2::remote::RemoteActor;
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 

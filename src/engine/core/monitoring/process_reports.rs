@@ -15,7 +15,7 @@ use crate::wire::heartbeat::Life;
 use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::id::{HostId, ProcessId};
-use gaggle_base::limits::{self, VERSION_5};
+use gaggle_base::limits::{self};
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Topology;
 use gaggle_protocol::model::cluster::alert::ActiveAlarm;

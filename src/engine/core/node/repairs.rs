@@ -9,7 +9,6 @@ use crate::wire::peer::PeerMessage;
 use crate::wire::repair::{Handover, RepairMessage};
 use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
-use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
 impl Node {

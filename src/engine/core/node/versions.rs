@@ -10,7 +10,6 @@ use crate::core::io::Outputs;
 use crate::wire::client::ClusterStatus;
 use crate::wire::heartbeat::Life;
 use gaggle_base::capability;
-use gaggle_base::limits;
 use gaggle_base::time::Now;
 
 /// How long after its start a process expects the version to rise: while some process is down, and while all are up.

@@ -8,7 +8,6 @@ use crate::social::tables::calendar;
 use crate::social::tables::posts;
 use gaggle_base::capability;
 use gaggle_base::id::RequestId;
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Change, PostId};

@@ -8,7 +8,6 @@ use crate::social::federation::expiry::Expiry;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::requests::command::Outcome;

@@ -10,7 +10,6 @@ use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, remote, topic};
 use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::collection::Collection;

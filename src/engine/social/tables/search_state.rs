@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use crate::replica::meta;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use gaggle_base::capability;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 const KEY: &[u8] = b"search";

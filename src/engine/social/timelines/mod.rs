@@ -23,7 +23,7 @@ use crate::social::tables::{posts, spellings};
 use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::query::{PostsQuery, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
 pub(crate) use gaggle_protocol::rejection::no_such_post;

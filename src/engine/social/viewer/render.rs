@@ -21,7 +21,6 @@ use crate::social::tables::{given_id, remote};
 use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::id::{Seq, UserId, VersionVector};
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;

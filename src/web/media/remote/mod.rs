@@ -29,7 +29,7 @@ use crate::server::file_cache::{CACHED_FILE_BYTES_MAX, SharedLookups};
 use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use gaggle_base::id::UserId;
-use gaggle_client::v2::federation_model::{FederationQuery, Object};
+use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::remote::RemoteActor;
 use gaggle_client::v2::{PostId, key_of, reads};
 use gaggle_federation::{authority, http_url};

@@ -4,7 +4,6 @@ use crate::replica::meta;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::id::UserId;
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value};

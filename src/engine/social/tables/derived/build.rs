@@ -13,7 +13,6 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, keys_in};
 use gaggle_base::capability;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::posts::post::PostId;
 
