@@ -35,6 +35,8 @@ fn check_requests(peer: &Peer, ann: &App, cat: &App) {
 }
 
 fn check_own_quotes(peer: &Peer, ann: &App) {
+    // A post without a policy gets no request, so the first one below is for the other post.
+    assert_eq!(quote(ann, &copy(ann, &peer.note("bo", "no policy", json!({})))).1["quote"]["state"], "accepted");
     let careful =
         copy(ann, &peer.note("bo", "ask me", json!({"interactionPolicy": {"canQuote": {"manualApproval": PUBLIC}}})));
     let state = |status: &Value| ann.get(&path(status, ""))["quote"]["state"].clone();

@@ -13,6 +13,7 @@ use crate::social::posts::federated;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::{names, records, remote};
+use crate::social::viewer::consent;
 use crate::social::withdrawal;
 use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId};
@@ -136,7 +137,8 @@ fn about(cx: Context<'_>, actor: UserId, post: &Post, activity: Activity) -> Opt
 fn publication(cx: Context<'_>, id: &PostId, post: &Post) -> Vec<Outgoing> {
     let may_ask =
         cx.version >= capability::FULL_FEDERATION && post.extension.federated.is_some() && !post.extension.is_remote();
-    let quoted = post.extension.quote.as_ref().filter(|_| may_ask);
+    let quoted =
+        post.extension.quote.as_ref().filter(|quoted| may_ask && consent::takes_quote_requests(cx.rows, quoted));
     let request =
         quoted.and_then(|quoted| addressed(new(cx, id.author, Activity::QuoteRequest(id.clone()), [quoted.author])));
     about(cx, id.author, post, Activity::Create(id.clone())).into_iter().chain(request).collect()

@@ -41,6 +41,12 @@ pub(crate) fn allows(rows: &dyn Rows, post: &PostId, interaction: Interaction, u
     })
 }
 
+/// Whether a post's server knows requests to quote it. GoToSocial does not, and its error 500 would delay all that the
+/// sender delivers there.
+pub(crate) fn takes_quote_requests(rows: &dyn Rows, post: &PostId) -> bool {
+    rule(rows, post, Interaction::Quote).is_some()
+}
+
 /// The widest of our policies that a remote post's rule for quotes covers, if it has one.
 pub(super) fn quote_policy(rows: &dyn Rows, post: &PostId) -> Option<QuotePolicy> {
     let groups = rule(rows, post, Interaction::Quote).map(|rule| [rule.automatic, rule.manual].concat())?;
