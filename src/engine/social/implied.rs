@@ -12,6 +12,7 @@ use crate::social::posts::exclusion_tree;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::{given_id, names, records, remote};
 use crate::social::uploads::redraft;
+use crate::social::viewer::Viewer;
 use crate::social::{evidence, graph, withdrawal};
 use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId};
@@ -22,6 +23,7 @@ use gaggle_protocol::model::posts::post::{Change, PostId, Revision};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::requests::act::Attempt;
 use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Scope;
 
 /// What the primary writes along with a request.
 pub(crate) struct Implied {
@@ -115,6 +117,7 @@ fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
     let boosters = records::owners(cx.rows, &[Collection::Boost], &key).into_iter();
     for user in boosters
         .filter(|user| *user != post.author && !names::is_remote(cx.rows, *user))
+        .filter(|user| Viewer::new(cx.view(), *user, Scope::All).check_readable(post).is_ok())
         .take(limits::EDIT_NOTIFICATIONS_MAX)
     {
         let values = records::is_on(cx.rows, user, Collection::EditNotification, &key)
