@@ -68,12 +68,20 @@ async fn search(
 ) -> ApiResult {
     let (text, window) = (query.q.trim(), Window::new(offset, &page, PageSize::POSTS));
     let is_wanted = |kind| query.r#type.as_ref().is_none_or(|wanted| wanted == kind);
-
+    // Apps resolve links that look like those of profiles and posts, and would open any post that merely contains one.
+    let is_opening_link =
+        query.resolve == Some(true) && text.contains("://") && ["/@", "/users/"].iter().any(|path| text.contains(path));
     let (mut users, mut found, mut hashtags) = (Vec::new(), Vec::new(), Vec::new());
     let resolved = if query.resolve == Some(true) { resolve(&caller, text).await } else { Ok(None) };
     // A post may link to a page whose server is down.
     let resolved = match resolved {
-        Err(_) if text.contains("://") && !find_posts(&caller, &query, &page, window).await?.is_empty() => None,
+        Err(_)
+            if !is_opening_link
+                && text.contains("://")
+                && !find_posts(&caller, &query, &page, window).await?.is_empty() =>
+        {
+            None
+        }
         resolved => resolved?,
     };
     if let Some((name, id)) = local_url(&caller, text).or(resolved) {
@@ -88,7 +96,7 @@ async fn search(
         found.retain(|_| is_wanted("statuses") && window.skip == 0);
         users.retain(|_| is_wanted("accounts") && window.skip == 0);
         users = keep_followed(&caller, query.following, users).await?;
-    } else {
+    } else if !is_opening_link {
         if is_wanted("accounts") && !text.starts_with(gaggle_base::id::spelling::SIGNS) {
             users = find_users(&caller, &query, window).await?;
         }
