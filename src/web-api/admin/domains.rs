@@ -270,7 +270,7 @@ async fn export(Admin(staff): Admin) -> ApiResult {
 struct ImportParams {
     csv: String,
     /// Only checks the list. The number is that of the rules that earlier pieces of the same file would add.
-    check_after: Option<u16>,
+    check_after: Option<u32>,
 }
 
 /// Adds and changes blocks, and lifts none. It skips unusable rows, the site's own domain, and allowed domains.
@@ -305,7 +305,7 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
         added += usize::from(before.is_none());
         changes.extend((before != Some(&rule)).then_some(rule));
     }
-    check_count(known.len() + added + usize::from(params.check_after.unwrap_or(0)))?;
+    check_count(known.len() + added + gaggle_base::convert::to_usize(params.check_after.unwrap_or(0)))?;
     if params.check_after.is_none() {
         write_batches(&staff, &changes).await?;
         reload(&staff).await?;
