@@ -39,7 +39,7 @@ impl Entry {
     }
 }
 
-impl From<Entry> for schema::Entry {
+impl From<Entry> for entry::Entry<gaggle_protocol::model::payload::Payload> {
     fn from(Entry { id, hlc, user, request, after, payload }: Entry) -> Self {
         Self { id, hlc, user, request, after, payload: payload.into(), backdated: None }
     }
