@@ -29,7 +29,7 @@ pub(super) struct Remote {
 
 impl Remote {
     /// Whether the cluster stores policies, stamps and the counts of other servers yet.
-    pub(super) fn has_version_13(&self) -> bool {
+    pub(super) fn has_full_federation(&self) -> bool {
         self.state.version.is_some()
     }
 }
@@ -93,7 +93,7 @@ pub(super) async fn store_with(
     let split = space.and_then(|space| Body::split(uri, &profile(actor, details), space));
     let (body, parts) = split.ok_or_else(|| ApiError::unprocessable(format!("The account {uri} is too large")))?;
     let client = site.client.as_remote(uri);
-    if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_version_13()) {
+    if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_full_federation()) {
         while client.perform(Action::Receive(Received::Return(Box::new(remote.clone())))).await?.has_more {}
     }
     if before.as_ref().is_none_or(|before| before.actor.profile != body) {

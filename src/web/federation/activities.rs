@@ -116,7 +116,7 @@ async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Ac
     let is_for_followers =
         activity.recipients.iter().any(|uri| sender.actor.followers.as_deref() == Some(uri.as_str()));
     let Some(object) =
-        boosted(activity).filter(|_| is_for_followers && sender.state.is_followed && sender.has_version_13())
+        boosted(activity).filter(|_| is_for_followers && sender.state.is_followed && sender.has_full_federation())
     else {
         return Ok(None);
     };

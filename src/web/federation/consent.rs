@@ -37,7 +37,7 @@ pub(super) async fn decide(
 ) -> ApiResult<()> {
     let site = fetcher.site;
     let Some((id, quoting)) =
-        request.id.as_ref().zip(instrument.id()).filter(|_| sender.has_version_13() && site.is_local(object))
+        request.id.as_ref().zip(instrument.id()).filter(|_| sender.has_full_federation() && site.is_local(object))
     else {
         return Ok(());
     };
@@ -80,7 +80,7 @@ pub(super) async fn apply_response(
     response: &Activity,
     object: &Reference,
 ) -> ApiResult<()> {
-    let Some(uri) = object.id().map(Url::as_str).filter(|_| sender.has_version_13()) else { return Ok(()) };
+    let Some(uri) = object.id().map(Url::as_str).filter(|_| sender.has_full_federation()) else { return Ok(()) };
     let (local, is_accept) = (|uri| Object::of_local_uri(site.base(), uri), matches!(response.kind, Kind::Accept(_)));
     if let Some((actor, id)) = uri.split_once("/announces/").or_else(|| uri.split_once("/likes/")) {
         let (Some(Object::Account(user)), Ok(id), false) = (local(actor), id.parse(), is_accept) else { return Ok(()) };
@@ -105,7 +105,8 @@ pub(super) async fn apply_response(
 
 /// Revokes the stamp whose deletion another server has passed on, if its origin confirms that.
 pub(super) async fn apply_forwarded_revocation(fetcher: &mut Fetcher<'_>, author: &Url, stamp: &Url) -> ApiResult<()> {
-    let Some(author) = accounts::stored(fetcher.site, author.as_str()).await?.filter(Remote::has_version_13) else {
+    let Some(author) = accounts::stored(fetcher.site, author.as_str()).await?.filter(Remote::has_full_federation)
+    else {
         return Ok(());
     };
     let quote = fetcher.site.client.read(reads::federation::stamped(author.user, stamp.to_string())).await?;

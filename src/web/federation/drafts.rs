@@ -55,7 +55,7 @@ pub(super) fn of(
     let poll = poll(note, site.now());
     let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
     let mut draft = RemoteDraft {
-        state: author.has_version_13().then(|| (state(site, author, note), arrival)),
+        state: author.has_full_federation().then(|| (state(site, author, note), arrival)),
         post: RemotePost { key: UserId::NOBODY, updated: note.updated.map(Wall), body: Body::default() },
         text: plain_text(note, warning.as_ref().map_or("", PostText::as_str), space)
             .ok_or_else(|| unavailable("No text"))?,

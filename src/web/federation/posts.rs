@@ -142,7 +142,7 @@ async fn write(
     (note, known): (&Note, References),
     arrival: Arrival,
 ) -> ApiResult<()> {
-    if let Some(quoted) = known.quote.as_ref().filter(|_| author.has_version_13()) {
+    if let Some(quoted) = known.quote.as_ref().filter(|_| author.has_full_federation()) {
         Box::pin(policies::verify_stamp(fetcher, author, note, quoted)).await?;
     }
     let (draft, parts) = drafts::of(fetcher.site, author, (note, known), arrival)?;

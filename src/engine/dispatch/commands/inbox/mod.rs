@@ -102,7 +102,7 @@ fn set(toggle: &Toggle, value: Value) -> Operation {
 fn prepare(sender: Sender<'_>, plan: &mut Plan, toggle: &Toggle) {
     let (Sender { view, user, .. }, (collection, key)) = (sender, record(toggle));
     match toggle {
-        Toggle::Follow(_) if sender.has_version_13() && !view.is_on(user, collection, &key) => {
+        Toggle::Follow(_) if sender.has_full_federation() && !view.is_on(user, collection, &key) => {
             let value = if moderation::is_silenced(view.rows, user) { Value::On } else { Value::Off };
             update(sender, plan, Collection::ScreenedFollow, key, value);
         }

@@ -21,7 +21,7 @@ pub(crate) struct Sender<'a> {
 }
 
 impl Sender<'_> {
-    pub(super) fn has_version_13(&self) -> bool {
+    pub(super) fn has_full_federation(&self) -> bool {
         meta::version(self.view.rows) >= capability::FULL_FEDERATION
     }
 }
