@@ -1,6 +1,9 @@
 //! Every error code that a caller can get: its number, its name, what to do about it, and the exit status of a command.
 //!
 //! A number is never reused. The names appear in the output of `--json`, so they do not change.
+//!
+//! The released error response is a code and a message, and cannot grow. A typed reason is therefore encoded as the
+//! fixed start of the message, and callers match on the decoded value.
 
 use serde::{Deserialize, Serialize};
 

@@ -3,6 +3,12 @@
 //! A client that [carries](crate::v2::Client::acting) an [`Act`] gives each write a lease, and renews it only while the app
 //! still waits. With an `Idempotency-Key`, the ids and random values of the request derive from that key, so a retry at any
 //! gateway makes the same writes.
+//!
+//! The ids, also those of new lists, filters, uploads and invites, are a hash of the key, the access token, the method,
+//! the URL and the body. The key of a new post stands alone. No response is stored: the handler runs again. The retry
+//! of a delete reads the post from the log, and gets it without content if more than 10,000 entries lie between the
+//! post and its delete. Old secrets must leave the store, so the retry of a secret's write stores it again, unless its
+//! key is a UUIDv7.
 
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

@@ -7,6 +7,11 @@
 //!
 //! This crate is internal. Only the root package depends on it, and passes [`routes`] to the gateway. So an edit of a handler
 //! recompiles neither the gateway nor the command line.
+//!
+//! The gateway reads first to edit, delete or boost a post, to mute a thread, to follow, to change a list or a filter,
+//! to place the notification marker and to moderate. It reads afterwards to show a relationship, a boost or a scheduled
+//! post. Each uploaded file costs a quota lookup, and tokens and authors' profiles are looked up when their cache
+//! entries expire.
 
 mod admin;
 mod archives;

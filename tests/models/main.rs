@@ -4,6 +4,8 @@
 //! Every state within the bounds is visited; each model also has variants that are wrong on purpose, and a test fails
 //! if the checker finds nothing wrong with them: a model that cannot fail proves nothing.
 //! `cargo test --test models -- --nocapture` prints the bounds, the sizes and the shortest counterexamples.
+//!
+//! Both models omit time, merge rules, snapshots, retention, causal order between origins and `ack = "all"`.
 
 #![expect(clippy::unwrap_used, reason = "test code: a missing discovery is the failure")]
 

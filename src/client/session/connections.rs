@@ -1,4 +1,9 @@
 //! The connections: who is greeted, which requests are pending, and whose silence has lasted too long.
+//!
+//! A client that has just waited for a late response waits up to three times as long for the next one, and nine seconds
+//! at most. Otherwise the handshakes of clients that look elsewhere would add to the load. Clients that share an
+//! endpoint also run only eight handshakes with a process at a time, and the endpoint empties its socket before their
+//! timeouts run.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

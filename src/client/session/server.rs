@@ -1,4 +1,7 @@
 //! The server: the connection to which requests go, the attempts at others when it fails, and the one that stands by.
+//!
+//! A client stays with a responsive server unless the director knows a better one, because the director itself may be
+//! isolated.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -3,6 +3,10 @@
 //! Before cluster version 9 the client plans a command itself, with the primary's planner, and sends the steps one by one.
 //! They have the same ids, so either way completes an attempt of the other. It is not atomic: if a step is rejected, only
 //! the records that would be wrong without it are withdrawn.
+//!
+//! A primary rejects a command before planning it if the account is over its quota or the disk is full. Apps save the
+//! same markers and profile repeatedly, so the client then plans those two commands itself, and succeeds if they change
+//! nothing.
 
 use super::handle::Client;
 use super::read::PageOf;

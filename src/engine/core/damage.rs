@@ -2,6 +2,10 @@
 //!
 //! These are functions rather than a part of the node, because a store that does not open has no node. The runtime and
 //! the simulator call them until the repair is done.
+//!
+//! A store that still opens first gets 20 seconds to replicate, and stays if more than 64 entries would be lost.
+//!
+//! A peer can replace a store if it has no known damage and is not being filled itself.
 
 use std::time::Duration;
 

@@ -5,6 +5,19 @@
 //!
 //! An activity leaves the store only after every server has taken it or it is given up. A gateway that takes
 //! over therefore repeats some activities, and misses none.
+//!
+//! If some servers lack an activity after five seconds, its record names them. So a successor repeats at most the last
+//! minute, under the same ids.
+//!
+//! | response | then |
+//! |---|---|
+//! | 2xx | the next activity |
+//! | no response, 408, 429, most 5xx | retry after 2 seconds, doubling up to an hour, or as `Retry-After` says |
+//! | 401, 500 | the same for this sender alone; after eight in a row, its later activities may pass |
+//! | any other | this activity is dropped |
+//!
+//! The gateway keeps a million queue entries in memory, and each server's first 100 beyond that. The rest waits in the
+//! store.
 
 #[cfg(test)]
 mod simulation;

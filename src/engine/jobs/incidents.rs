@@ -2,6 +2,9 @@
 //!
 //! Every gateway times the alarms, and one of them writes the incidents. What has been said is in the replicated records, so
 //! a successor neither repeats a message nor starts its wait again.
+//!
+//! The writer is the first gateway in the topology that reaches a primary. Its entry causes one job per recipient,
+//! which does nothing if the record was overwritten.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

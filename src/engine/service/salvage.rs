@@ -2,6 +2,10 @@
 //!
 //! They keep their ids and timestamps, so they merge as if their host had returned from an outage. From the first
 //! unreadable entry on, [`Carved`] takes over.
+//!
+//! The primary searches every page and journal record for log entries that the cluster lacks. It then rebuilds the
+//! requests that the store still lacks from all intact rows, and merges them. If that skips an unreadable entry, every
+//! peer must first confirm that it lacks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

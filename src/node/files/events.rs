@@ -2,6 +2,9 @@
 //!
 //! It is outside the store, because it must work when the store is damaged, full or restored. A file's name follows from
 //! its content, so processes need no lock and hosts merge by union. Each keeps the newest events of each kind.
+//!
+//! A file is named by its event's time and hash. A process stores its events after a quarter of a second, and merges
+//! its host's folder with every other host's. Primaries retry for hosts that were unreachable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};

@@ -2,6 +2,10 @@
 //!
 //! Replication needs a connection each way, whereas the file protocol responds on the caller's. Nothing is acknowledged:
 //! each pass looks up what a peer has stored, and sends the rest again.
+//!
+//! A primary that hears no peer tries every two seconds to *hand over* its writes on a connection of its own. It sends
+//! the entries that a peer lacks, and the rows of those whose sequence numbers the original has used too. An event says
+//! when that peer has them all.
 
 use std::collections::BTreeSet;
 use std::io;

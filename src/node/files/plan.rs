@@ -12,6 +12,9 @@
 //! before it writes its record, and a copy that is younger than the grace period is never deleted.
 //! A bucket's objects need the same consent. A new upload creates a new object, so only the listed ones are deleted.
 //! The tests simulate this under faults, and show that each condition is necessary.
+//!
+//! A delete for a redraft, and a report, add references to a post's files under new ids. The primary writes those
+//! records in the request's transaction, while the post still holds the files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -2,6 +2,9 @@
 //!
 //! Short reads, long reads and live streams each have their own [`Pool`], so that none delays the others. Short reads may
 //! use every core, and long ones half of them. Every thread has its own cache, so readers share no lock.
+//!
+//! A primary evaluates queries on up to eight threads, and searches on up to four more. They start on demand. Its main
+//! thread reads small pages itself, unless clients wait and other cores could.
 
 use std::cell::RefCell;
 use std::sync::Arc;

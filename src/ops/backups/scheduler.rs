@@ -2,6 +2,9 @@
 //!
 //! Every host checks the destination, and backs up if that has nothing from the last day. They take turns, so normally only
 //! the first does. The work runs in a child process, where neither a hung mount nor a damaged store affects the node.
+//!
+//! Turns are 20 seconds apart, and a host waits up to two hours for another's backup. Retries back off from ten seconds
+//! to an hour, and reuse the uploaded media.
 
 use std::convert::Infallible;
 use std::fs::{self, File};

@@ -2,6 +2,10 @@
 //!
 //! Planning reads only through [`Facts`], so the same rules run in a primary's transaction and, during an
 //! upgrade, in a client whose primary knows no commands. Each step then passes the ordinary admission.
+//!
+//! The main step has the request's id. Every other step's id derives from that and from the key that it writes. A retry
+//! at any host therefore finds the stored steps, and adds the rest. It does not complete a block or a scheduled post
+//! that the user has undone since.
 
 mod deletion;
 pub mod plan;

@@ -14,6 +14,8 @@
 //! | [`schedule`] | decides when and who; pure |
 //!
 //! `tests/it/acme.rs` runs it against Pebble.
+//!
+//! Renewal shares the turns, backoff and HTTP client of jobs, but keeps its own record, which older gateways read.
 
 mod challenge;
 mod exposure;

@@ -1,4 +1,7 @@
 //! Responds to requests to quote a local post (FEP-044f), and applies other authors' responses to our interactions.
+//!
+//! The stamp of a quote of a local post is not stored: it is served for as long as the quote shows the post. The stamps
+//! of remote authors are stored once their servers have confirmed them.
 
 use url::Url;
 

@@ -1,6 +1,9 @@
 //! The inbox: verifies an activity, and responds with 202 once it is as durable as a post (P14).
 //!
 //! Other servers take most errors as final. So whatever may be this host's fault is a 503.
+//!
+//! An activity that names an unknown local object is tried again after half a second, because it may respond to a write
+//! that is still replicating.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,9 @@
 //! Subscribes to relays, and stores the public posts that they pass on.
 //!
 //! A relay's word is not believed: each post is fetched from its origin. It is no boost, and expires like any other.
+//!
+//! A relayed post causes no job, and gets its link preview when somebody opens it, so nothing of it outlasts its
+//! retention.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! Fetches the accounts and posts that a user searches for or mentions.
+//!
+//! One function resolves every handle: in any case, in Unicode or ASCII, and through any address that WebFinger leads
+//! to the account. A mention of such an address is rewritten to the account's own handle.
 
 use std::sync::Arc;
 use std::time::Duration;

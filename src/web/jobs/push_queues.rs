@@ -2,6 +2,10 @@
 //!
 //! Services share a pool of places and connections. Each also has a small reserve, so that it keeps working while others hang
 //! and hold the whole pool.
+//!
+//! A queue has 512 messages, of which 32 are sent at once. These take no slot from other jobs. Up to 256 busy services
+//! each keep 32 places and 2 connections. `Retry-After` pauses the subscription, for up to a day. A VAPID token is
+//! reused for six hours. Messages have no `Topic`, because FCM keeps only four topics for a phone that is offline.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};

@@ -4,6 +4,10 @@
 //! it waits in a buffer of a frozen machine, or TCP retransmits it to an unplugged one. It must not run then, because its
 //! timestamp would overtake those acts. So the gateway notes when it did not run, and when it heard nothing from the
 //! network, neither from another host nor from a client.
+//!
+//! An expired lease is renewed, with a longer one, only if the app's connection is open and there has been no outage
+//! since the kernel received the request. A gateway that hears nothing also closes its idle connections, so that TCP
+//! cannot retransmit an old request on one of them. Clients that do reach it reconnect.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;

@@ -2,6 +2,8 @@
 //!
 //! The damage crashes the host, and may make the newest entries of its log unreadable. Every readable entry must be on all
 //! hosts in the end (P13). Like a lost disk, it hits only one host of a cluster ([`super::losses`]).
+//!
+//! A damaged store must serve nobody until it is refilled.
 
 use gaggle_base::id::VersionVector;
 use gaggle_engine::core::damage::{self, Condition, DamagedStore, Upkeep};

@@ -7,6 +7,8 @@
 //! commit ([`disk`]), answer, feed item ([`answers`]) and at the end ([`check`]), is told to a judge ([`history`]).
 //! Most runs also have users who write followers-only and direct posts ([`members`]). Some have [`apps`] instead.
 //! What it leaves to others: real sockets, real LMDB, and the client library.
+//!
+//! Users also send compound requests: an acknowledged one must be whole, and a rejected one must leave no entry.
 
 use std::collections::BTreeSet;
 

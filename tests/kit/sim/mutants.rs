@@ -2,6 +2,9 @@
 //!
 //! They stand where the simulator performs what the node decides, or hands to it what happened: on the links, at the
 //! disks, in people's memory. The node itself is the one that runs for real.
+//!
+//! The scrub needs real checksums, so its mutants are among the store's unit tests. That of exclusions is in the tests
+//! of forks, because a simulated repair ends before most reads.
 
 use std::borrow::Cow;
 use std::ops::{Deref, DerefMut};

@@ -1,4 +1,6 @@
 //! Moving entries between hosts, and deciding when old ones may go.
+//!
+//! The primary hands new entries to the relay, which saves a read. Entries are never sent before their local sync.
 
 pub(crate) mod compaction;
 pub(crate) mod relay;

@@ -11,6 +11,9 @@
 //! A stream first waits until readers here see everything that its token and its cursor name. Otherwise the host would
 //! deliver posts of an account that the reader has unfollowed, or repeat a post that was delivered elsewhere under another
 //! entry. If no live host has those entries, the stream continues without them.
+//!
+//! A stream is authenticated again when a row changes that its access depends on, before its next event. Equal events
+//! cross to a gateway once, and those that wait there share one write.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeBounds;

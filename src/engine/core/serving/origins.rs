@@ -19,6 +19,8 @@
 //! Beyond 192, a host adds an origin only if it knows none of its own: it is new, has changed its lane, or takes a
 //! write on an empty disk before it has reached a peer. Nobody continues the origins of a removed host. An entry with
 //! over 256 dependencies is preceded by empty entries that carry the rest.
+//!
+//! A new host that started alone may begin another incarnation when it meets its peers, so that timestamps stay unique.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
 //! Which role may take an audited action.
+//!
+//! Only operators may change a setting or reject a sign-up, so a gateway sends those commands with the operators' key.
+//! The primary then checks the role of the user whom the audit event names; an older one relies on the gateway's check.
 
 use crate::social::roles::needs;
 use crate::social::tables::names;

@@ -2,6 +2,10 @@
 //!
 //! Each step is admitted on the rows that the earlier ones have left, so limits and dependencies hold within a command as
 //! they do between requests. If one is rejected, the commit returns to its savepoint.
+//!
+//! The acknowledgement waits for the replicas of the last entry. The primary then evaluates the result as a normal
+//! query, outside the writer thread, and sends both together. If readers cannot see the entry yet, it sends the query
+//! instead, for the client to run.
 
 use super::Writer;
 use crate::dispatch::admission::Accepted;

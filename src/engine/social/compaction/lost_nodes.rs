@@ -1,6 +1,11 @@
 //! Rebuilds the nodes of [exclusions](gaggle_protocol::model::posts::exclusion) that a post names and this host lacks.
 //!
 //! A node is named by its hash. So a rebuilt one is written only if it is the lost one, and no audience can widen.
+//!
+//! A lost node of the tree of exclusions cannot be rebuilt if one of its exclusions is lost too, or if a concurrent one
+//! has arrived since. No host can then tell whom the post excludes, not even among its recipients, so it stays hidden
+//! from the readers below that node. If a later post writes the same node, timelines show the post again, but streams
+//! that have passed it do not.
 
 use std::collections::{BTreeMap, BTreeSet};
 

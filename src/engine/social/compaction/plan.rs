@@ -1,4 +1,19 @@
 //! Which writes of one record no reader needs any more.
+//!
+//! Three kinds of writes stay: those whose ids have no time (imported ones, those of jobs, and those with a chosen id);
+//! until the next write, one whose id is later than its successor's, because a client's clock was fast; and a single
+//! overwritten write that is not secret, because a range tombstone would take as much space.
+//!
+//! Beyond those, what stays depends on the kind of record:
+//!
+//! - For toggles: the writes since it was turned on.
+//! - For follows, blocks, mutes and the other limited collections: nothing once undone, except for streams.
+//! - For an undone boost: the boost and its tombstone, for streams.
+//! - For two-factor secrets and e-mail addresses: the last write; nothing after a lockout or the account's deletion.
+//! - For locks, devices, uploads, notification policies, reports, the audit log: all writes, because readers use their
+//!   history.
+//! - For the parts of remote posts, and the results of remote polls: all writes, until they are erased.
+//! - For all others: the last write.
 
 use uuid::Uuid;
 

@@ -1,5 +1,7 @@
 //! The history that streams need. A stream may resume at any cursor, and gets each post by the follows, mutes and blocks of
 //! that post's time. So those writes stay for as long as the posts do, within limits.
+//!
+//! The last 64 writes of each record stay, as long as the account has at most 5,000 records in that collection.
 
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Walk};

@@ -4,6 +4,8 @@
 //! its profile, and nothing here names it. Its id derives from its URI, so it is the same account if it is fetched again.
 //!
 //! No index finds all records that name an account. So the first local write that does leaves a *hold*, which is permanent.
+//!
+//! If one host uses an account just as another erases it, the first writes the profile again.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -1,6 +1,10 @@
 //! The retention of what other servers send. They keep their posts, so only those that concern a local user must stay.
 //!
 //! A pass visits the [erasable](crate::replica::erasure) requests in the order of each log, and so by their arrival.
+//!
+//! Deletes, and activities that were undone or repeated, expire like posts, but stay for at least eight days, while
+//! their server may retry. Of an ended follow or block, the last write stays, because it supersedes the exclusions that
+//! private posts name.
 
 use std::collections::BTreeSet;
 

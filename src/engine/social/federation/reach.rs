@@ -2,6 +2,16 @@
 //!
 //! Something new goes to its audience. A change or a deletion also goes to every server that was sent the object, or that
 //! we know to hold it. This is read again before each attempt, so a block or an unfollow also stops what waits (P12).
+//!
+//! An activity goes to the servers of these accounts:
+//!
+//! - For a new post: its audience.
+//! - For an edit, a delete, a poll's counts: also everybody whom it has ever mentioned, or who has replied, quoted,
+//!   liked, boosted or voted; and all who have since followed its author, or a local account that boosted, quoted or
+//!   replied.
+//! - For a change, suspension or move of an account: its present and former followers, and the accounts that it has
+//!   interacted with, in either direction.
+//! - For the deletion of an account: all known accounts.
 
 use std::collections::{BTreeSet, BinaryHeap};
 

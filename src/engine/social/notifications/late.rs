@@ -12,6 +12,9 @@
 //!
 //! Checkpoints and notices are ordinary records, so all hosts agree on them. Hosts that notice one item at the same time use
 //! the same request id, and their notices merge. A notice can itself be late, and is then followed by another.
+//!
+//! A timestamp is stable once every host holds it, and this host holds what they had then. That usually takes
+//! milliseconds.
 
 use std::collections::BTreeSet;
 

@@ -2,6 +2,11 @@
 //!
 //! A page needs only the authors who posted after its oldest post. With a cache, which knows how recently each author
 //! has posted, the other authors' lists stay closed and their follows unchecked.
+//!
+//! The cache also has whom each account follows. A new post raises its author's time without a lookup. The first read
+//! with an empty cache takes one lookup per follow.
+//!
+//! The cache is invalidated by key.
 
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Table;

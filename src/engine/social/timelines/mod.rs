@@ -1,4 +1,8 @@
 //! Timelines: which lists each one merges, and what it omits.
+//!
+//! One index lists entries by topic: author, parent post, hashtag, mention or notified account. An entry's payload
+//! alone determines its topics, so the index is independent of arrival order. Reads merge these lists and filter out
+//! what is hidden.
 
 mod arrivals;
 mod home;

@@ -1,4 +1,6 @@
 //! Trends: the posts, hashtags and links of the last week, read from the top of each day's ranking.
+//!
+//! A read walks down the last seven rankings until no unread item can reach its page.
 
 mod activity;
 mod best_first;

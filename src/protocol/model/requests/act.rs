@@ -7,6 +7,9 @@
 //! - It has a *lease*. A primary that gets to it later rejects it, because its timestamp would overtake later acts.
 //! - It is stored even if it changes nothing here, because another host may hold the opposite.
 //! - A post that is sent again says so, so that the id that its author was given stays.
+//!
+//! The primary checks the lease in the transaction. A toggle is listed, notifies and federates under the write that
+//! turned it on. Other servers get a repeated like or boost only while a host is unreachable.
 
 use minicbor::{Decode, Encode};
 

@@ -1,4 +1,20 @@
 //! Commands: compound requests, which a primary turns into operations and commits in one transaction.
+//!
+//! | command | the primary | returns |
+//! |---|---|---|
+//! | publish | resolves the parent, the quote and the uploads, stores the post and ends the uploads | the post |
+//! | schedule | does the same for a scheduled post and its attachments | |
+//! | edit | resolves the uploads, stores the revision and the quote policy, and ends the uploads | the post |
+//! | vote, mark | resolves the post, and stores a vote, like, bookmark or pin | the post |
+//! | update profile | stores texts and pictures, and the settings that differ | the profile |
+//! | block | blocks and unfollows | |
+//! | mark read | moves the read markers; that of notifications never moves back | that marker |
+//! | moderate | checks the caller's role, and stores the audit events and the action | |
+//! | update filter | merges the changed fields into a filter, and writes its rules | |
+//! | checkpoint inbox | moves late notifications to the top, for a gateway only | the position to show |
+//! | delete account | deletes up to 128 posts, or the account once it has none | their number |
+//! | sign up | stores the password and the registration, for a gateway only | |
+//! | write | performs up to 32 operations, except logins | |
 
 use minicbor::{Decode, Encode};
 

@@ -3,6 +3,9 @@
 //! Pure: it is told of each happening ([`sessions`], [`feeds`], [`hosts`], [`privacy`]) and of the state at the end ([`end`]), and
 //! knows no node, no network and no chance, so each promise is tested on histories made by hand, a bad one and its good
 //! neighbour (`tests`). A breach names the promise that it breaks.
+//!
+//! The checker does not bound waits during random faults. It relaxes timeline checks after an ambiguous request or a
+//! report of missing data, and order checks after a snapshot.
 
 pub(crate) mod apps;
 pub(crate) mod end;

@@ -1,4 +1,6 @@
 //! Builds the derived rows in bounded steps, between which other writes go on.
+//!
+//! Each step handles 1,024 sources.
 
 use super::index::{Count, Index, PREFIX};
 use super::read::Derived;

@@ -8,6 +8,10 @@
 //! They are built in bounded steps ([`build`]). Until then [`Derived::open`] returns `None`, and reads scan.
 //!
 //! `service/tests/scale` and the simulator compare them with a rebuild and with a recount.
+//!
+//! The lists of hashtags and mentions depend on a binary's Unicode tables. From version 10, the digest omits them and a
+//! build repairs them. Such a digest ends in ten zeros, and hosts compare only digests of the same kind. Only admission
+//! checks a hashtag's spelling, so a host accepts a peer's hashtag with a letter that it does not know.
 
 mod build;
 mod index;

@@ -3,6 +3,8 @@
 //! What a source has contributed is always known: its usual keys, unless an *exception* row lists others. So updating a
 //! source is idempotent, and can wait. A suspension or an unlock, which may concern a million sources, updates the first
 //! few in its own transaction and leaves the others to background steps.
+//!
+//! That transaction updates 128 likes, 128 follows and so on.
 
 use super::index::{Index, has_one_contributor};
 use super::rules::{self, Keys};

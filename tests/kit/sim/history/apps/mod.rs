@@ -4,6 +4,17 @@
 //!   committed when that act began: within its lease, give or take the difference of the hosts' clocks.
 //! - An acknowledged post exists, only once if it has a key, and keeps the id that its author was given.
 //! - An app that polls gets every notification. While one host serves all its polls, it gets each post once.
+//!
+//! A post's id may change if a retry also went to another host than the acknowledging one, or the first attempt's lease
+//! overlaps the app's retry. A notification may be missed if all reachable disks were full, or the gateway failed over
+//! within a poll to a host that lacked its checkpoint. Writes and checkpoints whose only copy was lost with a disk are
+//! exempt. The summary counts the cases of each rule and the exceptions for ids and notifications.
+//!
+//! The mutants are `no-lease` and `skips-repeats` for toggles, `ignores-keys` and `unmarked-resend` for posts, and
+//! `no-checkpoint` for polling.
+//!
+//! Runs with apps have no retention, no upgrade and no checks of P12. The model omits a gateway's detection of its own
+//! outages, its recovery of writes that had one copy, streams and conversations.
 
 #[cfg(test)]
 mod tests;
