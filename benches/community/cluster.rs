@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 
 use crate::http::{Connection, Request};
-use crate::seed::{self, Seeder};
+use crate::seed::{self, Accounts, Seeder};
 use crate::{Options, Result};
 
 const HOSTS: [&str; 3] = ["a", "b", "c"];
@@ -51,7 +51,7 @@ impl Cluster {
     /// Seeds a store (see [`seed::store`]), starts the hosts and waits until every gateway is ready.
     pub(crate) async fn start(
         options: &Options,
-        store: (&str, u64),
+        store: (&str, Accounts),
         fill: impl FnOnce(&mut Seeder) -> Result<()>,
     ) -> Result<Self> {
         let folder = TempDir::with_prefix("gaggle-community-")?;

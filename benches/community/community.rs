@@ -1,54 +1,95 @@
-//! A community with power-law follows and likes, under a mixed load.
-//!
-//! Accounts with low numbers have most followers, and the newest posts have most likes. A tenth of the accounts send
-//! requests, and half of those have an open stream.
+//! A [seeded community](crate::habits) under a mixed load. A tenth of the accounts send requests, and half of those have an
+//! open stream.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gaggle::service::set::Value;
-
 use crate::cluster::Cluster;
+use crate::habits::Habits;
 use crate::http::Request;
 use crate::load::{Load, Measured, Random, Streams};
-use crate::seed::{Seeder, account_id, status_id};
+use crate::seed::{Accounts, account_id};
 use crate::{Options, Result};
 
-const POSTS_PER_ACCOUNT: u64 = 10;
-/// The seeded follows, and likes, of one account. The load adds some, and must not reach the limit of 5,000 follows.
-const RECORDS_MAX: u64 = 4_000;
 const CLIENTS: usize = 64;
+/// The clients while one kind of request is measured. More would reach the rate limits of a small community.
+const CLIENTS_OF_ONE_KIND: usize = 6;
+/// Even a small community has so many active accounts, for the same reason.
+const ACTIVE_MIN: u64 = 24;
+
+/// Builds a request of an account, given the ids of another account and of a post.
+type Build = fn(u64, u128, u64) -> Request;
+
+/// Each kind of request, with its share of 100.
+const KINDS: [(&str, u64, Build); 9] = [
+    ("home", 50, |me, _, _| Request::home(me)),
+    ("notifications", 10, |me, _, _| Request::get(me, "/api/v1/notifications?limit=20")),
+    ("profile", 8, |me, other, _| Request::get(me, &format!("/api/v1/accounts/{other}/statuses?limit=20"))),
+    ("status", 5, |me, _, post| Request::get(me, &format!("/api/v1/statuses/{post}"))),
+    ("thread", 7, |me, _, post| Request::get(me, &format!("/api/v1/statuses/{post}/context"))),
+    ("post", 7, |me, _, _| Request::publish(me)),
+    ("like", 10, |me, _, post| Request::post(me, &format!("/api/v1/statuses/{post}/favourite"), "")),
+    ("boost", 1, |me, _, post| Request::post(me, &format!("/api/v1/statuses/{post}/reblog"), "")),
+    ("follow", 2, |me, other, _| Request::post(me, &format!("/api/v1/accounts/{other}/follow"), "")),
+];
 
 pub(crate) async fn run(options: &Options) -> Result<()> {
-    let small = measure(options, options.accounts / 10).await?;
-    let large = measure(options, options.accounts).await?;
+    let sizes = [options.against.unwrap_or(options.accounts / 10), options.accounts];
+    let (small, large) = (measure(options, sizes[0]).await?, measure(options, sizes[1]).await?);
+    println!("CPU MS PER REQUEST {:>8} {:>8}  RATIO", sizes[0], sizes[1]);
+    for (((name, ..), small), large) in KINDS.iter().zip(small.costs).zip(large.costs) {
+        println!("{name:<18} {:>8.2} {:>8.2} {:>6.2}", small * 1e3, large * 1e3, large / small);
+    }
+    let (small, large) = (small.phases, large.phases);
+    if options.costs {
+        return Ok(());
+    }
     println!(
         "ACCOUNTS  PHASE        REQUESTS/S  P50 MS  P99 MS  WORST MS  ERRORS  STREAMS  EVENTS/S  ANONYMOUS MB/HOST"
     );
     small.iter().chain(&large).for_each(|phase| println!("{}", phase.row));
     let [steady, killed] = [0, 1].map(|phase| large[phase].rate / small[phase].rate);
-    println!("rate against a tenth of the size: {steady:.2}, and {killed:.2} with the host kill");
+    println!("rate against the smaller community: {steady:.2}, and {killed:.2} with the host kill");
     if small.iter().chain(&large).any(|phase| phase.errors > 0) { Err("some requests failed".into()) } else { Ok(()) }
 }
 
-/// The results of one measurement.
+/// The results of one size.
+struct Results {
+    /// The CPU seconds of all processes for each of the [`KINDS`].
+    costs: Vec<f64>,
+    phases: Vec<Phase>,
+}
+
+/// The results of one measurement of the mixed load.
 struct Phase {
     rate: f64,
     errors: u64,
     row: String,
 }
 
-async fn measure(options: &Options, accounts: u64) -> Result<[Phase; 2]> {
-    let (posts, records) = (accounts * POSTS_PER_ACCOUNT, accounts * (options.follows + options.likes));
-    eprintln!("a community of {accounts} accounts, {posts} posts and about {records} records (follows and likes)");
-    let name = format!("community-{}-{}-{}", options.seed, options.follows, options.likes);
-    let mut cluster = Cluster::start(options, (&name, accounts), |seeder| fill(seeder, options, accounts)).await?;
-    eprintln!("opening {} streams", accounts / 20);
-    let streams = Streams::open(&cluster, (0..accounts / 20).map(|number| active(number * 2))).await?;
+async fn measure(options: &Options, count: u64) -> Result<Results> {
+    let (habits, accounts) = (Habits::new(options, count), Accounts { count, is_remote: Habits::is_remote });
+    let name = format!("community-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
+    let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
     let (mut random, duration) = (Random::new(options.seed), Duration::from_secs(options.seconds.unwrap_or(15)));
-    let mut start = |cluster: &Cluster, duration| {
-        Load::start(cluster, (CLIENTS, duration), &mut random, move |random| request(random, accounts))
+    let mut costs = Vec::new();
+    for (name, _, build) in KINDS {
+        eprintln!("measuring: {name}");
+        let next = move |random: &mut Random| request(random, habits, build);
+        costs.push(Load::cost(&cluster, (CLIENTS_OF_ONE_KIND, duration / 8), &mut random, next).await?);
+    }
+    let phases = if options.costs { Vec::new() } else { mixed(&mut cluster, habits, duration, &mut random).await? };
+    Ok(Results { costs, phases })
+}
+
+async fn mixed(cluster: &mut Cluster, habits: Habits, duration: Duration, random: &mut Random) -> Result<Vec<Phase>> {
+    let accounts = habits.accounts;
+    let streams = Streams::open(cluster, (0..accounts / 20).map(|number| active(accounts, number * 2))).await?;
+    let next = move |random: &mut Random| {
+        let mut shares = KINDS.iter().flat_map(|(_, share, build)| std::iter::repeat_n(*build, *share as usize));
+        let build = shares.nth(random.below(100) as usize).unwrap_or(KINDS[0].2);
+        request(random, habits, build)
     };
+    let mut start = |cluster: &Cluster| Load::start(cluster, (CLIENTS, duration), random, next);
     let report = |name: &str, Measured { micros, errors, seconds, megabytes }| {
         let [p50, p99, worst] = [0.5, 0.99, 1.0].map(|quantile| micros.value_at_quantile(quantile) as f64 / 1e3);
         let (rate, open, events) =
@@ -60,53 +101,22 @@ async fn measure(options: &Options, accounts: u64) -> Result<[Phase; 2]> {
         );
         Phase { rate, errors, row }
     };
-    report("warm-up", start(&cluster, duration).finish(&cluster).await?);
-    let steady = report("three hosts", start(&cluster, duration).finish(&cluster).await?);
-    let load = start(&cluster, duration);
+    report("warm-up", start(cluster).finish(cluster).await?);
+    let steady = report("three hosts", start(cluster).finish(cluster).await?);
+    let load = start(cluster);
     tokio::time::sleep(duration / 10).await;
     cluster.kill_a_host();
-    Ok([steady, report("host kill", load.finish(&cluster).await?)])
+    Ok(vec![steady, report("host kill", load.finish(cluster).await?)])
 }
 
-fn fill(seeder: &mut Seeder, options: &Options, accounts: u64) -> Result<()> {
-    let (mut random, posts) = (Random::new(options.seed), accounts * POSTS_PER_ACCOUNT);
-    for _ in 0..posts {
-        // Popular accounts post more, but everybody posts.
-        seeder.post(if random.below(4) == 0 { random.rank(accounts) } else { random.below(accounts) })?;
-    }
-    let mut ranks = |mean, end: u64| {
-        let (count, mut ranks) = (random.count(mean).min(RECORDS_MAX).min(end / 2), BTreeSet::new());
-        while (ranks.len() as u64) < count {
-            ranks.insert(random.rank(end));
-        }
-        ranks.into_iter()
-    };
-    for account in seeder.accounts_by_id() {
-        ranks(options.follows, accounts)
-            .filter(|other| *other != account)
-            .try_for_each(|other| seeder.follow(account, other))?;
-        ranks(options.likes, posts).try_for_each(|rank| seeder.like(account, posts - 1 - rank, Value::On))?;
-    }
-    Ok(())
+/// The active accounts are local, and spread over all ranks.
+fn active(accounts: u64, number: u64) -> u64 {
+    if accounts / 10 < ACTIVE_MIN { number + number / 4 } else { number * 10 + 5 }
 }
 
-/// The active accounts are spread over all ranks.
-fn active(number: u64) -> u64 {
-    number * 10 + 5
-}
-
-/// Of 100 requests, 55 read home, 25 other pages, and 20 write.
-fn request(random: &mut Random, accounts: u64) -> Request {
-    let (me, posts) = (active(random.below(accounts / 10)), accounts * POSTS_PER_ACCOUNT);
-    let (rank, post) = (random.rank(accounts), status_id(accounts, posts - 1 - random.rank(posts)));
-    let other = || account_id(if rank == me { 0 } else { rank });
-    match random.below(100) {
-        0..55 => Request::home(me),
-        55..65 => Request::get(me, "/api/v1/notifications?limit=20"),
-        65..73 => Request::get(me, &format!("/api/v1/accounts/{}/statuses?limit=20", other())),
-        73..80 => Request::get(me, &format!("/api/v1/statuses/{post}")),
-        80..88 => Request::publish(me),
-        88..98 => Request::post(me, &format!("/api/v1/statuses/{post}/favourite"), ""),
-        _ => Request::post(me, &format!("/api/v1/accounts/{}/follow", other()), ""),
-    }
+fn request(random: &mut Random, habits: Habits, build: Build) -> Request {
+    let (accounts, posts) = (habits.accounts, habits.posts());
+    let me = active(accounts, random.below(ACTIVE_MIN.max(accounts / 10)));
+    let other = std::iter::repeat_with(|| random.rank(accounts)).find(|one| *one != me && !Habits::is_remote(*one));
+    build(me, account_id(other.unwrap_or(0)), habits.status_id(posts - 1 - random.rank(posts)))
 }

@@ -131,6 +131,22 @@ impl Load {
         Self { clients: (0..clients).map(client).collect(), start }
     }
 
+    /// The CPU seconds of all processes per request, after a warm-up.
+    pub(crate) async fn cost(
+        cluster: &Cluster,
+        (clients, duration): (usize, Duration),
+        random: &mut Random,
+        next: impl Fn(&mut Random) -> Request + Copy + Send + 'static,
+    ) -> Result<f64> {
+        Self::start(cluster, (clients, duration / 4), random, next).finish(cluster).await?;
+        let before = cluster.cpu_seconds();
+        let measured = Self::start(cluster, (clients, duration), random, next).finish(cluster).await?;
+        if measured.errors > 0 {
+            return Err("some requests failed".into());
+        }
+        Ok((cluster.cpu_seconds() - before) / measured.micros.len() as f64)
+    }
+
     pub(crate) async fn finish(mut self, cluster: &Cluster) -> Result<Measured> {
         let (mut micros, mut errors, mut megabytes) = (Histogram::new(3)?, 0, cluster.anonymous_megabytes());
         loop {

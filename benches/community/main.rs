@@ -7,6 +7,7 @@
 
 mod cluster;
 mod community;
+mod habits;
 mod http;
 mod load;
 mod seed;
@@ -32,14 +33,23 @@ struct Options {
     /// Instead, compare the CPU time of requests at few and many likes, follows, streams and overwrites.
     #[arg(long)]
     quick: bool,
-    /// The size. There are ten posts per account, and one stream per twenty. The sizes of --quick are proportional.
+    /// The size. There is one stream per twenty accounts. The sizes of --quick are proportional.
     #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u64).range(400..=160_000))]
     accounts: u64,
-    /// The approximate mean of follows per account.
+    /// The size of the smaller community [default: a tenth].
+    #[arg(long, value_parser = value_parser!(u64).range(30..=160_000))]
+    against: Option<u64>,
+    /// Measure only the CPU time of each kind of request.
+    #[arg(long)]
+    costs: bool,
+    /// The mean of posts per account.
+    #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=50))]
+    posts: u64,
+    /// The mean of follows per account.
     #[arg(long, default_value_t = 20, value_parser = value_parser!(u64).range(1..=500))]
     follows: u64,
-    /// The approximate mean of likes per account.
-    #[arg(long, default_value_t = 5, value_parser = value_parser!(u64).range(1..=500))]
+    /// The mean of likes per account.
+    #[arg(long, default_value_t = 15, value_parser = value_parser!(u64).range(1..=500))]
     likes: u64,
     /// The duration of each measurement [default: 15, or 1 with --quick].
     #[arg(long, value_parser = value_parser!(u64).range(1..=3_600))]

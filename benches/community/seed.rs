@@ -1,13 +1,14 @@
-//! Writes entries straight into a store, in large commits, as a host would that catches up.
+//! Writes entries straight into a store, as a host would that catches up.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use gaggle::client::token_key;
+use gaggle::client::v2::remote::{Body, Federated, RemoteActor, RemoteContent, RemotePost, RemoteProfile, remote_key};
+use gaggle::client::v2::{self, Collection, key_of};
 use gaggle::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle::limits::CUT_ENTRIES_MAX;
 use gaggle::service::commit::{EntryBatch, StoreState, Write, WriteId, WriterMark};
-use gaggle::service::entry::Entry;
 use gaggle::service::kind::Payload;
 use gaggle::service::post::{Post, PostId};
 use gaggle::service::register::Register;
@@ -18,11 +19,35 @@ use tokio::time::Instant;
 
 use crate::{Options, Result};
 
-/// Entries in one commit. Each commit rewrites much of the indexes, so fewer commits are faster.
-const BATCH: usize = 100_000;
-/// The time of the first entry, and the time between two, in microseconds. It is fixed, so that stores can be reused.
-const FIRST: u64 = 1_760_000_000_000_000;
-const STEP: u64 = 100_000;
+/// A commit adds this fraction of the entries so far. Larger ones would leave the file with many free pages.
+const BATCH_SHARE: u64 = 2_000;
+const BATCH_MIN: u64 = 50;
+/// The time of the first write, and the time between two, in microseconds. It is fixed, so that stores can be reused.
+const FIRST: u64 = 1_260_000_000_000_000;
+const STEP: u64 = 3_000_017;
+/// The file in a seeded folder that has its sizes.
+const NOTES: &str = "sizes.txt";
+
+/// The accounts of a store.
+#[derive(Clone, Copy)]
+pub(crate) struct Accounts {
+    pub(crate) count: u64,
+    pub(crate) is_remote: fn(u64) -> bool,
+}
+
+impl Accounts {
+    pub(crate) fn local(count: u64) -> Self {
+        Self { count, is_remote: |_| false }
+    }
+}
+
+fn domain(account: u64) -> String {
+    format!("s{}.example", account % 97)
+}
+
+fn actor_uri(account: u64) -> String {
+    format!("https://{}/users/u{account}", domain(account))
+}
 
 /// The identity of a seeded store, which is that of the first host.
 pub(crate) fn identity() -> Result<StoreIdentity> {
@@ -38,130 +63,176 @@ fn user(account: u64) -> UserId {
     UserId::of(&token_key(&token(account)))
 }
 
-/// An account's id in the API.
+/// A local account's id in the API.
 pub(crate) fn account_id(account: u64) -> u128 {
     u128::from_be_bytes(user(account).0) >> 72
 }
 
-/// The API's id of the post with this number. Posts directly follow the registrations of all accounts.
-pub(crate) fn status_id(accounts: u64, post: u64) -> u64 {
-    Hlc::at(time(accounts + post)).0
+/// The API's id of the post that so many writes precede, apart from the registrations of all accounts.
+pub(crate) fn status_id(accounts: u64, writes: u64) -> u64 {
+    Hlc::at(time(accounts + writes)).0
 }
 
-fn time(entry: u64) -> Wall {
-    Wall(FIRST + entry * STEP)
+fn time(write: u64) -> Wall {
+    Wall(FIRST + write * STEP)
 }
 
-fn request_id(entry: u64) -> RequestId {
-    let scrambled = u128::from(entry).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835).to_be_bytes();
-    let random = std::array::from_fn(|at| scrambled[at]);
-    uuid::Builder::from_unix_timestamp_millis(time(entry).0 / 1_000, &random).into_uuid().into()
+fn request_id(at: Wall) -> RequestId {
+    let hash = key_of(at.0.to_be_bytes()).0;
+    uuid::Builder::from_unix_timestamp_millis(at.0 / 1_000, &std::array::from_fn(|at| hash[at])).into_uuid().into()
 }
 
 /// Returns the folder of a store with so many accounts and what `fill` adds. It reuses a kept one with this name.
 pub(crate) fn store(
     options: &Options,
     temporary: &Path,
-    (name, accounts): (&str, u64),
+    (name, accounts): (&str, Accounts),
     fill: impl FnOnce(&mut Seeder) -> Result<()>,
 ) -> Result<PathBuf> {
     let parent = options.stores.as_deref().unwrap_or(temporary);
-    let folder = parent.join(format!("{name}-{accounts}-v{}", options.cluster_version));
+    let folder = parent.join(format!("{name}-{}-v{}", accounts.count, options.cluster_version));
     if !folder.exists() {
         fs::create_dir_all(parent)?;
         let draft = tempfile::tempdir_in(parent)?;
         let mut seeder = Seeder::new(&draft.path().join("a"), options.cluster_version, accounts)?;
         fill(&mut seeder)?;
-        seeder.flush()?;
+        let megabytes = seeder.flush()? / 1_000_000;
+        seeder.note(&format!("{megabytes} MB without the log"));
+        fs::write(draft.path().join("a").join(NOTES), seeder.notes.join(", "))?;
         drop(seeder);
         fs::rename(draft.path().join("a"), &folder)?;
     }
+    println!("{} accounts: {}", accounts.count, fs::read_to_string(folder.join(NOTES))?);
     Ok(folder)
 }
 
-/// A store that is being filled: with accounts, then posts, then records. Accounts and posts are numbered from 0.
+/// A store that is being filled. Accounts and posts are numbered from 0.
 pub(crate) struct Seeder {
     store: LmdbStore,
     epoch: Epoch,
     origin: Origin,
+    accounts: Accounts,
     users: Vec<UserId>,
-    /// The author of each post.
-    authors: Vec<UserId>,
+    posts: Vec<PostId>,
+    /// The writes so far, which give the time. The profile of a remote account is an entry, but no write of its own.
+    writes: u64,
     entries: u64,
     uncommitted: Vec<Vec<u8>>,
+    notes: Vec<String>,
     started: Instant,
 }
 
 impl Seeder {
-    fn new(folder: &Path, version: u16, accounts: u64) -> Result<Self> {
+    fn new(folder: &Path, version: u16, accounts: Accounts) -> Result<Self> {
         let store = LmdbStore::open(folder, &identity()?)?;
         let epoch = store.take_epoch(&WriterMark { process: "seeder".parse()?, pid: 1, version: 1 })?.epoch;
-        let (origin, users) = (Origin { host: identity()?.host, incarnation: 1 }, (0..accounts).map(user).collect());
-        let (authors, entries, uncommitted) = Default::default();
-        let mut seeder = Self { store, epoch, origin, users, authors, entries, uncommitted, started: Instant::now() };
+        let (origin, started) = (Origin { host: identity()?.host, incarnation: 1 }, Instant::now());
+        let (users, posts, writes, entries, uncommitted, notes) = Default::default();
+        let mut seeder =
+            Self { store, epoch, origin, accounts, users, posts, writes, entries, uncommitted, notes, started };
         seeder.commit(vec![Write::RaiseVersion(version)])?;
-        for account in 0..accounts {
-            let (key, name) = (token_key(&token(account)), format!("u{account}").parse()?);
-            seeder.push(account, Payload::Register(Register { key, name }))?;
-        }
+        (0..accounts.count).try_for_each(|account| seeder.register(account))?;
         Ok(seeder)
     }
 
-    /// All accounts in the order of their rows, in which their records are cheapest to write.
-    pub(crate) fn accounts_by_id(&self) -> Vec<u64> {
-        let mut accounts: Vec<u64> = (0..self.users.len() as u64).collect();
-        accounts.sort_by_key(|account| self.users[*account as usize]);
-        accounts
+    fn register(&mut self, account: u64) -> Result<()> {
+        let (uri, is_remote) = (actor_uri(account), (self.accounts.is_remote)(account));
+        let key = if is_remote { remote_key(&uri) } else { token_key(&token(account)) };
+        self.users.push(UserId::of(&key));
+        self.write(account, Payload::Register(Register { key, name: format!("u{account}").parse()? }))?;
+        if !is_remote {
+            return Ok(());
+        }
+        let profile = RemoteProfile { uri: uri.clone(), ..RemoteProfile::default() };
+        let (profile, _) = Body::split(&uri, &profile, usize::MAX).ok_or("a profile is too long")?;
+        let (handle, inbox) = (format!("u{account}@{}", domain(account)), format!("{uri}/inbox"));
+        let actor = v2::Value::of(&RemoteActor { uri, handle, inbox, profile, ..RemoteActor::default() });
+        let mut payload =
+            Payload::Set(Set { setting: Setting::HomeRead, subject: Subject::Oneself, value: Value::Off }).into();
+        if let v2::Payload::Record(record) = &mut payload {
+            (record.collection, record.value) = (Collection::RemoteActor, actor);
+        }
+        let at = Wall(time(self.writes).0 - 1);
+        self.push(account, at, &request_id(at), &payload)
     }
 
-    pub(crate) fn post(&mut self, author: u64) -> Result<()> {
-        assert_eq!(self.entries as usize, self.users.len() + self.authors.len(), "a post after a record");
-        let text = format!("Counted {} geese over the lake this morning, all of them flying south.", self.entries);
-        self.authors.push(self.users[author as usize]);
-        self.push(author, Payload::Post(Post::new(text.parse()?)))
+    pub(crate) fn post(&mut self, account: u64, text: &str, parent: Option<u64>) -> Result<()> {
+        let (at, author) = (time(self.writes), self.users[account as usize]);
+        let reply_to = parent.map(|parent| self.posts[parent as usize].clone());
+        let mut payload = Payload::Post(Post { reply_to, ..Post::new(text.parse()?) }).into();
+        let mut id = PostId { author, request: request_id(at) };
+        if let v2::Payload::Post(post) = &mut payload
+            && (self.accounts.is_remote)(account)
+        {
+            let uri = format!("{}/statuses/{}", actor_uri(account), at.0);
+            let content =
+                RemoteContent { uri: uri.clone(), html: format!("<p>{text}</p>"), ..RemoteContent::default() };
+            let (body, _) = Body::split(&uri, &content, usize::MAX).ok_or("a post is too long")?;
+            let remote = Some(RemotePost { key: key_of(&uri), updated: None, body });
+            post.extension.federated = Some(Box::new(Federated { remote, ..Federated::default() }));
+            id.request = format!("ap-{}", key_of(&uri)).parse()?;
+        }
+        self.writes += 1;
+        self.posts.push(id.clone());
+        self.push(account, at, &id.request, &payload)
     }
 
     pub(crate) fn follow(&mut self, account: u64, other: u64) -> Result<()> {
         let subject = Subject::Person(self.users[other as usize]);
-        self.push(account, Payload::Set(Set { setting: Setting::Join, subject, value: Value::On }))
+        self.write(account, Payload::Set(Set { setting: Setting::Join, subject, value: Value::On }))
     }
 
-    pub(crate) fn like(&mut self, account: u64, post: u64, value: Value) -> Result<()> {
-        let post = PostId { author: self.authors[post as usize], request: request_id(self.users.len() as u64 + post) };
-        self.push(account, Payload::Set(Set { setting: Setting::Like, subject: Subject::Post(post), value }))
+    /// Likes or boosts a post, or undoes that.
+    pub(crate) fn mark(&mut self, account: u64, setting: Setting, post: u64, value: Value) -> Result<()> {
+        let subject = Subject::Post(self.posts[post as usize].clone());
+        self.write(account, Payload::Set(Set { setting, subject, value }))
     }
 
     /// Moves an account's read marker to the present.
     pub(crate) fn mark_read(&mut self, account: u64) -> Result<()> {
-        let value = Value::Text(Hlc::at(time(self.entries)).0.to_string().parse()?);
-        self.push(account, Payload::Set(Set { setting: Setting::HomeRead, subject: Subject::Oneself, value }))
+        let value = Value::Text(Hlc::at(time(self.writes)).0.to_string().parse()?);
+        self.write(account, Payload::Set(Set { setting: Setting::HomeRead, subject: Subject::Oneself, value }))
     }
 
-    fn push(&mut self, account: u64, payload: Payload) -> Result<()> {
-        if self.uncommitted.len() == BATCH {
+    /// Keeps a size for the report.
+    pub(crate) fn note(&mut self, note: &str) {
+        eprintln!("seeded {} entries in {:.0?}: {note}", self.entries, self.started.elapsed());
+        self.notes.push(note.to_owned());
+    }
+
+    fn write(&mut self, account: u64, payload: Payload) -> Result<()> {
+        let at = time(self.writes);
+        self.writes += 1;
+        self.push(account, at, &request_id(at), &payload.into())
+    }
+
+    fn push(&mut self, account: u64, at: Wall, request: &RequestId, payload: &v2::Payload) -> Result<()> {
+        if self.uncommitted.len() as u64 >= (self.entries / BATCH_SHARE).clamp(BATCH_MIN, CUT_ENTRIES_MAX) {
             self.flush()?;
         }
-        let (hlc, request) = (Hlc::at(time(self.entries)), request_id(self.entries));
         self.entries += 1;
         let (id, user) = (EntryId { origin: self.origin, seq: Seq(self.entries) }, self.users[account as usize]);
-        self.uncommitted.push(Entry { id, hlc, user, request, after: VersionVector::new(), payload }.encode());
+        // The fields of an entry. Its public type has only the payloads of version 1.
+        self.uncommitted.push(gaggle::convert::encode(&(
+            id,
+            Hlc::at(at),
+            user,
+            request,
+            VersionVector::new(),
+            payload,
+        )));
         Ok(())
     }
 
-    fn flush(&mut self) -> Result<()> {
+    /// Commits what is left, and returns the bytes of the store's file.
+    pub(crate) fn flush(&mut self) -> Result<u64> {
         let entries = std::mem::take(&mut self.uncommitted);
         let from = Seq(self.entries + 1 - entries.len() as u64);
+        let batch = (!entries.is_empty()).then_some(Write::Batch(EntryBatch { origin: self.origin, from, entries }));
         // Truncated in the same commit, the log never reaches the disk.
         let held: VersionVector = [(self.origin, Seq(self.entries))].into_iter().collect();
-        let mut writes = vec![Write::Batch(EntryBatch { origin: self.origin, from, entries })];
-        writes.extend(vec![Write::Truncate(held.clone()); BATCH.div_ceil(CUT_ENTRIES_MAX as usize)]);
-        if self.commit(writes)?.vector != held {
-            return Err("the store has rejected a batch".into());
-        }
-        let (accounts, posts) = (self.users.len(), self.authors.len());
-        let (records, took) = ((self.entries as usize).saturating_sub(accounts + posts), self.started.elapsed());
-        eprintln!("seeded {accounts} accounts, {posts} posts and {records} records in {took:.0?}");
-        Ok(())
+        let state = self.commit(batch.into_iter().chain([Write::Truncate(held.clone())]).collect())?;
+        if state.vector == held { Ok(state.disk.used) } else { Err("the store has rejected a batch".into()) }
     }
 
     /// Commits, and completes the background indexing.

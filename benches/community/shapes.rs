@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use gaggle::service::set::Value;
+use gaggle::service::set::{Setting, Value};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::Cluster;
 use crate::http::{Connection, Request};
 use crate::load::{Load, Random, Streams};
-use crate::seed::{Seeder, account_id, status_id};
+use crate::seed::{Accounts, Seeder, account_id, status_id};
 use crate::{Options, Result};
 
 /// The accounts that share each measurement, because one alone would reach its rate limit.
@@ -16,6 +16,7 @@ const READERS: u64 = 32;
 /// The accounts below this are the readers of three sizes. The first three also wrote the liked posts.
 const CROWD: u64 = 3 * READERS;
 const PAGE: u64 = 20;
+const TEXT: &str = "Counted forty geese over the lake this morning, all of them flying south.";
 /// One for each gateway. More would hide the cost of each commit by sharing it.
 const CLIENTS: usize = 3;
 /// The sizes take turns, and the least cost of each counts, because other load only adds to it.
@@ -29,7 +30,8 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     let scaled = |size: u64| size * options.accounts.min(100_000) / 100_000;
     let (likes, follows) = ([10, scaled(1_200), scaled(12_000)], [20, scaled(600), scaled(2_000)]);
     let accounts = CROWD + likes[2];
-    let cluster = Cluster::start(options, ("shapes", accounts), |seeder| fill(seeder, likes, follows)).await?;
+    let cluster =
+        Cluster::start(options, ("shapes", Accounts::local(accounts)), |seeder| fill(seeder, likes, follows)).await?;
     let meter = Meter { cluster, duration: Duration::from_secs(options.seconds.unwrap_or(1)), seed: options.seed };
 
     let page = |random: &mut Random, group| {
@@ -60,14 +62,15 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
 }
 
 fn fill(seeder: &mut Seeder, likes: [u64; 3], follows: [u64; 3]) -> Result<()> {
-    (0..3 * PAGE).try_for_each(|post| seeder.post(post / PAGE))?;
+    (0..3 * PAGE).try_for_each(|post| seeder.post(post / PAGE, TEXT, None))?;
     let authors = follows[0].max(follows[2]);
-    (0..authors * 5).try_for_each(|post| seeder.post(CROWD + post % authors))?;
+    (0..authors * 5).try_for_each(|post| seeder.post(CROWD + post % authors, TEXT, None))?;
     for reader in 0..CROWD {
         (0..follows[(reader / READERS) as usize]).try_for_each(|other| seeder.follow(reader, CROWD + other))?;
     }
     for post in 0..3 * PAGE {
-        (0..likes[(post / PAGE) as usize]).try_for_each(|account| seeder.like(CROWD + account, post, Value::On))?;
+        (0..likes[(post / PAGE) as usize])
+            .try_for_each(|account| seeder.mark(CROWD + account, Setting::Like, post, Value::On))?;
     }
     Ok(())
 }
@@ -99,16 +102,8 @@ impl Meter {
         Ok(())
     }
 
-    /// The CPU seconds per request, after a warm-up.
     async fn cost(&self, next: impl Fn(&mut Random) -> Request + Copy + Send + 'static) -> Result<f64> {
-        let (cluster, random) = (&self.cluster, &mut Random::new(self.seed));
-        Load::start(cluster, (CLIENTS, self.duration / 4), random, next).finish(cluster).await?;
-        let before = cluster.cpu_seconds();
-        let measured = Load::start(cluster, (CLIENTS, self.duration), random, next).finish(cluster).await?;
-        if measured.errors > 0 {
-            return Err("some requests failed".into());
-        }
-        Ok((cluster.cpu_seconds() - before) / measured.micros.len() as f64)
+        Load::cost(&self.cluster, (CLIENTS, self.duration), &mut Random::new(self.seed), next).await
     }
 }
 
@@ -120,16 +115,17 @@ fn report(name: &str, costs: &[(u64, f64)]) {
 /// It has its own cluster, because compaction would add to the other measurements.
 async fn overwrites(options: &Options, times: u64) -> Result<()> {
     let fill = |seeder: &mut Seeder| {
-        seeder.post(0)?;
+        seeder.post(0, TEXT, None)?;
         for (account, times) in [(0, 1), (1, times)] {
             for left in (0..times).rev() {
-                seeder.like(account, 0, if left.is_multiple_of(2) { Value::On } else { Value::Off })?;
+                seeder.mark(account, Setting::Like, 0, if left.is_multiple_of(2) { Value::On } else { Value::Off })?;
                 seeder.mark_read(account + 2)?;
             }
         }
         Ok(())
     };
-    let (cluster, start) = (Cluster::start(options, (&format!("overwrites-{times}"), 4), fill).await?, Instant::now());
+    let (cluster, start) =
+        (Cluster::start(options, (&format!("overwrites-{times}"), Accounts::local(4)), fill).await?, Instant::now());
     let wait = Duration::from_secs(options.compaction_seconds);
     eprintln!("waiting up to {wait:?} for compaction");
     while cluster.record_rows()? > PAGE && start.elapsed() < wait {
