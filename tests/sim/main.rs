@@ -62,6 +62,14 @@ fn promises_hold_in_the_second_seeds() {
     assert_promises_hold(1_000..1_100);
 }
 
+/// In the first, a salvaged message arrives late. In the second, the recipient's account is lost with its only copy.
+#[test]
+fn polling_misses_nothing_after_a_store_is_replaced() {
+    for seed in [1_326, 1_826] {
+        assert_eq!(run(Options { members: false, apps: true, ..Options::new(seed) }).failure, None, "seed {seed}");
+    }
+}
+
 #[test]
 fn a_disk_put_back_while_all_others_are_down_breaks_no_guarantee_and_needs_no_repair() {
     for seed in 0..40 {

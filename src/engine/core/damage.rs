@@ -26,7 +26,7 @@ pub enum Upkeep {
     ProbeDone,
     /// The store replaces a damaged one, and must serve nobody yet.
     Refilling,
-    /// It may serve.
+    /// It may serve, and nothing can be salvaged now.
     Refilled,
     /// The primary should commit these writes. They are repeated until their entries are held.
     Salvaged(Vec<Write>),
@@ -34,6 +34,18 @@ pub enum Upkeep {
     Handover(Handover),
     /// A second machine with the key of this process has sent a heartbeat with this boot id.
     CloneHeard(ProcessId, u64),
+    /// The store is refilled, and the salvage is not finished.
+    Salvaging,
+}
+
+/// How far the replacement of a damaged store is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Replacement {
+    /// The host serves nobody.
+    Refilling,
+    /// It serves those who find no better host.
+    Salvaging,
+    Done,
 }
 
 /// How usable a damaged store is.

@@ -40,6 +40,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, Wall};
 use gaggle_base::topology::AckLevel;
 
+use crate::wire::heartbeat::HostView;
 use gaggle_base::capability;
 pub(crate) use settings::PrimarySettings;
 
@@ -343,6 +344,11 @@ impl Primary {
     pub(crate) fn on_query_done(&mut self, client: ClientId, number: u64) -> SessionToken {
         self.reads.remove((client, number));
         self.token()
+    }
+
+    /// See [`Stability::on_hosts`].
+    pub(crate) fn on_hosts<'a>(&mut self, others: Option<impl Iterator<Item = &'a HostView>>) {
+        self.stability.on_hosts(others, &self.progress);
     }
 
     /// Another host says what it holds durably.

@@ -20,6 +20,7 @@ use rand_chacha::rand_core::SeedableRng;
 use self::origins::Confirmation;
 use crate::core::cluster::blockers;
 use crate::core::cluster::membership::Membership;
+use crate::core::damage::Replacement;
 use crate::core::io::{Output, Outputs};
 use crate::core::monitoring::health::Monitor;
 use crate::core::primary::{Primary, PrimarySettings};
@@ -47,8 +48,7 @@ pub(crate) struct Serving {
     state: State,
     /// Whether this process knows that its host has not been down since it was settled which incarnation goes on.
     incarnation: Incarnation,
-    /// Whether the store replaces a damaged one, and is not filled yet.
-    pub(crate) is_refilling: bool,
+    pub(crate) replacement: Replacement,
 }
 
 #[derive(Debug)]
@@ -161,7 +161,7 @@ impl Serving {
             incarnations: ChaCha8Rng::seed_from_u64(seed),
             state: State::Idle,
             incarnation: Incarnation::Unsettled,
-            is_refilling: false,
+            replacement: Replacement::Done,
         }
     }
 
@@ -459,7 +459,9 @@ impl Serving {
         // A host that answers lags behind by a second's worth under load.
         let most = (held.max(limits::FEW_ENTRIES) * 2).min(held + held / 8 + limits::LAG_ALARM);
         let has_most = |view: &HostView| view.serving().is_some() && view.record.entries > most;
-        leadership.is_nearly_empty = self.is_refilling || members.views().any(has_most);
+        let is_whole = self.replacement == Replacement::Done;
+        leadership.is_nearly_empty = !is_whole || members.views().any(has_most);
+        leadership.primary.on_hosts(is_whole.then(|| members.views()));
     }
 
     /// Whether a newer epoch exists than this process serves under.

@@ -60,6 +60,11 @@ pub(super) fn pid_folder(data: &Path, host: HostId) -> PathBuf {
     data.join(host.to_string()).join("run")
 }
 
+/// The file by which a host's processes take turns to restart.
+pub(super) fn turn_path(data: &Path, host: HostId) -> PathBuf {
+    pid_folder(data, host).join("turn")
+}
+
 /// The pid file of a process.
 pub(super) fn pid_path(data: &Path, host: HostId, id: ProcessId) -> PathBuf {
     pid_folder(data, host).join(id.to_string())

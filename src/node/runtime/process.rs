@@ -202,7 +202,7 @@ impl LocalProcess {
         (file, program): (PathBuf, PathBuf),
         store: Weak<LmdbStore>,
     ) -> Restart {
-        let (turn, layers) = (pids::pid_folder(&self.data, self.spec.host).join("turn"), Layers::read(&file).ok());
+        let (turn, layers) = (pids::turn_path(&self.data, self.spec.host), Layers::read(&file).ok());
         Restart { me: options.id, file, topology: options.topology.clone(), settings, layers, store, turn, program }
     }
 
@@ -346,6 +346,7 @@ fn start_upkeep(
     driver.last_replica = Some(Arc::clone(&repair.last_replica));
     let siblings = process.host.processes.iter().filter(|other| other.id != process.spec.id);
     watchdog::start(&store, siblings.map(|other| pids::pid_path(&process.data, other.host, other.id)).collect())?;
+    first.extend(repair.folder.is_salvaging().then_some(Input::Upkeep(Upkeep::Salvaging)));
     first.extend(repair.folder.is_refilling().then_some(Input::Upkeep(Upkeep::Refilling)));
     let checks = Checks::new(repair.clone(), Arc::clone(&store), history);
     let isolation = super::repair::isolation::watch(repair.clone(), Arc::<LmdbStore>::clone(&store), events.clone());

@@ -122,6 +122,11 @@ impl DataFolder {
         self.set_aside_stores().iter().any(|aside| aside.refill_target().is_some())
     }
 
+    /// Whether a damaged store may have entries that the current one lacks.
+    pub(crate) fn is_salvaging(&self) -> bool {
+        self.set_aside_stores().iter().any(SetAside::is_salvage_due)
+    }
+
     /// Sets a store aside, unless another process has done so. Its writer acknowledges nothing afterwards, because each
     /// commit checks the paths of its files.
     pub(crate) fn set_aside(&self, store: StoreId, target: &VersionVector) -> io::Result<Option<SetAside>> {

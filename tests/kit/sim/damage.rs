@@ -60,6 +60,7 @@ impl World {
     pub(crate) fn continue_repair(&mut self) {
         let host = self.history.losses.host;
         let (held, peers) = (self.disks[host].vector(), self.replicas_seen_by(host));
+        let is_salvaging = self.is_salvaging(host);
         let upkeep = match &mut self.damage {
             None => return self.tell_host(host, &Upkeep::Refilled),
             Some(Damage::Found { unreadable }) => {
@@ -68,12 +69,10 @@ impl World {
                 None
             }
             Some(Damage::SetAside { target: target @ Some(_), .. }) => {
-                target.take_if(|target| damage::is_refilled(&held, target, &peers)).map(|_| Upkeep::Refilled)
+                target.take_if(|target| damage::is_refilled(&held, target, &peers)).map(|_| Upkeep::Salvaging)
             }
-            Some(Damage::SetAside { salvage, .. }) if held.covers(&salvage.vector()) => return,
-            Some(Damage::SetAside { salvage, .. }) => {
-                Some(Upkeep::Salvaged(salvage.writes(&held))).filter(|_| !self.is(Mutant::NoSalvage))
-            }
+            Some(Damage::SetAside { .. }) if !is_salvaging => return self.tell_host(host, &Upkeep::Refilled),
+            Some(Damage::SetAside { salvage, .. }) => Some(Upkeep::Salvaged(salvage.writes(&held))),
         };
         upkeep.iter().for_each(|upkeep| self.tell_host(host, upkeep));
         self.undo_after(STEP, Undo::Repair);
@@ -125,7 +124,16 @@ impl World {
     pub(crate) fn announce_refill(&mut self, proc: usize) {
         if self.is_refilling(proc) && !self.is(Mutant::NoRefillGate) {
             self.reach(proc, self.procs[proc].life, Input::Upkeep(Upkeep::Refilling));
+        } else if self.is_salvaging(self.procs[proc].host) {
+            self.reach(proc, self.procs[proc].life, Input::Upkeep(Upkeep::Salvaging));
         }
+    }
+
+    fn is_salvaging(&self, host: usize) -> bool {
+        let Some(Damage::SetAside { salvage, .. }) = &self.damage else { return false };
+        host == self.history.losses.host
+            && !self.disks[host].vector().covers(&salvage.vector())
+            && !self.is(Mutant::NoSalvage)
     }
 
     fn is_refilling(&self, proc: usize) -> bool {

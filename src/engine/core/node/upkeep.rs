@@ -1,7 +1,7 @@
 //! The node's part in the upkeep of its store: free space, the probe of the disk, and the refill after damage.
 
 use super::Node;
-use crate::core::damage::Upkeep;
+use crate::core::damage::{Replacement, Upkeep};
 use crate::core::io::Outputs;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::time::Now;
@@ -18,10 +18,9 @@ impl Node {
         match upkeep {
             Upkeep::ProbeLate => self.monitor.on_probe_late(now.mono),
             Upkeep::ProbeDone => self.monitor.on_probe_done(),
-            Upkeep::Refilling | Upkeep::Refilled => {
-                self.serving.is_refilling = upkeep == Upkeep::Refilling;
-                self.serving.compare_with_others(&self.members);
-            }
+            Upkeep::Refilling => self.on_replacement(Replacement::Refilling),
+            Upkeep::Salvaging => self.on_replacement(Replacement::Salvaging),
+            Upkeep::Refilled => self.on_replacement(Replacement::Done),
             Upkeep::Handover(handover) => self.forward_handover(handover, out),
             Upkeep::CloneHeard(from, boot_id) => {
                 if let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) {
@@ -36,9 +35,14 @@ impl Node {
         }
     }
 
+    fn on_replacement(&mut self, replacement: Replacement) {
+        self.serving.replacement = replacement;
+        self.serving.compare_with_others(&self.members);
+    }
+
     /// A store that is being refilled serves nobody, even as the last host: names would be free, and blocks unknown.
     pub(super) fn check_refilled(&self) -> Result<(), Refusal> {
-        if !self.serving.is_refilling {
+        if self.serving.replacement != Replacement::Refilling {
             return Ok(());
         }
         Err(Refusal::new(ErrorCode::Behind, format!("{} is replacing its damaged data: try another host", self.host)))

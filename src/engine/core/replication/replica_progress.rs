@@ -52,7 +52,7 @@ impl ReplicaProgress {
         progress
     }
 
-    fn host_count(&self) -> u32 {
+    pub(super) fn host_count(&self) -> u32 {
         u32::try_from(self.hosts.len()).unwrap_or(u32::MAX)
     }
 

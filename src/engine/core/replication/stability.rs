@@ -3,8 +3,13 @@
 //! It needs no clocks. A host that holds an entry gives its own entries later timestamps from then on. So once every host
 //! has reported an entry, all earlier ones are among what they have reported, and the entry is stable when readers here see
 //! all of that. While a host is down or cut off, the timestamp stays where it is.
+//!
+//! A host that replaces a damaged store may bring back entries that it no longer reports. It counts as catching up until it
+//! has salvaged them, and the timestamp waits for that too.
 
 use crate::core::replication::replica_progress::ReplicaProgress;
+use crate::wire::heartbeat::HostView;
+use gaggle_base::convert::to_usize;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Hlc;
 
@@ -13,6 +18,8 @@ use gaggle_base::time::Hlc;
 pub(crate) struct Stability {
     stable: Hlc,
     next: Option<Candidate>,
+    /// Whether no host may hold back entries.
+    is_settled: bool,
 }
 
 /// A timestamp that is not stable yet.
@@ -25,8 +32,25 @@ enum Candidate {
 }
 
 impl Stability {
+    /// Takes note of the other hosts, or of `None` while this one is salvaging.
+    pub(crate) fn on_hosts<'a>(
+        &mut self,
+        others: Option<impl Iterator<Item = &'a HostView>>,
+        progress: &ReplicaProgress,
+    ) {
+        // A heartbeat can overtake the report of the salvaged entries.
+        let is_settled =
+            |view: &&HostView| view.is_ready() && (self.is_settled || progress.own().covers(&view.record.vector));
+        self.is_settled =
+            others.is_some_and(|others| others.filter(is_settled).count() + 1 >= to_usize(progress.host_count()));
+    }
+
     /// The stable timestamp. `newest` is that of this host's newest entry.
     pub(crate) fn advance(&mut self, newest: Hlc, progress: &ReplicaProgress) -> Hlc {
+        if !self.is_settled {
+            self.next = None;
+            return self.stable;
+        }
         // The first round may only finish an old candidate.
         for _ in 0..2 {
             let next = self.next.get_or_insert_with(|| Candidate::Spreading(newest, progress.own().clone()));
@@ -59,7 +83,7 @@ mod tests {
             entries.iter().map(|(host, seq)| (Origin { host: *host, incarnation: 1 }, Seq(*seq))).collect()
         };
         let mut progress = ReplicaProgress::new(a, vec![a, b, c], AckLevel::Host, vector(&[(a, 1)]));
-        let mut stability = Stability::default();
+        let mut stability = Stability { is_settled: true, ..Stability::default() };
         progress.on_held(b, &vector(&[(a, 1)]));
         assert_eq!(stability.advance(Hlc(10), &progress), Hlc::ZERO, "c may still write an earlier entry");
         progress.on_held(c, &vector(&[(a, 1), (c, 1)]));
@@ -68,5 +92,7 @@ mod tests {
         assert_eq!(stability.advance(Hlc(20), &progress), Hlc(10), "b lacks the newest entry");
         progress.on_held(b, &vector(&[(a, 1), (c, 1)]));
         assert_eq!(stability.advance(Hlc(20), &progress), Hlc(20));
+        stability.on_hosts(None::<std::iter::Empty<_>>, &progress);
+        assert_eq!(stability.advance(Hlc(30), &progress), Hlc(20), "a salvaged entry may be earlier");
     }
 }

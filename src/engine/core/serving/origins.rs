@@ -27,6 +27,7 @@ use std::collections::BTreeSet;
 use rand_chacha::rand_core::RngCore;
 
 use super::{Leadership, Serving, State};
+use crate::core::damage::Replacement;
 use crate::core::io::{Output, Outputs};
 use crate::service::commit::StoreState;
 use crate::wire::events::{Event, EventKind};
@@ -101,7 +102,7 @@ impl Serving {
     fn resume_confirmed_origin(&mut self, out: &mut Outputs) {
         let Some((current, length)) = self.current_origin() else { return };
         // A damaged store may have entries that no peer knows of, which are salvaged later.
-        let is_over = length > Seq::ZERO || self.is_refilling;
+        let is_over = length > Seq::ZERO || self.replacement == Replacement::Refilling;
         let confirmed = if is_over { None } else { self.confirmed_origin(current.lane()) };
         let Some(leadership) = self.leadership_mut().filter(|_| is_over || confirmed.is_some()) else { return };
         leadership.confirmation = None;

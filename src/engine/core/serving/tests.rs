@@ -124,7 +124,7 @@ fn with_origins(count: usize) -> StoreState {
 fn a_retired_origin_is_continued_only_after_all_peers_have_confirmed_it() {
     let resumed = |count, seq, is_refilling| {
         let (mut rig, mut out) = (Rig::new(), Outputs::new());
-        rig.serving.is_refilling = is_refilling;
+        rig.serving.replacement = if is_refilling { Replacement::Refilling } else { Replacement::Done };
         rig.leads(with_origins(count));
         let state = StoreState { origin: begun(&rig.timeout(1_000)), ..with_origins(count) };
         rig.serving.on_persisted(at(1_001), committed(Vec::new(), state), &mut out);
@@ -164,7 +164,7 @@ fn refills_that_no_peer_confirms_leave_a_bounded_vector() {
         let mut vector = VersionVector::new();
         for seed in 0..300 {
             let (mut rig, mut out) = (started(seed), Outputs::new());
-            rig.serving.is_refilling = is_refilling;
+            rig.serving.replacement = if is_refilling { Replacement::Refilling } else { Replacement::Done };
             rig.leads(store_state(1, None));
             let fresh = begun(&rig.timeout(1_000)).unwrap();
             let refilled = StoreState { vector: vector.clone(), ..store_state(1, Some(fresh)) };

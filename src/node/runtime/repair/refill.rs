@@ -45,9 +45,13 @@ impl Refiller {
         for aside in &all {
             self.refill(aside).await?;
         }
-        self.send(Upkeep::Refilled).await;
+        if self.repair.folder.is_salvaging() {
+            self.send(Upkeep::Salvaging).await;
+        }
         // Together, because the entries of one may depend on those of another.
-        futures_util::future::try_join_all(all.iter().map(|aside| self.salvage(aside))).await.map(drop)
+        futures_util::future::try_join_all(all.iter().map(|aside| self.salvage(aside))).await?;
+        self.send(Upkeep::Refilled).await;
+        Ok(())
     }
 
     async fn refill(&self, aside: &SetAside) -> io::Result<()> {
@@ -121,8 +125,14 @@ impl Refiller {
 
     /// Whether replication can bring no more of these entries.
     async fn has_all_available(&self, held: &VersionVector, wanted: &VersionVector) -> bool {
-        held.covers(wanted)
-            || damage::is_nowhere_else(held, wanted, &self.repair.files.peer_replicas().await, self.repair.peer_count())
+        if held.covers(wanted) {
+            return true;
+        }
+        let (peers, count) = (self.repair.files.peer_replicas().await, self.repair.peer_count());
+        // Another host may be away for days, and the site needs this one meanwhile.
+        let is_waiting = peers.iter().filter(|peer| peer.is_intact).count() < count;
+        self.send(if is_waiting { Upkeep::Refilled } else { Upkeep::Salvaging }).await;
+        damage::is_nowhere_else(held, wanted, &peers, count)
     }
 
     /// Waits until this process is the writer, and returns what the store holds; `None` once the salvage is finished.

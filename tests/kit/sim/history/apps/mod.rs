@@ -307,6 +307,11 @@ impl AppHistory {
         state: &FinalState,
         tally: &mut AppTally,
     ) -> Verdict {
+        // An account whose only copy was on a lost disk has no inbox.
+        let registration = self.acts.iter().rfind(|act| act.user == user && matches!(act.intent, Intent::Register));
+        if registration.is_some_and(|act| act.ack.is_some() && act.durable_ack(state).is_none()) {
+            return Ok(());
+        }
         let pages = self.inboxes.get(&user).map_or(&[][..], |inbox| &inbox.pages);
         let is_seen = pages.iter().any(|page| page.subjects.contains(subject));
         let is_uncovered = |page: &Page| page.is_degraded || state.lost.iter().any(|entry| page.cursor.holds(*entry));
