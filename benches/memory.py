@@ -2,8 +2,8 @@
 """Checks that a site fits machines with 1 GB: under load, with three large uploads at once, a backup and a catch-up.
 
 It samples the memory that the kernel could not reclaim, over all processes of each host, including decoders and
-backups. It fails above the 80% that the package's service allows. The page cache is not limited.
-It needs curl and ffmpeg.
+backups. It fails above the 80% that the package's service allows. As root, it also enforces that limit with a cgroup
+for each host, which includes the page cache. It needs curl and ffmpeg.
 """
 
 import argparse
@@ -23,7 +23,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
-from servers import SETTINGS, Server, environment, free_ports, read_words, run, sign_up, wait_until
+from servers import SETTINGS, Server, cgroup_parent, environment, free_ports, read_words, run, sign_up, wait_until
 
 LIMIT_MB = 800
 PATIENCE = 900
@@ -56,6 +56,7 @@ class Site:
         self.command = [binary, "--topology", folder / "topology.toml", "--timeout", str(PATIENCE)]
         self.hosts: dict[str, subprocess.Popen[bytes]] = {}
         self.peaks: Counter[str] = Counter()
+        self.events: list[Path] = []
         self.is_over = threading.Event()
         ports, text = free_ports(15), f'cluster = "memory"\n{SETTINGS}'
         self.gateway = Server(folder, ports[1], binary)
@@ -66,9 +67,22 @@ class Site:
                 text += f'http = "127.0.0.1:{ports.pop(0)}"\n' if role == "master" else ""
         (folder / "topology.toml").write_text(text)
 
+    def limited(self) -> list[str]:
+        """The prefix that runs a command in a new cgroup with the limit."""
+        if not (parent := cgroup_parent("memory")):
+            print("the limit is not enforced, because no cgroup can be created")
+            return []
+        group = Path(tempfile.mkdtemp(prefix="gaggle-memory-", dir=parent))
+        self.stack.callback(group.rmdir)
+        is_v2 = (group / "memory.max").exists()
+        (group / ("memory.max" if is_v2 else "memory.limit_in_bytes")).write_text(str(LIMIT_MB * 1_000_000))
+        self.events.append(group / ("memory.events" if is_v2 else "memory.oom_control"))
+        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(group / "cgroup.procs")]
+
     def start(self, host: str) -> None:
         variables = environment(self.folder) | {"GAGGLE_LOG": "error", "GAGGLE_MEMORY_MB": "1000"}
-        up = subprocess.Popen([*self.command, "up", "--host", host], env=variables, stdout=subprocess.DEVNULL)
+        command = [*self.limited(), *self.command, "up", "--host", host]
+        up = subprocess.Popen(command, env=variables, stdout=subprocess.DEVNULL)
         self.hosts[host] = self.stack.enter_context(up)
         self.stack.callback(up.terminate)
 
@@ -90,6 +104,8 @@ class Site:
     def end_phase(self, name: str) -> int:
         peaks, self.peaks = self.peaks, Counter()
         print(f"{name}: peak MB per host {dict(peaks)}", flush=True)
+        if any("oom_kill 0" not in path.read_text() for path in self.events):
+            sys.exit("the kernel has killed a process")
         return max(peaks.values())
 
     def import_lines(self, lines: list[dict[str, Any]]) -> None:

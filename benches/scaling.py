@@ -32,7 +32,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
-from servers import APP, free_ports, sign_up
+from servers import APP, cgroup_parent, free_ports, sign_up
 
 SIZES = [1, 3, 5]
 ROLES = ["master", "worker", "worker", "connector"]
@@ -70,17 +70,6 @@ EVENT = b"event: update"
 
 Json = dict[str, Any]
 T = TypeVar("T")
-
-
-def cgroup_parent() -> Path | None:
-    """A folder in which this process may create cgroups with a CPU quota."""
-    root = Path("/sys/fs/cgroup")
-    own = re.search(r"^\d+:(?:\w+,)*cpu(?:,\w+)*:/(.*)$", Path("/proc/self/cgroup").read_text(), re.MULTILINE)
-    candidates = [root / "cpu" / own[1], root / "cpu"] if own else []
-    # In v2, only the root may have both processes and children with quotas.
-    if (root / "cgroup.subtree_control").exists() and "cpu" in (root / "cgroup.subtree_control").read_text().split():
-        candidates.append(root)
-    return next((folder for folder in candidates if os.access(folder, os.W_OK)), None)
 
 
 @dataclass
@@ -161,7 +150,7 @@ def start_cluster(binary: Path, size: int) -> Iterator[Cluster]:
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         hosts = [Host(port) for port in free_ports(size)]
-        if parent := cgroup_parent():
+        if parent := cgroup_parent("cpu"):
             for host in hosts:
                 host.cgroup = Path(tempfile.mkdtemp(prefix="gaggle-scaling-", dir=parent))
                 stack.callback(host.cgroup.rmdir)
@@ -320,12 +309,12 @@ def report(name: str, samples: dict[int, list[Sample]], share: float) -> None:
     measured = {size: [one.operations / one.seconds for one in samples[size]] for size in SIZES}
     by_cpu = {size: [one.operations / sum(one.cpu_seconds) * share * size for one in samples[size]] for size in SIZES}
     print(f"\n{name}\nhosts  by CPU/s  {'gain per added host':22}", end="")
-    print(f"{'measured/s':>10} {'gain per added host':22} share used" if cgroup_parent() else "")
+    print(f"{'measured/s':>10} {'gain per added host':22} share used" if cgroup_parent("cpu") else "")
     for size in SIZES:
         print(f"{size:5} {columns(by_cpu, size)}", end="")
         used = statistics.median(statistics.mean(one.cpu_seconds) / one.seconds / share for one in samples[size])
         warning = "" if used >= SATURATED else ", so the hosts were not the limit"
-        print(f"{columns(measured, size)} {used:.0%}{warning}" if cgroup_parent() else "")
+        print(f"{columns(measured, size)} {used:.0%}{warning}" if cgroup_parent("cpu") else "")
 
 
 def main() -> None:

@@ -155,6 +155,17 @@ def is_free(port: int) -> bool:
         return True
 
 
+def cgroup_parent(controller: str) -> Path | None:
+    """A folder in which this process may create cgroups with a limit on `cpu` or `memory`."""
+    root, lines = Path("/sys/fs/cgroup"), [line.split(":", 2) for line in read_words(Path("/proc/self/cgroup"))]
+    own = next((path for _, names, path in lines if controller in names.split(",")), None)
+    candidates = [root / controller / own[1:], root / controller] if own else []
+    # In v2, only the root may have both processes and children with limits.
+    if (root / "cgroup.subtree_control").exists() and controller in read_words(root / "cgroup.subtree_control"):
+        candidates.append(root)
+    return next((folder for folder in candidates if os.access(folder, os.W_OK)), None)
+
+
 def free_ports(count: int) -> list[int]:
     """Ports that are free for TCP and UDP. Calls take them in turn, so they need not be bound at once."""
     ports = list(islice(filter(is_free, islice(PORTS, 10_000)), count))

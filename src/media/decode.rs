@@ -3,7 +3,7 @@
 use std::io::Cursor;
 
 use image::metadata::Orientation;
-use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, RgbaImage};
+use image::{ColorType, DynamicImage, ImageDecoder, ImageFormat, ImageReader, RgbaImage};
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 use zune_jpeg::zune_core::bytestream::ZCursor;
 use zune_jpeg::zune_core::colorspace::ColorSpace;
@@ -37,7 +37,31 @@ pub(super) fn decode(
     check_size(decoder.dimensions(), pixels_max)?;
     let profile = profile(decoder.icc_profile().ok().flatten(), DataColorSpace::Rgb);
     let orientation = decoder.orientation().unwrap_or(Orientation::NoTransforms);
-    Ok(Decoded { pixels: DynamicImage::from_decoder(decoder)?.into_rgba8(), orientation, profile })
+    Ok(Decoded { pixels: rgba(decoder)?, orientation, profile })
+}
+
+/// Decodes to RGBA within one buffer. For the largest pictures, a second one would take 250 MB.
+fn rgba(decoder: impl ImageDecoder) -> Result<RgbaImage, MediaError> {
+    let ((width, height), colour) = (decoder.dimensions(), decoder.color_type());
+    let (channels, pixel_bytes) = (usize::from(colour.channel_count()), usize::from(colour.bytes_per_pixel()));
+    let (count, sample_bytes) = (width as usize * height as usize, pixel_bytes / channels);
+    if colour == ColorType::Rgba8 || sample_bytes > 2 {
+        return Ok(DynamicImage::from_decoder(decoder)?.into_rgba8());
+    }
+    // Narrower pixels are read into the buffer's end, so that none is overwritten before it is converted.
+    let mut buffer = vec![0; count * pixel_bytes.max(4)];
+    let start = buffer.len() - count * pixel_bytes;
+    decoder.read_image(&mut buffer[start..])?;
+    let highest = if cfg!(target_endian = "little") { sample_bytes - 1 } else { 0 };
+    let [red, green, blue] = if colour.has_color() { [0, 1, 2] } else { [0; 3] };
+    let alpha = colour.has_alpha().then_some(channels - 1);
+    for index in 0..count {
+        let sample = |channel: usize| buffer[start + index * pixel_bytes + channel * sample_bytes + highest];
+        let pixel = [sample(red), sample(green), sample(blue), alpha.map_or(u8::MAX, sample)];
+        buffer[index * 4..][..4].copy_from_slice(&pixel);
+    }
+    buffer.truncate(count * 4);
+    RgbaImage::from_raw(width, height, buffer).ok_or_else(|| MediaError::damaged("pixels are missing"))
 }
 
 /// Rejects a picture that is empty or too large.
@@ -121,5 +145,30 @@ pub(super) fn to_srgb(profile: &ColorProfile, samples: &[u8]) -> Option<Vec<u8>>
 impl From<image::ImageError> for MediaError {
     fn from(error: image::ImageError) -> Self {
         Self::damaged(error)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_pixel_format_of_png_becomes_the_same_rgba_as_with_a_copy() {
+        let source = DynamicImage::from(RgbaImage::from_raw(7, 9, (0..252).collect()).unwrap());
+        let formats: [DynamicImage; 7] = [
+            source.to_luma8().into(),
+            source.to_luma_alpha8().into(),
+            source.to_rgb8().into(),
+            DynamicImage::from(source.to_luma8()).to_luma16().into(),
+            DynamicImage::from(source.to_luma_alpha8()).to_luma_alpha16().into(),
+            source.to_rgb16().into(),
+            source.to_rgba16().into(),
+        ];
+        for picture in formats {
+            let mut png = Cursor::new(Vec::new());
+            picture.write_to(&mut png, ImageFormat::Png).unwrap();
+            let decoded = decode(png.get_ref(), ImageFormat::Png, 63, 63).unwrap();
+            assert_eq!(decoded.pixels, picture.to_rgba8(), "{:?}", picture.color());
+        }
     }
 }

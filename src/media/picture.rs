@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use fast_image_resize::images::{Image, ImageRef};
-use fast_image_resize::{FilterType, PixelType, ResizeAlg, ResizeOptions, Resizer};
+use fast_image_resize::images::Image;
+use fast_image_resize::{FilterType, MulDiv, PixelType, ResizeAlg, ResizeOptions, Resizer};
 use image::buffer::ConvertBuffer;
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::{self, PngEncoder};
@@ -77,7 +77,7 @@ pub(super) fn process(
     let side =
         square.map(|side| if purpose == Purpose::Icon { side } else { side.min(stored_size.0).min(stored_size.1) });
     let picture = normalize(decoded, side.map_or_else(|| fit(stored_size, pixels), |side| (side, side)))?;
-    let small = resize(&picture, fit(picture.dimensions(), PREVIEW_PIXELS))?;
+    let small = resize(picture.clone(), fit(picture.dimensions(), PREVIEW_PIXELS))?;
     let wants_preview =
         animation.is_some() || (purpose == Purpose::Attachment && small.dimensions() != picture.dimensions());
     let output = match animation {
@@ -116,7 +116,7 @@ fn fit((width, height): (u32, u32), pixels: u64) -> (u32, u32) {
 
 /// Scales to `size`, converts to sRGB and turns upright.
 fn normalize(Decoded { pixels, orientation, profile }: Decoded, size: (u32, u32)) -> Result<RgbaImage, MediaError> {
-    let mut pixels = if pixels.dimensions() == size { pixels } else { resize(&pixels, size)? };
+    let mut pixels = resize(pixels, size)?;
     if let Some(converted) = profile.and_then(|profile| to_srgb(&profile, &pixels)) {
         pixels.copy_from_slice(&converted);
     }
@@ -126,14 +126,21 @@ fn normalize(Decoded { pixels, orientation, profile }: Decoded, size: (u32, u32)
 }
 
 /// Scales a picture, and crops it around its centre if the shapes differ.
-fn resize(picture: &RgbaImage, (width, height): (u32, u32)) -> Result<RgbaImage, MediaError> {
-    let source = ImageRef::new(picture.width(), picture.height(), picture, PixelType::U8x4);
-    let mut scaled = Image::new(width, height, PixelType::U8x4);
+fn resize(picture: RgbaImage, (width, height): (u32, u32)) -> Result<RgbaImage, MediaError> {
+    if picture.dimensions() == (width, height) {
+        return Ok(picture);
+    }
+    // The resizer would multiply the alpha into a copy.
+    let alpha = (!is_opaque(&picture)).then(MulDiv::new);
+    let source = Image::from_vec_u8(picture.width(), picture.height(), picture.into_raw(), PixelType::U8x4);
+    let (mut source, mut scaled) = (source.map_err(MediaError::damaged)?, Image::new(width, height, PixelType::U8x4));
+    alpha.iter().try_for_each(|alpha| alpha.multiply_alpha_inplace(&mut source)).map_err(MediaError::damaged)?;
     let options = ResizeOptions::new()
         .resize_alg(ResizeAlg::Convolution(FilterType::CatmullRom))
         .fit_into_destination(None)
-        .use_alpha(!is_opaque(picture));
-    Resizer::new().resize(&source.map_err(MediaError::damaged)?, &mut scaled, &options).map_err(MediaError::damaged)?;
+        .use_alpha(false);
+    Resizer::new().resize(&source, &mut scaled, &options).map_err(MediaError::damaged)?;
+    alpha.iter().try_for_each(|alpha| alpha.divide_alpha_inplace(&mut scaled)).map_err(MediaError::damaged)?;
     RgbaImage::from_raw(width, height, scaled.into_vec()).ok_or_else(|| MediaError::damaged("it cannot be scaled"))
 }
 
@@ -166,6 +173,6 @@ fn write(picture: &RgbaImage, source: ImageFormat, path: &Path) -> Result<Rendit
 }
 
 fn blurhash(picture: &RgbaImage) -> Option<String> {
-    let tiny = resize(picture, fit(picture.dimensions(), BLURHASH_PIXELS)).ok()?;
+    let tiny = resize(picture.clone(), fit(picture.dimensions(), BLURHASH_PIXELS)).ok()?;
     blurhash::encode(4, 4, tiny.width(), tiny.height(), &tiny).ok()
 }
