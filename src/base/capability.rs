@@ -16,8 +16,6 @@ pub const JOBS: u16 = limits::VERSION_7;
 pub const QUOTES: u16 = limits::VERSION_7;
 /// Heartbeats outside QUIC.
 pub const PULSES: u16 = limits::VERSION_8;
-/// Older rows move into compressed blocks.
-pub const PACKED_ROWS: u16 = limits::VERSION_8;
 /// The search index has dictionaries.
 pub const SEARCH_DICTIONARIES: u16 = limits::VERSION_8;
 /// Compound requests.
@@ -56,3 +54,5 @@ pub const ACTS: u16 = limits::VERSION_13;
 pub const FILTER_UPDATES: u16 = limits::VERSION_13;
 /// Former followers, consent, relays, and the counts and whole text of remote posts.
 pub const FULL_FEDERATION: u16 = limits::VERSION_13;
+/// Large tables are compressed, in disk format 3.
+pub const PACKED_ROWS: u16 = limits::VERSION_13;

@@ -322,12 +322,13 @@ pub const STORE_BYTES_MAX: usize = 1 << 38;
 /// Bytes of the journal, in which commits wait for their way into the tables. All that is in it is read again when a process
 /// takes over, and a commit that finds it full takes longer.
 pub const JOURNAL_BYTES: usize = 128 << 10;
-/// Rows of each large table that wait to be packed. With more, a list's block is written less often, but each transfer of
-/// the journal writes more pages of these rows.
+/// A table with more rows is packed. Up to here its size does not matter, and plain rows are faster.
 pub const PLAIN_ROWS: u64 = 2_048;
+/// A starting host shrinks its store's file only if that frees so many bytes.
+pub const SHRINK_BYTES_MIN: u64 = 64 << 20;
 /// Bytes of a primary's last commits that are kept for its cache. If more is written between two timelines, the cache begins anew.
 pub const HISTORY_BYTES_MAX: usize = 1 << 20;
-/// Bytes of posts that a primary keeps for timelines, some 20,000, and as many of their authors' lists. Then it begins anew.
+/// Bytes of the rendered posts that a reader thread keeps, some 20,000. Its other caches together take about as much.
 pub const CACHE_BYTES_MAX: usize = 32 << 20;
 /// Writes in one commit. The rest wait for the next one.
 pub const COMMIT_WRITES_MAX: usize = 4_096;

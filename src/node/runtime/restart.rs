@@ -148,7 +148,7 @@ impl Restart {
 
     /// Lets the next process restart, once this one has found the others.
     async fn settle(&self, cluster: &mut ClusterTurn) {
-        if std::fs::read_to_string(&self.turn).is_ok_and(|last| last == self.me.to_string()) {
+        if is_successor(&self.turn, self.me) {
             cluster.finish(SETTLE).await;
             // The next one may restart, whatever becomes of this one later.
             let _ = std::fs::write(&self.turn, "");
@@ -403,6 +403,11 @@ fn release_turn() {
     if let Err(error) = File::open("/dev/null").and_then(|null| Ok(rustix::stdio::dup2_stdin(null)?)) {
         tracing::warn!(%error, "cannot release the restart lock: the other processes of this host cannot restart until this one exits");
     }
+}
+
+/// Whether a process has just restarted in its turn.
+pub(super) fn is_successor(turn: &Path, me: ProcessId) -> bool {
+    std::fs::read_to_string(turn).is_ok_and(|last| last == me.to_string())
 }
 
 /// Becomes the successor. Returns only if that fails.

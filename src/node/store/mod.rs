@@ -24,6 +24,6 @@ pub(crate) use backup::{Media, write_backup_with_files};
 pub(crate) use damage::{Damage, DataFolder, SUBFOLDER, SetAside, StoreId};
 pub use interface::{OpenError, Store, StoreError, disk_bytes};
 pub use lmdb::{LmdbStore, StoreIdentity};
-pub(crate) use lmdb::{OpenFailure, carve, carve_requests, on_crash};
+pub(crate) use lmdb::{OpenFailure, Packing, carve, carve_requests, on_crash};
 pub use memory::MemoryStore;
 pub(crate) use scrub::Scrub;

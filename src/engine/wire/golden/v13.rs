@@ -1,7 +1,9 @@
 //! Golden bytes of version 13: the acts of apps, and the records of late notifications.
 
-use super::{check, host, sample};
+use super::{check, host, process, sample};
 use crate::wire::client::{ClientFrame, Request, RequestBody};
+use crate::wire::health::ProcessReport;
+use crate::wire::peer::PeerMessage;
 use gaggle_base::build;
 use gaggle_base::id::{Origin, RequestId, Seq, SessionToken, UserId};
 use gaggle_base::time::{Hlc, Wall};
@@ -55,4 +57,11 @@ fn version_13_has_its_golden_bytes() {
             sample("Collections", collections),
         ],
     );
+}
+
+#[test]
+fn a_report_with_its_version_and_ipv6_address_has_its_golden_bytes() {
+    let (version, ipv6) = (Some("0.1.0+a".to_owned()), "2001:db8::1".parse().ok());
+    let report = build!(ProcessReport { version, ipv6, ..ProcessReport::from_parts(process()) });
+    check("wire-13-reports.txt", vec![sample("ProcessReports", PeerMessage::ProcessReports(vec![report]))]);
 }

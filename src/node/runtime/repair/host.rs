@@ -12,8 +12,9 @@ use super::last_replica::LastReplica;
 use crate::files::Files;
 use crate::runtime::clock::sleep_until_beat;
 use crate::runtime::outcome::Outcome;
+use crate::runtime::pids::turn_path;
 use crate::runtime::place::HostPlace;
-use crate::runtime::restart::try_program;
+use crate::runtime::restart::{is_successor, try_program};
 use crate::store::{Damage, DataFolder, LmdbStore, OpenError, OpenFailure, Scrub, Store, carve, disk_bytes};
 use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;
@@ -136,6 +137,11 @@ impl Repair {
 
     /// Opens the store, and checks that no damage hides its state.
     fn open_once(&self) -> Result<LmdbStore, Unopened> {
+        // In a rolling restart, the next host waits only a few seconds for this one.
+        if !is_successor(&turn_path(&self.place.base.join(&self.place.topology.data), self.place.host), self.me) {
+            LmdbStore::shrink(&self.folder.0, &self.place.identity(), limits::SHRINK_BYTES_MIN);
+            self.opened.set(self.folder.store_id());
+        }
         let store = self.place.open()?;
         // The caller reads the state too, and reports any other error.
         let read = store.read(&mut |rows| drop(commit::store_state(rows)));

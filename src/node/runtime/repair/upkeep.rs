@@ -1,9 +1,10 @@
 //! The routine checks of a host's store, which its writer runs once a second: the scrub, the probe write, the size and the
-//! number of origins.
+//! number of origins. They also advance the packing of older rows.
 
 use std::io::{self, ErrorKind};
 use std::process::Stdio;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::{Notify, mpsc};
 
@@ -11,7 +12,7 @@ use super::crash::own_command;
 use super::host::{Repair, held_by, is_writer};
 use crate::runtime::clock::{Clock, sleep_until_beat};
 use crate::runtime::event;
-use crate::store::{LmdbStore, Scrub, Store};
+use crate::store::{LmdbStore, Packing, Scrub, Store};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, micros};
 use gaggle_engine::core::damage::Upkeep;
@@ -27,7 +28,10 @@ const SLOW_ROUNDS: u64 = 5;
 /// The share of its size limit from which a store raises an alarm, and below which the alarm ends.
 const ALARM_PERCENT: (u64, u64) = (75, 70);
 
+const PACKING_PAUSE: Duration = Duration::from_millis(5);
+
 /// The state of the checks.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(in crate::runtime) struct Checks {
     repair: Repair,
     store: Arc<LmdbStore>,
@@ -38,13 +42,25 @@ pub(in crate::runtime) struct Checks {
     round: u64,
     next_pass: u64,
     is_nearly_full: bool,
+    /// Whether the last round has left rows to pack.
+    is_packing: bool,
     /// The last child that compared all rows with the digest.
     verifier: Option<tokio::process::Child>,
 }
 
 impl Checks {
     pub(in crate::runtime) fn new(repair: Repair, store: Arc<LmdbStore>, history: Arc<Notify>) -> Self {
-        Self { repair, store, history, scrub: None, round: 0, next_pass: 0, is_nearly_full: false, verifier: None }
+        Self {
+            repair,
+            store,
+            history,
+            scrub: None,
+            round: 0,
+            next_pass: 0,
+            is_nearly_full: false,
+            is_packing: false,
+            verifier: None,
+        }
     }
 
     /// Runs the rounds on another thread, and reports to the node while one is overdue or the last one has failed.
@@ -100,6 +116,9 @@ impl Checks {
             }
         }
         self.check_journal();
+        if is_intact {
+            self.pack();
+        }
         if self.round.is_multiple_of(SLOW_ROUNDS) {
             self.check_size();
             LocalStatus::get().set_alarms("origins", origins_alarm(scrub.held.len()).into_iter().collect());
@@ -118,6 +137,31 @@ impl Checks {
             let mut command = tokio::process::Command::from(own_command(&self.repair.program));
             let child = command.arg("--verify").stdin(Stdio::null()).stdout(Stdio::null()).kill_on_drop(true).spawn();
             self.verifier = child.inspect_err(|error| tracing::warn!(%error, "cannot verify the store")).ok();
+        }
+    }
+
+    /// Packs rows for a part of the round. The pauses let the primary commit.
+    fn pack(&mut self) {
+        let clock = Clock::start();
+        let start = clock.now().mono;
+        loop {
+            match self.store.pack() {
+                Ok(Packing::Advanced) => {}
+                Ok(Packing::Done) => break,
+                Ok(Packing::Stalled) => return,
+                Err(error) => return tracing::debug!(%error, "cannot pack older rows"),
+            }
+            if clock.now().mono.since(start) >= limits::DISK_LOOK_INTERVAL / 3 {
+                self.is_packing = true;
+                return;
+            }
+            std::thread::sleep(PACKING_PAUSE);
+        }
+        if std::mem::take(&mut self.is_packing) {
+            let found = format!("the store of {} had unpacked rows", self.repair.place.host);
+            let done = format!("packed it into {} MB", self.store.taken().unwrap_or(0) / 1_000_000);
+            tracing::info!("{found}: {done}");
+            LocalStatus::get().record(Event::new(EventKind::Storage, found, done));
         }
     }
 

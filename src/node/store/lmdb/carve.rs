@@ -13,11 +13,11 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use super::block::Block;
 use super::env::Files;
-use super::journal;
+use super::format2::Block;
 use super::rows::Newer;
-use super::tables::{KEY_PROGRESS, open_value};
+use super::seal::{open_value, state_key};
+use super::{journal, packed};
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_engine::service::rows::Table;
@@ -52,7 +52,7 @@ pub(crate) fn carve(folder: &Path, tables: &[Table], visit: &mut VisitRow<'_>) {
             continue;
         }
         if u16::from_ne_bytes([page[10], page[11]]) == OVERFLOW_PAGE {
-            // The leaf that leads here may be lost, and with it only the length of the block's last row.
+            // The leaf that leads here may be lost, but a block does not need it.
             visit_block(tables, &page[PAGE_HEADER_BYTES..], visit);
             continue;
         }
@@ -60,7 +60,7 @@ pub(crate) fn carve(folder: &Path, tables: &[Table], visit: &mut VisitRow<'_>) {
         for offset in page.get(PAGE_HEADER_BYTES..end).unwrap_or_default().as_chunks().0 {
             if let Some((key, stored)) = node(&file, &page, u16::from_ne_bytes(*offset).into())
                 && !visit_row(tables, key, &stored, visit)
-                && tables.iter().any(|table| key.starts_with(&[*table as u8]))
+                && tables.iter().any(|table| key[0] % 128 == *table as u8)
             {
                 visit_block(tables, &stored, visit);
             }
@@ -71,12 +71,12 @@ pub(crate) fn carve(folder: &Path, tables: &[Table], visit: &mut VisitRow<'_>) {
 /// Returns whether this is an intact row of one of the tables.
 fn visit_row(tables: &[Table], key: &[u8], stored: &[u8], visit: &mut VisitRow<'_>) -> bool {
     let found = tables.iter().find_map(|table| Some((*table, open_value(*table, key, stored)?)));
-    // The progress of packing has the checksum of its table, but is no row of it.
-    let found = found.filter(|(table, _)| key.split_last() != Some((&(*table as u8), KEY_PROGRESS)));
+    let found = found.filter(|(table, _)| key != state_key(*table));
     found.inspect(|(table, value)| visit(*table, key, value)).is_some()
 }
 
 fn visit_block(tables: &[Table], bytes: &[u8], visit: &mut VisitRow<'_>) {
+    tables.iter().for_each(|table| packed::carve(*table, bytes, |key, value| visit(*table, key, value)));
     let Ok(block) = Block::parse(bytes) else { return };
     for (key, stored) in (0..block.len()).flat_map(|index| block.row(index)) {
         visit_row(tables, &key, stored, visit);

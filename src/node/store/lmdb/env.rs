@@ -77,7 +77,7 @@ pub(super) struct Files {
 
 impl Files {
     pub(super) const DATA: &str = "data.mdb";
-    const LOCK: &str = "lock.mdb";
+    pub(super) const LOCK: &str = "lock.mdb";
     const ALL: [&str; 3] = [Self::DATA, Self::LOCK, JOURNAL];
 
     fn find(folder: PathBuf) -> std::io::Result<Self> {
@@ -201,7 +201,7 @@ pub(in crate::store) struct Options {
     pub(in crate::store) journal_since: u16,
     /// The cluster version since which rows are packed, for the same reason.
     pub(in crate::store) packed_since: u16,
-    /// Rows of each table that are not packed.
+    /// A table with more rows is packed.
     pub(in crate::store) plain_rows: u64,
 }
 

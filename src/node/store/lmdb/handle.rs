@@ -11,8 +11,10 @@ use rustix::io::Errno;
 use super::env::{self, Files, Options, StoreEnv, damage_in, is_damaged_page};
 use super::history::History;
 use super::journal::{self, Journal, Place};
+use super::packing::Packing;
 use super::rows::{FirstError, Newer, RowError, View, WriteView};
-use super::tables::{Dbs, KEY_FORMAT, open_value};
+use super::seal::open_value;
+use super::tables::{Dbs, KEY_FORMAT};
 use super::trap::InStore;
 use crate::store::damage::{self, Damage, DataFolder};
 use crate::store::interface::{Store, StoreError, disk_bytes};
@@ -24,7 +26,7 @@ use gaggle_engine::service::DigestSum;
 use gaggle_engine::service::commit::{
     self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark,
 };
-use gaggle_engine::service::rows::{Rows, RowsMut, RowsVersion, Table, Walk};
+use gaggle_engine::service::rows::{Rows, RowsMut, Table, Walk};
 
 /// So often the journal may begin anew while somebody begins to read. This takes many commits each time, so more often it is
 /// damaged.
@@ -33,7 +35,7 @@ const READ_ATTEMPTS_MAX: usize = 1_000;
 /// A process's handle on its host's store. A process can open a folder only once, and shares the handle.
 pub struct LmdbStore {
     pub(super) env: StoreEnv,
-    dbs: Dbs,
+    pub(super) dbs: Dbs,
     journal: Journal,
     history: History,
     options: Options,
@@ -131,12 +133,15 @@ impl LmdbStore {
         let _in_store = InStore::enter();
         let txn = self.read_txn()?;
         self.check_catalogue(&txn)?;
+        let layout = self.dbs.layout(&txn).map_err(|error| self.classify(error))?;
         for (table, db) in Table::ALL.into_iter().zip(&self.dbs.plain) {
             let is_intact = db.first(&txn).and_then(|first| match first {
                 Some((key, stored)) => Ok(open_value(table, key, stored).is_some()),
                 None => db.is_empty(&txn),
             });
-            if !is_intact.unwrap_or(false) {
+            let places = self.dbs.places(&layout, table);
+            let has_blocks = places.packed_rows == 0 || places.packed.has_blocks(&txn).unwrap_or(false);
+            if !is_intact.unwrap_or(false) || !has_blocks {
                 return Err(self.damaged(&Damage(format!("the table {table:?} cannot be read"))));
             }
         }
@@ -168,8 +173,20 @@ impl LmdbStore {
     pub(crate) fn rewrite_journal(&self) -> Result<(), StoreError> {
         let _in_store = InStore::enter();
         let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
+        self.check_not_failed()?;
+        self.files.check()?;
         let last = self.journal.last(txn.id() - 1).map_err(|_| self.damaged(&journal::damage()))?;
-        self.fill_tables(txn, &last.newer).inspect_err(|error| self.remember(error))
+        self.history.push(last.version(), last.version_in_tables(), &[]);
+        self.fill_tables(txn, &last.newer).inspect_err(|error| self.on_failed_write(error))
+    }
+
+    fn check_not_failed(&self) -> Result<(), StoreError> {
+        self.failed.get().map_or(Ok(()), |reason| Err(StoreError::Failed(format!("it failed earlier: {reason}"))))
+    }
+
+    fn on_failed_write(&self, error: &StoreError) {
+        self.history.clear();
+        self.remember(error);
     }
 
     /// Runs a batch in a write transaction, and returns its result with what the store has of its disk.
@@ -186,13 +203,8 @@ impl LmdbStore {
         journal_end: u64,
         batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
     ) -> Result<(T, StoreDisk), StoreError> {
-        if let Some(reason) = self.failed.get() {
-            return Err(StoreError::Failed(format!("it failed earlier: {reason}")));
-        }
-        self.transact(journal_end, batch).inspect_err(|error| {
-            self.history.clear();
-            self.remember(error);
-        })
+        self.check_not_failed()?;
+        self.transact(journal_end, batch).inspect_err(|error| self.on_failed_write(error))
     }
 
     fn transact<T>(
@@ -209,10 +221,9 @@ impl LmdbStore {
         let mut last = self.journal.last(txn.id() - 1).map_err(|error| self.journal_error(&error))?;
         let error = FirstError::default();
         // As the tables have it: that is all that an older program would see.
-        let (dbs, version, history) = (&self.dbs, last.version(), &self.history);
-        let tables = View { dbs, txn: &txn, newer: Newer::default(), version, history, error: &error };
+        let (tables, version, history) = (View::new(&self.dbs, &txn, &error), last.version(), &self.history);
         let has_journal = commit::version(&tables) >= self.options.journal_since;
-        let view = View { newer: std::mem::take(&mut last.newer), ..tables };
+        let view = tables.under(std::mem::take(&mut last.newer));
         let mut rows = WriteView { view, record: Vec::new() };
         let outcome = batch(&mut rows);
         let WriteView { view: View { newer, .. }, record } = rows;
@@ -260,12 +271,30 @@ impl LmdbStore {
 
     /// Takes newer rows into the tables, after which the journal begins anew.
     fn fill_tables(&self, mut txn: heed::RwTxn<'_>, newer: &Newer) -> Result<(), StoreError> {
-        let (dbs, history, error) = (&self.dbs, &self.history, FirstError::default());
-        // A version that cannot be read counts as 0.
-        let version = RowsVersion(0, 0);
-        let rows = View { dbs, txn: &txn, newer: newer.clone(), version, history, error: &error };
-        let plain_rows = (commit::version(&rows) >= self.options.packed_since).then_some(self.options.plain_rows);
-        newer.write(dbs, &mut txn, plain_rows).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
+        let plain_rows = self.plain_rows_max(&txn, newer.clone());
+        newer.write(&self.dbs, &mut txn, plain_rows).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
+    }
+
+    /// The size from which a table is packed, once the cluster version allows that. One that cannot be read counts as 0.
+    fn plain_rows_max(&self, txn: &heed::RoTxn<'_>, newer: Newer) -> Option<u64> {
+        let version = commit::version(&View::new(&self.dbs, txn, &FirstError::default()).under(newer));
+        // A long read, such as a backup, keeps the pages that a step frees, so the file can grow meanwhile.
+        let has_space = self.free_bytes().is_none_or(|free| free >= 4 * limits::DISK_RESERVE);
+        (version >= self.options.packed_since && has_space).then_some(self.options.plain_rows)
+    }
+
+    /// Packs some older rows, so that a migration also ends on a quiet site.
+    pub(crate) fn pack(&self) -> Result<Packing, StoreError> {
+        let _in_store = InStore::enter();
+        let (txn, place) = self.begin_read()?;
+        let (plain_rows, before) = (self.plain_rows_max(&txn, place.newer), self.dbs.layout(&txn).ok());
+        if !self.dbs.is_packing_due(&txn, plain_rows).map_err(|error| self.classify(error))? {
+            return Ok(Packing::Done);
+        }
+        drop(txn);
+        plain_rows.map_or(Ok(()), |_| self.rewrite_journal())?;
+        let txn = self.read_txn()?;
+        Ok(if self.dbs.layout(&txn).ok() == before { Packing::Stalled } else { Packing::Advanced })
     }
 
     /// A killed backup leaves a reader slot behind, and is no process of the host whose death anybody reports.
@@ -342,7 +371,7 @@ impl LmdbStore {
         }
     }
 
-    /// By how much the rows can still grow. The file never shrinks: what is removed leaves free pages in it, which are counted
+    /// By how much the rows can still grow. An open file never shrinks: what is removed leaves free pages in it, which are counted
     /// only when it matters.
     fn room(&self, bytes: u64) -> u64 {
         let map = self.limit().saturating_sub(bytes);
@@ -375,8 +404,10 @@ impl LmdbStore {
         let _in_store = InStore::enter();
         let (txn, place) = self.begin_read()?;
         self.check_catalogue(&txn)?;
-        let (dbs, version, history, error) = (&self.dbs, place.version(), &self.history, FirstError::default());
-        reader(&View { dbs, txn: &txn, newer: place.newer, version, history, error: &error });
+        let (version, error) = (place.version(), FirstError::default());
+        let mut view = View::new(&self.dbs, &txn, &error).under(place.newer);
+        view.history = Some((version, &self.history));
+        reader(&view);
         Ok(error.take())
     }
 
@@ -462,70 +493,5 @@ impl Store for LmdbStore {
             return Err(StoreError::Failed(reason.clone()));
         }
         self.files.check().map(drop)
-    }
-}
-
-/// Direct access for tests.
-#[cfg(test)]
-impl LmdbStore {
-    /// Takes the journal into the tables.
-    pub(in crate::store) fn flush(&self) {
-        self.rewrite_journal().unwrap();
-    }
-
-    /// Writes a row without its checksum.
-    pub(in crate::store) fn put_raw(&self, table: Table, key: &[u8], stored: &[u8]) {
-        self.flush();
-        let mut txn = self.env.write_txn().unwrap();
-        self.dbs.write(&mut txn, table, [(key, Some(stored.to_vec()))].into_iter()).unwrap();
-        txn.commit().unwrap();
-    }
-
-    /// Every row of every table, with its checksum.
-    pub(in crate::store) fn all_raw(&self) -> Vec<(Table, Vec<u8>, Vec<u8>)> {
-        self.flush();
-        let txn = self.env.read_txn().unwrap();
-        let mut rows = Vec::new();
-        for table in Table::ALL {
-            let all = self.dbs.range(&txn, table, (&[], &[]), std::cmp::Ordering::Less).unwrap().map(Result::unwrap);
-            rows.extend(all.map(|(key, value)| (table, key.to_vec(), value.to_vec())));
-        }
-        rows
-    }
-
-    /// The rows as LMDB has them, each with the number of its database.
-    pub(in crate::store) fn dump_databases(&self) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
-        self.flush();
-        let (txn, mut all) = (self.env.read_txn().unwrap(), Vec::new());
-        for (number, db) in self.dbs.all().enumerate() {
-            all.extend(db.iter(&txn).unwrap().map(Result::unwrap).map(|(key, row)| (number, key.into(), row.into())));
-        }
-        all
-    }
-
-    /// Writes what [`Self::dump_databases`] has returned.
-    pub(in crate::store) fn load_databases(&self, rows: &[(usize, Vec<u8>, Vec<u8>)]) {
-        let mut txn = self.env.write_txn().unwrap();
-        for (number, key, row) in rows {
-            self.dbs.all().nth(*number).unwrap().put(&mut txn, key, row).unwrap();
-        }
-        txn.commit().unwrap();
-    }
-
-    /// Changes the disk format that the folder claims to have.
-    pub(in crate::store) fn set_format(&self, format: u32) {
-        self.flush();
-        let mut txn = self.env.write_txn().unwrap();
-        self.dbs.identity.put(&mut txn, KEY_FORMAT, &format.to_be_bytes()).unwrap();
-        txn.commit().unwrap();
-    }
-
-    pub(in crate::store) fn format(&self) -> u32 {
-        let txn = self.env.read_txn().unwrap();
-        u32::from_be_bytes(self.dbs.identity.get(&txn, KEY_FORMAT).unwrap().unwrap().try_into().unwrap())
-    }
-
-    pub(in crate::store) fn plain_rows(&self, table: Table) -> u64 {
-        self.dbs.plain[table as usize].len(&self.env.read_txn().unwrap()).unwrap()
     }
 }

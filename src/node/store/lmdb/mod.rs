@@ -6,16 +6,21 @@
 //! Every write checks that the files are still those that other processes find. After a failure other than a full disk,
 //! this handle writes nothing more: once a sync has failed, a later one that succeeds proves nothing.
 
-mod block;
 mod carve;
 mod env;
+mod format2;
 mod handle;
 mod history;
 mod journal;
 mod open;
 mod packed;
+mod packing;
 mod rows;
+mod seal;
+mod shrink;
 mod tables;
+#[cfg(test)]
+mod testing;
 mod trap;
 
 pub(crate) use carve::{carve, carve_requests};
@@ -25,4 +30,5 @@ pub use env::StoreIdentity;
 #[cfg(test)]
 pub(super) use env::{Options, create_early};
 pub use handle::LmdbStore;
+pub(crate) use packing::Packing;
 pub(crate) use trap::on_crash;

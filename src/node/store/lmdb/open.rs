@@ -15,13 +15,12 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 
 use super::env::{self, Found, IfMissing, OpenFailure, Options, StoreEnv, StoreIdentity};
 use super::handle::LmdbStore;
-use super::history::History;
-use super::rows::{FirstError, Newer, RowError, View};
+use super::rows::{FirstError, RowError, View};
 use super::trap::InStore;
 use crate::store::damage::{Damage, SUBFOLDER};
 use crate::store::early;
 use crate::store::interface::OpenError;
-use gaggle_engine::service::rows::{Rows, RowsVersion};
+use gaggle_engine::service::rows::Rows;
 
 /// The subfolder of the data folder in which the new store is filled.
 const DRAFT: &str = "migrating";
@@ -131,9 +130,8 @@ fn migrate(
     }
     let new = layout(&draft, identity, Options::default(), IfMissing::Create);
     let new = new.and_then(|layout| require_current(&draft, layout)).map_err(OpenError::from)?;
-    let (txn, history, error) = (old.read_txn()?, History::default(), FirstError::default());
-    let (newer, version) = (Newer::default(), RowsVersion(0, 0));
-    let view = tables.as_ref().map(|dbs| View { dbs, txn: &txn, newer, version, history: &history, error: &error });
+    let (txn, error) = (old.read_txn()?, FirstError::default());
+    let view = tables.as_ref().map(|dbs| View::new(dbs, &txn, &error));
     let early_rows = view.as_ref().map(|view| view as &dyn Rows);
     let mut converted = Err("its tables are missing".into());
     if let Some(store) = mixed {

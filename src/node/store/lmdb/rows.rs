@@ -3,6 +3,7 @@
 //! [`Rows`] returns no errors, so [`FirstError`] keeps the first one of a transaction. From then on all tables look empty,
 //! and the transaction fails at its end: nothing that was read after an error is committed or answered.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -11,9 +12,10 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 
-use super::block::Row;
 use super::history::History;
-use super::tables::{Dbs, open_value, seal_value};
+use super::packed::Recent;
+use super::seal::open_value;
+use super::tables::{Dbs, Layout, Places, Stored, overlay};
 use crate::store::damage::Damage;
 use gaggle_base::convert;
 use gaggle_engine::service::rows::{Changed, KEY_BYTES_MAX, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
@@ -69,8 +71,15 @@ fn damaged(table: Table, key: &[u8]) -> RowError {
 }
 
 /// Rows that are newer than those of the tables. A copy costs nothing until one of the two changes.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Newer([Arc<NewerRows>; Table::ALL.len()]);
+
+impl Default for Newer {
+    fn default() -> Self {
+        let empty = Arc::default();
+        Self(std::array::from_fn(|_| Arc::clone(&empty)))
+    }
+}
 
 /// The newer rows of one table. None: there is no such row any more.
 type NewerRows = BTreeMap<Arc<[u8]>, Option<Arc<[u8]>>>;
@@ -90,17 +99,11 @@ impl Newer {
         each_row(record, |table, key, value| self.set(table, key, value))
     }
 
-    /// Writes the rows into the tables. If `plain_rows` is given, packs those in excess of it.
+    /// Writes the rows into the tables. See [`Dbs::write`].
     pub(super) fn write(&self, dbs: &Dbs, txn: &mut RwTxn<'_>, plain_rows: Option<u64>) -> heed::Result<()> {
-        for (table, rows) in Table::ALL.into_iter().zip(&self.0) {
-            let rows =
-                rows.iter().map(|(key, value)| (&**key, value.as_ref().map(|value| seal_value(table, key, value))));
-            let added = dbs.write(txn, table, rows)?;
-            if let Some(kept) = plain_rows {
-                dbs.pack(txn, table, kept, added)?;
-            }
-        }
-        Ok(())
+        let changes =
+            |table: Table| self.0[table as usize].iter().map(|(key, value)| (&**key, value.as_deref())).collect();
+        dbs.write(txn, changes, plain_rows)
     }
 }
 
@@ -121,39 +124,40 @@ fn each_row(mut record: &[u8], mut visit: impl FnMut(Table, &[u8], Option<&[u8]>
 
 /// What a transaction sees: the tables, and over them the newer rows.
 pub(super) struct View<'a> {
-    pub(super) dbs: &'a Dbs,
-    pub(super) txn: &'a RoTxn<'a, AnyTls>,
+    dbs: &'a Dbs,
+    txn: &'a RoTxn<'a, AnyTls>,
+    layout: Layout,
+    recent: Recent,
     pub(super) newer: Newer,
-    pub(super) version: RowsVersion,
-    pub(super) history: &'a History,
-    pub(super) error: &'a FirstError,
+    /// The version of these rows, and the commits that have led to it.
+    pub(super) history: Option<(RowsVersion, &'a History)>,
+    error: &'a FirstError,
 }
 
-impl View<'_> {
-    /// Shows a row to a visitor.
-    fn show(&self, key: &[u8], value: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) -> Walk {
-        // The visitor may itself have met an error in this transaction.
-        match visit(key, value) {
-            Walk::On if self.error.is_none() => Walk::On,
-            Walk::On | Walk::Stop => Walk::Stop,
-        }
+impl<'a> View<'a> {
+    /// The tables alone.
+    pub(super) fn new(dbs: &'a Dbs, txn: &'a RoTxn<'a, AnyTls>, error: &'a FirstError) -> Self {
+        let layout = error.check(dbs.layout(txn)).unwrap_or_default();
+        Self { dbs, txn, layout, recent: Recent::default(), newer: Newer::default(), history: None, error }
     }
 
-    /// Shows a row of a table to a visitor.
-    fn show_stored(
-        &self,
-        table: Table,
-        row: heed::Result<Row<'_>>,
-        visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
-    ) -> Walk {
-        let Some((key, stored)) = self.error.check(row) else { return Walk::Stop };
-        match open_value(table, &key, stored) {
-            Some(value) => self.show(&key, value, visit),
-            None => {
-                self.error.set(damaged(table, &key));
-                Walk::Stop
-            }
+    pub(super) fn under(self, newer: Newer) -> Self {
+        Self { newer, ..self }
+    }
+
+    fn places(&self, table: Table) -> Places {
+        self.dbs.places(&self.layout, table)
+    }
+
+    fn verify<'v>(&self, table: Table, key: &[u8], stored: Stored<'v>) -> Option<Cow<'v, [u8]>> {
+        let value = match stored {
+            Stored::Sealed(sealed) => open_value(table, key, sealed).map(Cow::from),
+            Stored::Verified(value) => Some(value),
+        };
+        if value.is_none() {
+            self.error.set(damaged(table, key));
         }
+        value
     }
 
     /// Shows the rows of a table and the newer ones in one order.
@@ -165,36 +169,27 @@ impl View<'_> {
         order: Ordering,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) {
-        let Some(stored) = self.error.check(self.dbs.range(self.txn, table, range, order)) else { return };
-        let mut stored = stored.peekable();
-        for (key, value) in newer {
-            let is_due =
-                |row: &heed::Result<Row<'_>>| row.as_ref().map_or(true, |(old, _)| old[..].cmp(&key[..]) == order);
-            while let Some(row) = stored.next_if(is_due) {
-                if self.show_stored(table, row, visit) == Walk::Stop {
-                    return;
-                }
-            }
-            stored.next_if(|row| row.as_ref().is_ok_and(|(old, _)| old[..] == key[..]));
-            if let Some(value) = value
-                && self.show(key, value, visit) == Walk::Stop
-            {
-                return;
-            }
-        }
-        for row in stored {
-            if self.show_stored(table, row, visit) == Walk::Stop {
-                return;
-            }
-        }
+        let newer =
+            newer.map(|(key, value)| Ok((key[..].into(), value.as_deref().map(|one| Stored::Verified(one.into())))));
+        let show = &mut |key: &[u8], stored: Stored<'_>| {
+            let walk = self.verify(table, key, stored).map(|value| visit(key, &value));
+            // The visitor may itself have met an error in this transaction.
+            walk.filter(|_| self.error.is_none()).unwrap_or(Walk::Stop)
+        };
+        self.error.check(overlay(
+            newer,
+            |visit| self.places(table).walk(self.txn, &self.recent, range, order, visit),
+            order,
+            show,
+        ));
     }
 }
 
 impl Rows for View<'_> {
     fn count(&self, table: Table) -> u64 {
-        let mut count = self.error.check(self.dbs.count(self.txn, table)).unwrap_or(0);
+        let mut count = self.error.check(self.places(table).count(self.txn)).unwrap_or(0);
         for (key, value) in &*self.newer.0[table as usize] {
-            let is_stored = self.error.check(self.dbs.get(self.txn, table, key)).flatten().is_some();
+            let is_stored = self.error.check(self.places(table).get(self.txn, &self.recent, key)).flatten().is_some();
             count = (count + u64::from(value.is_some())).saturating_sub(u64::from(is_stored));
         }
         count
@@ -207,12 +202,8 @@ impl Rows for View<'_> {
         if let Some(value) = self.newer.0[table as usize].get(key) {
             return value.as_deref().map(<[u8]>::to_vec);
         }
-        let stored = self.error.check(self.dbs.get(self.txn, table, key))??;
-        let value = open_value(table, key, stored);
-        if value.is_none() {
-            self.error.set(damaged(table, key));
-        }
-        value.map(<[u8]>::to_vec)
+        let stored = self.error.check(self.places(table).get(self.txn, &self.recent, key))??;
+        self.verify(table, key, stored).map(Cow::into_owned)
     }
 
     fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
@@ -228,11 +219,13 @@ impl Rows for View<'_> {
     }
 
     fn version(&self) -> Option<RowsVersion> {
-        self.error.is_none().then_some(self.version)
+        self.history.filter(|_| self.error.is_none()).map(|(version, _)| version)
     }
 
     fn changed(&self, since: RowsVersion, visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
-        let Some(records) = self.history.between(since, self.version) else { return Changed::Unknown };
+        let Some(records) = self.history.and_then(|(version, history)| history.between(since, version)) else {
+            return Changed::Unknown;
+        };
         let told = records.iter().try_for_each(|record| each_row(record, |table, key, _| visit(table, key)));
         told.map_or(Changed::Unknown, |()| Changed::Told)
     }

@@ -1,19 +1,19 @@
 //! This version reads the data of every released disk format.
 //!
 //! For each format, `tests/formats/disk-N.txt` has one host's store as text: what people see, and each row in hex with
-//! its checksum. The tests make a data folder from it, open, read and write it. In format 2, a line is a row of an LMDB
+//! its checksum. The tests make a data folder from it, open, read and write it. From format 2, a line is a row of an LMDB
 //! database, so it can be a block of packed rows.
 //!
-//! Each file must also equal, byte for byte, what this version writes in that format. If it does not, the disk format has
+//! Formats 1 and 3 must also equal, byte for byte, what this version writes. If it does not, the disk format has
 //! changed: add a new number and a new file, and keep reading the old ones. Recorded files never change.
 
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 
-use super::Options;
+use super::{Options, RowStore};
 use crate::store::lmdb::FORMAT;
-use crate::store::{LmdbStore, Store, StoreIdentity};
+use crate::store::{LmdbStore, Packing, Store, StoreIdentity};
 use gaggle_base::id::{EntryId, Epoch, Origin, PublicKey, Seq, UserId, VersionVector};
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_base::topology::Readers;
@@ -26,7 +26,7 @@ use gaggle_engine::service::kind::Payload;
 use gaggle_engine::service::post::Post;
 use gaggle_engine::service::query::{Answer, ListPart, PostList, Query, Question};
 use gaggle_engine::service::register::Register;
-use gaggle_engine::service::rows::{Rows, Table};
+use gaggle_engine::service::rows::{Rows, RowsMut, Table};
 use gaggle_engine::service::set::{Set, Setting, Subject, Value};
 use gaggle_engine::service::trim::RetentionLimits;
 
@@ -213,23 +213,60 @@ fn packed_rows_are_written_byte_for_byte() {
     let line =
         |(db, key, row): (_, Vec<u8>, Vec<u8>)| format!("{db} {} {}\n", HEXLOWER.encode(&key), HEXLOWER.encode(&row));
     let written: String = store.dump_databases().into_iter().map(line).collect();
-    let recorded = std::fs::read_to_string(path(2)).unwrap_or_default();
+    let recorded = std::fs::read_to_string(path(3)).unwrap_or_default();
     assert!(written == recorded, "the disk format has changed. This build writes:\n{written}");
 }
 
-/// Both files were recorded from the same writes.
-#[test]
-fn format_2_can_be_read_and_written() {
-    let (expected, rows_of_format_1) = from_text(&std::fs::read_to_string(path(1)).unwrap());
+/// The recorded store of a format with blocks.
+fn recorded(folder: &Path, format: u32) -> LmdbStore {
     let row = |line: &str| {
         let (words, bytes) = (Vec::from_iter(line.split(' ')), |word: &str| HEXLOWER.decode(word.as_bytes()).unwrap());
         (words[0].parse().unwrap(), bytes(words[1]), bytes(words[2]))
     };
-    let folder = tempfile::tempdir().unwrap();
-    let store = open(folder.path());
-    store.load_databases(&Vec::from_iter(std::fs::read_to_string(path(2)).unwrap().lines().map(row)));
-    assert_eq!((store.format(), store.plain_rows(Table::Requests)), (2, 1));
-    assert_eq!(store.all_raw(), rows_of_format_1);
-    drop(store);
-    check_recorded(folder.path(), &expected);
+    let store = open(folder);
+    store.load_databases(&Vec::from_iter(std::fs::read_to_string(path(format)).unwrap().lines().map(row)));
+    store
+}
+
+/// All files were recorded from the same writes.
+#[test]
+fn formats_2_and_3_can_be_read_and_written() {
+    let (expected, rows_of_format_1) = from_text(&std::fs::read_to_string(path(1)).unwrap());
+    for (format, plain_rows) in [(2, 1), (3, 0)] {
+        let folder = tempfile::tempdir().unwrap();
+        let store = recorded(folder.path(), format);
+        assert_eq!((store.format(), store.plain_rows(Table::Requests)), (format, plain_rows));
+        assert_eq!(store.all_raw(), rows_of_format_1);
+        drop(store);
+        check_recorded(folder.path(), &expected);
+    }
+}
+
+#[test]
+fn format_2_keeps_its_number_while_its_rows_change_and_is_then_migrated() {
+    for deletes in [0, 1] {
+        let folder = tempfile::tempdir().unwrap();
+        let store = recorded(folder.path(), 2);
+        let mut rows = store.all(Table::Requests);
+        for (key, _) in rows.drain(1..1 + deletes) {
+            let delete = |rows: &mut dyn RowsMut| {
+                rows.delete(Table::Requests, &key);
+                Ok(())
+            };
+            store.write(delete).unwrap();
+        }
+        let state = |store: &LmdbStore| {
+            store.read(&mut |all| assert_eq!(all.count(Table::Requests), rows.len() as u64)).unwrap();
+            assert_eq!(store.all(Table::Requests), rows);
+            store.all_raw()
+        };
+        store.flush();
+        let before = state(&store);
+        assert_eq!(store.format(), 2, "an older process may share the store");
+        drop(store);
+        let options = Options { packed_since: 0, plain_rows: 0, ..Options::default() };
+        let store = LmdbStore::open_with(folder.path(), &identity(), options).unwrap();
+        while store.pack().unwrap() == Packing::Advanced {}
+        assert_eq!((store.format(), store.plain_rows(Table::Requests), state(&store)), (3, 0, before));
+    }
 }

@@ -274,9 +274,9 @@ fn another_cluster_host_or_format_is_refused() {
         let Err(OpenError::Foreign { found, wanted, .. }) = outcome else { panic!("{outcome:?}") };
         assert_eq!((found, wanted), ("test/one".to_owned(), other.to_string()));
     }
-    lmdb(folder.path()).set_format(3);
+    lmdb(folder.path()).set_format(4);
     let outcome = LmdbStore::open(folder.path(), &identity());
-    assert!(matches!(outcome, Err(OpenError::Newer { found: 3, newest: 2, .. })), "{outcome:?}");
+    assert!(matches!(outcome, Err(OpenError::Newer { found: 4, newest: 3, .. })), "{outcome:?}");
 }
 
 #[test]

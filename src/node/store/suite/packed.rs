@@ -7,15 +7,15 @@ use proptest::prelude::*;
 
 use super::formats::{self, from_text, shown};
 use super::on_disk::{CHILD_FOLDER, CHILD_MARK, reported, start_child};
-use super::{Found, Options, RowStore, ascending, descending, identity};
-use crate::store::{BackupReader, LmdbStore, Store, StoreError, carve, restore_rows, write_backup};
+use super::{Found, Options, RowStore, ascending, descending, identity, with_journal};
+use crate::store::{BackupReader, LmdbStore, Packing, Store, StoreError, carve, restore_rows, write_backup};
 use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_engine::service::commit::Write;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::service::rows::{RowsMut, Table};
 
-/// A store that takes every commit into its tables, and packs all but a few rows.
+/// A store that takes every commit into its tables, and packs even small ones.
 fn packing(folder: &Path, plain_rows: u64) -> LmdbStore {
     let options = Options { map: 1 << 26, journal: 0, packed_since: 0, plain_rows, ..Options::default() };
     LmdbStore::open_with(folder, &identity(), options).unwrap()
@@ -24,7 +24,15 @@ fn packing(folder: &Path, plain_rows: u64) -> LmdbStore {
 /// An item of one of a few lists. Some keys are the longest that can be packed, and some are one byte longer.
 fn key((list, item): (u8, u8)) -> Vec<u8> {
     let padding = [0, 20, 300, 508, 509][usize::from(list % 5)];
-    [vec![list; padding / 2 + 1], vec![item], vec![7; padding.div_ceil(2)]].concat()
+    // In Meta, only the keys that start with x are packed.
+    [vec![b'v' + list; padding / 2 + 1], vec![item], vec![7; padding.div_ceil(2)]].concat()
+}
+
+/// Bytes that cannot be compressed.
+fn noise(seed: &[u8], size: usize) -> Vec<u8> {
+    let mut bytes = vec![0; size];
+    blake3::Hasher::new().update(seed).finalize_xof().fill(&mut bytes);
+    bytes
 }
 
 /// Consecutive items of a list, and the size of their new values or `None` to delete them.
@@ -36,7 +44,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(16))]
+    #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
     fn packed_tables_behave_like_sorted_maps(
@@ -46,7 +54,7 @@ proptest! {
     ) {
         let folder = tempfile::tempdir().unwrap();
         let store = packing(folder.path(), plain_rows);
-        let mut models = [Table::Posts, Table::Topics].map(|table| (table, BTreeMap::new()));
+        let mut models = [Table::Meta, Table::Topics].map(|table| (table, BTreeMap::new()));
         let bound = |(place, length): &(_, usize)| key(*place).into_iter().chain([0; 9]).take(*length).collect();
         let bounds: Vec<Vec<u8>> = bounds.iter().map(bound).chain([Vec::new()]).collect();
         for (number, (steps, which)) in (0..).zip(batches) {
@@ -56,8 +64,9 @@ proptest! {
                 for &((list, first), count, size) in &steps {
                     for key in (first..=first.saturating_add(count)).map(|item| key((list, item))) {
                         if let Some(size) = size {
-                            rows.put(*table, &key, &vec![number; size]);
-                            model.insert(key.clone(), vec![number; size]);
+                            let value = noise(&[&key[..], &[number]].concat(), size);
+                            rows.put(*table, &key, &value);
+                            model.insert(key.clone(), value);
                         } else {
                             rows.delete(*table, &key);
                             model.remove(&key);
@@ -99,11 +108,11 @@ fn lists_that_grow_at_their_ends_fill_their_blocks() {
         store.put(Table::Topics, &keys.iter().map(|key| (&key[..], &b"item"[..])).collect::<Vec<_>>()).unwrap();
     }
     let per_row = store.taken().unwrap() / (u64::from(lists) * u64::from(items));
-    assert!(per_row <= 26, "{per_row} bytes for a row of 65");
+    assert!(per_row <= 13, "{per_row} bytes for a row of 65");
 }
 
 #[test]
-fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_8() {
+fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_13() {
     let (_, dump) = from_text(include_str!("../../../../tests/formats/disk-1.txt"));
     let folder = tempfile::tempdir().unwrap();
     let options = Options { journal: 0, plain_rows: 1, ..Options::default() };
@@ -111,10 +120,10 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_8() {
     let store = open();
     dump.iter().for_each(|(table, key, stored)| store.put_raw(*table, key, stored));
     let epoch = store.take_epoch(&formats::mark()).unwrap().epoch;
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_7));
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_12));
     let text = "x".repeat(900);
     let post = |number| formats::ask(1, &format!("n{number}"), super::WriteOp::post(text.parse().unwrap()));
-    let posts = (0..200).map(|number| (super::WriteId(number), post(number))).collect();
+    let posts = (0..500).map(|number| (super::WriteId(number), post(number))).collect();
     store.commit(epoch, Wall(90 << 40), posts).unwrap();
     let state = |store: &LmdbStore| {
         let mut merged = store.all_raw();
@@ -122,14 +131,14 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_8() {
         (shown(store), merged, store.verify().unwrap())
     };
     let (before, posts) = (state(&store), store.all(Table::Posts).len() as u64);
-    assert!(posts > 200);
+    assert!(posts > 500);
     assert_eq!((store.format(), store.plain_rows(Table::Posts)), (1, posts), "an older process may share the store");
 
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_8));
-    assert_eq!(store.format(), 2);
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_13));
+    assert_eq!(store.format(), 3);
     drop(store);
     let mut steps = 0;
-    while open().plain_rows(Table::Posts) > 1 {
+    while open().plain_rows(Table::Posts) > 0 {
         // Reading the raw rows commits a transaction.
         assert!(state(&open()) == before);
         steps += 1;
@@ -145,20 +154,98 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_8() {
     assert!(state(&formats::open(restored.path())).1 == before.1);
 }
 
+/// Adds rows of 500 bytes. Two of them form a group.
+fn put_numbers(store: &LmdbStore, numbers: std::ops::Range<u16>) {
+    let rows = Vec::from_iter(numbers.map(u16::to_be_bytes).map(|key| (key, noise(&key, 500))));
+    store.put(Table::Posts, &Vec::from_iter(rows.iter().map(|(key, value)| (&key[..], &value[..])))).unwrap();
+}
+
 #[test]
-fn damage_to_a_value_stays_with_its_row() {
+fn damage_stays_with_its_group_or_block_and_stops_no_write() {
+    // The last byte of the first block, and one of its directory.
+    for (at, lost) in [(usize::MAX, 4..6), (6, 0..6)] {
+        let folder = tempfile::tempdir().unwrap();
+        let store = packing(folder.path(), 0);
+        put_numbers(&store, 0..20);
+        let mut block = store.dump_databases().into_iter().find(|(_, key, _)| key[0] >= 128).unwrap();
+        let at = at.min(block.2.len() - 1);
+        block.2[at] ^= 1;
+        store.load_databases(&[block]);
+        let is_damaged = |number: &u16| {
+            let (key, mut value) = (number.to_be_bytes(), None);
+            let outcome = store.read(&mut |rows| value = rows.get(Table::Posts, &key));
+            assert_eq!(value, outcome.is_ok().then(|| noise(&key, 500)));
+            matches!(outcome, Err(StoreError::Damaged(_)))
+        };
+        assert!((0..20).filter(is_damaged).eq(lost.clone()));
+        put_numbers(&store, 5..30);
+        assert!((0..30).filter(is_damaged).eq(lost.start..5));
+    }
+}
+
+#[test]
+fn a_damaged_count_does_not_hide_the_state_of_the_store() {
     let folder = tempfile::tempdir().unwrap();
     let store = packing(folder.path(), 0);
-    store.put(Table::Posts, &[(b"a", b"1"), (b"c", b"3")]).unwrap();
-    store.put_raw(Table::Posts, b"c", b"packed without a checksum");
-    store.put_raw(Table::Posts, b"e", b"plain without a checksum");
-    store.put(Table::Posts, &[(b"b", b"2"), (b"d", b"4")]).unwrap();
-    assert_eq!(store.plain_rows(Table::Posts), 1);
-    let is_damaged = |key: &[u8; 1]| {
-        let outcome = store.read(&mut |rows| drop(rows.get(Table::Posts, key)));
-        matches!(outcome, Err(StoreError::Damaged(_)))
+    store.put(Table::Meta, &[(b"x count", b"1")]).unwrap();
+    store.load_databases(&[(Table::ALL.len(), vec![128], b"no block".to_vec())]);
+    assert!(store.read(&mut |rows| drop(rows.get(Table::Meta, b"x count"))).is_err());
+    assert_eq!(store.take_epoch(&formats::mark()).unwrap().epoch, Epoch(1));
+}
+
+#[test]
+fn a_store_that_has_lost_its_layout_is_damaged_and_not_empty() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = packing(folder.path(), 0);
+    store.set_format(3);
+    assert!(matches!(store.read(&mut |_| ()), Err(StoreError::Damaged(_))));
+}
+
+#[test]
+fn a_damaged_row_is_not_packed() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = packing(folder.path(), 3);
+    store.put_raw(Table::Posts, b"e", b"no checksum");
+    put_numbers(&store, 0..9);
+    assert_eq!((store.plain_rows(Table::Posts), store.pack().unwrap()), (1, Packing::Stalled));
+    assert!(matches!(store.read(&mut |rows| drop(rows.get(Table::Posts, b"e"))), Err(StoreError::Damaged(_))));
+}
+
+#[test]
+fn a_file_shrinks_only_while_no_process_has_it_open() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = with_journal(folder.path(), 4 << 10);
+    put_numbers(&store, 0..2_000);
+    let delete = &mut |rows: &mut dyn RowsMut| {
+        (100..2_000_u16).for_each(|number| rows.delete(Table::Posts, &number.to_be_bytes()));
+        Ok(())
     };
-    assert_eq!([b"a", b"b", b"c", b"d", b"e"].map(is_damaged), [false, false, true, false, true]);
+    store.change(delete).unwrap();
+    let shrunk = || {
+        LmdbStore::shrink(folder.path(), &identity(), 1);
+        folder.path().join("store/data.mdb").metadata().unwrap().len() < 500_000
+    };
+    assert!(!shrunk(), "this process has it open");
+    drop(store);
+    let (mut child, _out) = start_child("packed::child_that_packs", folder.path(), 1);
+    assert!(!shrunk(), "another process has it open");
+    child.kill().unwrap();
+    child.wait().unwrap();
+    let store = with_journal(folder.path(), 4 << 10);
+    store.flush();
+    store.put(Table::Users, &[(b"only in the journal", b"1")]).unwrap();
+    let before = Table::ALL.map(|table| store.all(table));
+    drop(store);
+    std::fs::create_dir(folder.path().join("shrinking")).unwrap();
+    // A child of another test may hold the folder's lock, until it has started its program.
+    let attempts = (0..100).position(|_| {
+        std::thread::sleep(std::time::Duration::from_millis(20));
+        shrunk()
+    });
+    assert!(attempts > Some(0), "after an interrupted attempt, only the next start shrinks it: {attempts:?}");
+    let store = with_journal(folder.path(), 4 << 10);
+    assert!(Table::ALL.map(|table| store.all(table)) == before && !folder.path().join("shrinking").exists());
+    put_numbers(&store, 0..200);
 }
 
 fn item(number: u64) -> Vec<u8> {
@@ -198,14 +285,14 @@ fn a_reader_sees_every_row_while_another_process_packs_and_is_killed() {
         child.wait().unwrap();
         check(std::iter::from_fn(|| reported(&mut out)).last().unwrap_or(reached) + 1);
     }
-    assert_eq!((store.format(), store.plain_rows(Table::Topics)), (2, 5));
+    assert_eq!((store.format(), store.plain_rows(Table::Topics)), (3, 0));
     assert_eq!(store.take_epoch(&formats::mark()).unwrap().epoch, Epoch(1));
 }
 
 #[test]
 fn packed_rows_are_carved_out_of_the_file() {
     let folder = tempfile::tempdir().unwrap();
-    let rows = BTreeMap::from_iter((0..=u8::MAX).map(|item| (key((1, item)), vec![item; 20 * usize::from(item)])));
+    let rows = BTreeMap::from_iter((0..=u8::MAX).map(|item| (key((1, item)), noise(&[item], 20 * usize::from(item)))));
     let store = packing(folder.path(), 0);
     store.put(Table::Posts, &Vec::from_iter(rows.iter().map(|(key, value)| (&key[..], &value[..])))).unwrap();
     assert_eq!(store.plain_rows(Table::Posts), 0);

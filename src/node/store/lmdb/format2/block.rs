@@ -13,45 +13,35 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
-use heed::MdbError;
+use crate::store::lmdb::packed::damaged;
 
-/// The size of a block with several rows. LMDB gives a value of over 2 KiB a page of its own, with a header of 16 bytes.
-const BLOCK_BYTES: usize = 4_080;
 /// Rows that share parts of one key.
 const GROUP: usize = 16;
 /// Bytes of the number of rows, and of an offset.
 const NUMBER_BYTES: usize = 2;
-/// Bytes of a row's three lengths.
-const LENGTHS_BYTES: usize = 4;
-
 /// A key, and a value with its checksum.
-pub(super) type Row<'t> = (Cow<'t, [u8]>, &'t [u8]);
-
-/// The error for bytes that are not a block. It is handled like a damaged page.
-pub(super) fn damaged() -> heed::Error {
-    MdbError::Corrupted.into()
-}
+pub(crate) type Row<'t> = (Cow<'t, [u8]>, &'t [u8]);
 
 /// An encoded block. It has at least one row.
 #[derive(Clone, Copy)]
-pub(super) struct Block<'t> {
+pub(crate) struct Block<'t> {
     offsets: &'t [[u8; NUMBER_BYTES]],
     rows: &'t [u8],
 }
 
 impl<'t> Block<'t> {
-    pub(super) fn parse(bytes: &'t [u8]) -> heed::Result<Self> {
+    pub(crate) fn parse(bytes: &'t [u8]) -> heed::Result<Self> {
         let (count, rest) = bytes.split_first_chunk().filter(|(count, _)| **count != [0; 2]).ok_or_else(damaged)?;
         let offsets_bytes = usize::from(u16::from_le_bytes(*count)) * NUMBER_BYTES;
         let (offsets, rows) = rest.split_at_checked(offsets_bytes).ok_or_else(damaged)?;
         Ok(Self { offsets: offsets.as_chunks().0, rows })
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.offsets.len()
     }
 
-    pub(super) fn row(&self, index: usize) -> heed::Result<Row<'t>> {
+    pub(crate) fn row(&self, index: usize) -> heed::Result<Row<'t>> {
         Ok(match self.parts(index).ok_or_else(damaged)? {
             ([[], whole, []], stored) => (whole.into(), stored),
             (parts, stored) => (parts.concat().into(), stored),
@@ -105,34 +95,6 @@ fn compare(parts: [&[u8]; 3], mut other: &[u8]) -> Ordering {
     if other.is_empty() { Ordering::Equal } else { Ordering::Less }
 }
 
-/// Encodes as many of the first rows as fit into a block, and at least one. Returns the block and the number of its rows.
-pub(super) fn encode(rows: &[Row<'_>]) -> (Vec<u8>, usize) {
-    #[expect(clippy::cast_possible_truncation, reason = "keys, offsets and counts are less than BLOCK_BYTES")]
-    let number = |number: usize| (number as u16).to_le_bytes();
-    let (mut offsets, mut body) = (Vec::new(), Vec::with_capacity(BLOCK_BYTES));
-    for (index, (key, stored)) in rows.iter().enumerate() {
-        let base: &[u8] = if index % GROUP == 0 { &[] } else { &rows[index - index % GROUP].0 };
-        let prefix = shared(key.iter(), base.iter());
-        let rest = &key[prefix.into()..];
-        let suffix = shared(rest.iter().rev(), base.iter().rev());
-        let middle = &rest[..rest.len() - usize::from(suffix)];
-        let bytes = (index + 2) * NUMBER_BYTES + body.len() + LENGTHS_BYTES + middle.len() + stored.len();
-        if index > 0 && bytes > BLOCK_BYTES {
-            break;
-        }
-        offsets.push(number(body.len()));
-        for field in [&[prefix, suffix][..], &number(middle.len()), middle, stored] {
-            body.extend_from_slice(field);
-        }
-    }
-    ([&number(offsets.len())[..], offsets.as_flattened(), &body].concat(), offsets.len())
-}
-
-/// The number of equal leading bytes, up to 255.
-fn shared<'a>(one: impl Iterator<Item = &'a u8>, other: impl Iterator<Item = &'a u8>) -> u8 {
-    u8::try_from(one.zip(other).take_while(|(one, other)| one == other).count()).unwrap_or(u8::MAX)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -144,7 +106,6 @@ mod tests {
     fn the_encoding_does_not_change() {
         let rows: [(&[u8], &[u8]); 3] = [(b"ann-1-x", b"1"), (b"ann-2-x", b"22"), (b"bob", b"")];
         let rows = rows.map(|(key, stored)| (Cow::from(key), stored));
-        assert_eq!(encode(&rows), (GOLDEN.to_vec(), 3));
         let block = Block::parse(GOLDEN).unwrap();
         assert_eq!([0, 1, 2].map(|index| block.row(index).unwrap()), rows);
         assert_eq!(
