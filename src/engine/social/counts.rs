@@ -15,10 +15,10 @@ use crate::social::tables::derived::{self, Count, Derived, Index};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
-use crate::social::tables::records;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
+use crate::social::tables::{records, remote};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
@@ -28,7 +28,7 @@ use gaggle_protocol::model::posts::post::{Audience, Post, PostId, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::tagged;
 
-/// The counts of a post. Restricted and removed replies and quotes are not counted.
+/// The counts of a post. Followers-only boosts are not counted, nor are restricted and removed replies and quotes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct PostCounts {
     pub(crate) likes: u32,
@@ -133,8 +133,11 @@ impl<'a> Counter<'a> {
 
     fn recount_post(&self, post: &PostId) -> [u32; 4] {
         let [likes, boosts] = [Collection::Like, Collection::Boost].map(|collection| {
-            let mut count = 0;
-            self.each_active(&RecordKey::Post(post.clone()).subject(collection), |_, _, _| count += 1);
+            let (key, mut count) = (RecordKey::Post(post.clone()), 0);
+            self.each_active(&key.subject(collection), |_, owner, _| {
+                count +=
+                    u32::from(collection == Collection::Like || !remote::is_boost_restricted(self.rows, owner, &key));
+            });
             count
         });
         let is_shown = |item: &Item| item.subject.is_empty() && !self.hidden().has_account(item.user);

@@ -32,6 +32,7 @@ fn check_home(peer: &Peer, ann: &App, cat: &App) {
     for (reader, count) in [(ann, 1), (cat, 0)] {
         assert_eq!(list(reader, &profile).iter().filter(|status| status["reblog"]["id"] == post["id"]).count(), count);
         assert_eq!(reader.get(&path(&post, "/reblogged_by")).as_array().unwrap().len(), count);
+        assert_eq!(reader.get(&path(&post, ""))["reblogs_count"], 0);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Likes, boosts, bookmarks and pins. `posts::publish::check_toggle` says which posts allow them.
 
 use crate::social::declaration::prelude::*;
+use crate::social::tables::remote;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Like, Post, Toggle, Owner(ANY), Public)
@@ -33,5 +34,8 @@ fn boost_topics(owner: UserId, record: &Record) -> Vec<Topic> {
 fn count(keys: &mut Keys, write: LastWrite<'_>, count: Count) {
     let (key @ RecordKey::Post(post), Value::On) = (&write.record.key, &write.record.value) else { return };
     let listed = Index::Owners(write.record.collection, key).dated(write.since().hlc, write.owner);
-    keys.push_unless([Index::Post(post).count(count), listed], || write.is_hidden());
+    let is_hidden = write.is_hidden();
+    let is_restricted = || count == Count::Boosts && remote::is_boost_restricted(write.rows, write.owner, key);
+    keys.push_unless([Index::Post(post).count(count)], || is_hidden || is_restricted());
+    keys.push_unless([listed], || is_hidden);
 }

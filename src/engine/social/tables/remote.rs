@@ -119,3 +119,8 @@ pub(crate) fn state(rows: &dyn Rows, post: &PostId) -> RemoteState {
     let stored = |_| value(rows, post.author, Collection::RemoteState, &RecordKey::Post(post.clone())).get();
     activity_id::parse(&post.request).and_then(stored).unwrap_or_default()
 }
+
+/// Whether a boost is only for its account's followers. A remote boost has a visibility only then.
+pub(crate) fn is_boost_restricted(rows: &dyn Rows, by: UserId, post: &RecordKey) -> bool {
+    value(rows, by, Collection::BoostVisibility, post) != Value::Off && names::is_remote(rows, by)
+}

@@ -213,6 +213,9 @@ pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span
         (Kind::Record, Some(Collection::ScreenedFollow), Some(followee)) => {
             one(Some(Source::record(effect.user, Collection::Follow, &RecordKey::Account(followee))))
         }
+        (Kind::Record, Some(Collection::BoostVisibility), _) => {
+            one(parse_post(key).map(|post| Source::record(effect.user, Collection::Boost, &RecordKey::Post(post))))
+        }
         (Kind::Record, Some(Collection::Locked), _) => vec![followers(effect.user)],
         (Kind::Record, Some(Collection::Block | Collection::FollowApproval), Some(follower)) => {
             one(Some(Source::record(follower, Collection::Follow, &RecordKey::Account(effect.user))))
