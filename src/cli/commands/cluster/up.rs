@@ -36,6 +36,8 @@ use removal::{check_member, removed};
 const ASK_UNTIL_READY: Duration = Duration::from_millis(25);
 /// How often it is asked afterwards, for the live table.
 const ASK_WHEN_READY: Duration = Duration::from_millis(500);
+/// How often the topology file is read again while nothing is wrong with it.
+const RECHECK: Duration = Duration::from_secs(3);
 /// How long one answer may take: a process that starts does not answer.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
 /// After this, the table says that nobody answers.
@@ -214,6 +216,7 @@ async fn watch(
     let mut view = View::new(context, file, started);
     let link = page_link(context, file, hosts).fuse();
     tokio::pin!(stop, link);
+    let mut next_recheck = now();
     let result = loop {
         tokio::select! {
             event = events.recv() => match event {
@@ -241,9 +244,12 @@ async fn watch(
             Some(status) = statuses.recv() => {
                 if let Some((mut status, health)) = status {
                     view.gateways(&health, &view.hosts_left(&file.topology, hosts))?;
-                    let (alarms, in_force) = file.recheck(&status);
-                    status.alarms.extend(alarms);
-                    view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
+                    if now() >= next_recheck {
+                        let (alarms, in_force) = file.recheck(&status);
+                        next_recheck = now() + if alarms.is_empty() && in_force.is_some() { RECHECK } else { Duration::ZERO };
+                        status.alarms.extend(alarms);
+                        view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
+                    }
                     // It may have been taken out of the topology file.
                     view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
                     (view.status, view.answered) = (Some(status), now());

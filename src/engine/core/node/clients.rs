@@ -97,13 +97,12 @@ impl Node {
                 "only operators may import, export, and read secret records: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
-        // Processes poll their own records. That opens no session, or the host would never be idle.
-        let (key, share) =
-            if matches!(query, Some(Query::ClusterRecords(..) | Query::Jobs(..))) && request.key.is_none() {
-                (operator_key(), Share::Key(operator_id()))
-            } else {
-                self.sessions.log_in(now.mono, client, request.key)?
-            };
+        // Processes poll in their own name. That opens no session, or the host would never be idle.
+        let (key, share) = if query.is_some() && request.key.is_none() && self.sessions.is_operator(client) {
+            (operator_key(), Share::Key(operator_id()))
+        } else {
+            self.sessions.log_in(now.mono, client, request.key)?
+        };
         let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
         let presents_code = op.as_deref().is_some_and(Operation::presents_code);
         let guess = op.as_deref().and_then(Operation::second_factor_guess);

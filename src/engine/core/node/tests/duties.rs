@@ -285,15 +285,20 @@ fn a_relay_that_has_started_anew_is_called_at_once() {
 }
 
 #[test]
-fn a_front_door_without_visitors_counts_as_nobody() {
+fn a_gateway_without_users_is_no_session() {
     let mut two = TwoNodes::siblings();
     two.settle();
     two.ask(Rank::Operator);
+    two.run(1_000, &[0, 1]);
+    assert!(two.nodes.iter().all(Node::is_quiet), "it has only read for itself");
+    let request =
+        Request { number: 2, token: SessionToken::default(), key: Some(PublicKey([2; 32])), body: RequestBody::PROBE };
+    two.handle(0, Input::Client { client: ClientId(1), request });
     two.run(50_000, &[0, 1]);
     assert!(!two.nodes.iter().any(Node::is_quiet));
     two.run(11_000, &[0, 1]);
     assert!(two.nodes.iter().all(Node::is_quiet));
-    // Who reads along asks nothing.
+    // An open stream counts, although it sends no requests.
     let (token, since) = (SessionToken::default(), VersionVector::new());
     let feed = Input::FeedOpened { client: ClientId(1), feed: FeedId(1), list: LiveList::Home.into(), token, since };
     two.handle(0, feed);
