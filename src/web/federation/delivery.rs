@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderValue, StatusCode, header};
+use futures_util::future::try_join_all;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -30,6 +31,8 @@ const RESCAN_PAUSE: Duration = Duration::from_secs(60);
 const PREPARED_TTL: Duration = Duration::from_secs(5);
 /// The new activities that one read of the outbox adds. Finished attempts wait meanwhile.
 const ADDED_MAX: usize = 128;
+/// The activities whose inboxes are looked up together, so that their queries share packets.
+const LOOKUPS_AT_ONCE: usize = 8;
 /// The writes of progress in one request. Each has up to two operations, one of them perhaps large.
 const PROGRESS_MAX: usize = limits::COMMAND_ITEMS_MAX / 2;
 
@@ -92,6 +95,7 @@ impl Sender {
         let (mut added, mut settled) = (0, BTreeMap::new());
         loop {
             let Page { items, next } = self.site.client.read(reads::federation::outbox(after)).await?;
+            let mut lookups = Vec::new();
             for (index, (key, outgoing)) in items.iter().enumerate() {
                 let is_known = self.deliveries.get(*key).is_some();
                 if !is_known
@@ -105,10 +109,17 @@ impl Sender {
                 };
                 let is_obsolete =
                     outgoing.activity == Activity::UpdateProfile && items[index + 1..].iter().any(is_same);
-                let inboxes =
-                    if is_known || is_obsolete { BTreeMap::new() } else { inboxes(&self.site, outgoing).await? };
-                self.deliveries.add_new(self.site.now(), *key, outgoing.clone(), inboxes.into_keys().collect());
+                lookups.push((*key, outgoing, !is_known && !is_obsolete));
                 added += usize::from(!is_known);
+            }
+            for batch in lookups.chunks(LOOKUPS_AT_ONCE) {
+                let site = &self.site;
+                let found = try_join_all(batch.iter().map(|&(_, outgoing, is_new)| async move {
+                    if is_new { inboxes(site, outgoing).await } else { Ok(BTreeMap::new()) }
+                }));
+                for (&(key, outgoing, _), inboxes) in batch.iter().zip(found.await?) {
+                    self.deliveries.add_new(site.now(), key, outgoing.clone(), inboxes.into_keys().collect());
+                }
             }
             after = next;
             if after.is_none() || added >= ADDED_MAX {

@@ -15,7 +15,7 @@
 
 use std::collections::{BTreeSet, BinaryHeap};
 
-use crate::replica::rows::{self, Rows};
+use crate::replica::rows::Rows;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -146,7 +146,7 @@ impl<'a> Reach<'a> {
         self.accounts.extend(received.iter().map(|item| item.user));
         let boosts = received
             .iter()
-            .filter(|item| item.kind == Kind::Record && rows::decode_first(&item.subject) == Some(Boost));
+            .filter(|item| item.kind == Kind::Record && Collection::of_key(&item.subject) == Some(Boost));
         let spreaders = boosts.map(|item| item.user).filter(|user| !names::is_remote(rows, *user));
         BTreeSet::from_iter(spreaders.chain([user])).into_iter().for_each(|user| self.add_followers(user, Hlc::ZERO));
         for row in
@@ -172,7 +172,9 @@ impl<'a> Reach<'a> {
             if scanned >= SCANNED && last != Some(user) {
                 return (found, last);
             }
-            found.extend(self.lists[index].has(self.view, user).then_some(user));
+            // Most candidates are local, which takes only one lookup to see.
+            let is_reached = names::is_remote(self.view.rows, user) && self.lists[index].has(self.view, user);
+            found.extend(is_reached.then_some(user));
             heads.extend(runs[index].next().map(|next| (next, index)));
             (scanned, last) = (scanned + 1, Some(user));
         }
