@@ -6,6 +6,7 @@ use rustix::process::Signal;
 use tokio::time::Instant;
 
 use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::site::eventually;
 use gaggle_testkit::processes::{Cluster, Load, Status, Ups, User, new_request_id, skip};
 
 const PEOPLE: usize = 16;
@@ -145,15 +146,16 @@ async fn an_up_that_follows_a_killed_one_at_once_starts() {
 async fn no_process_outlives_an_up_that_is_killed() {
     let mut cluster = Cluster::start(Ups::One).await;
     let pids: Vec<i32> = cluster.status().await.unwrap().processes().map(|process| process.pid).collect();
-    // One that stands still must go, too.
+    // A stopped process must end too.
     signal(pids[0], Signal::STOP);
     cluster.kill_ups_only();
-    // Whoever adopted them may not have buried them yet.
+    // Their new parent may not have reaped them yet.
     let lives = |pid: &&i32| {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
         stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with('Z'))
     };
-    assert_eq!(pids.iter().find(lives), None);
+    // A dying process closes its sockets first.
+    eventually("the end of all processes", async || pids.iter().find(lives).map_or(Ok(()), Err)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
