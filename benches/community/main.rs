@@ -27,6 +27,7 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>
 
 /// Drives a mixed load through HTTP, kills a host, and compares the results with those at a tenth of the size.
 #[derive(Debug, Parser)]
+#[expect(clippy::struct_excessive_bools, reason = "flags")]
 struct Options {
     /// The binary to measure.
     gaggle: PathBuf,

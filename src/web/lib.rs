@@ -5,7 +5,7 @@
 //! the requests of all users to a primary, and fails over to the next.
 //!
 //! The gateway does not decide who may read a post. It sends every read to the cluster as the calling user, or as an
-//! unregistered key for an anonymous client; it caches no posts, and shares no stream between callers.
+//! unregistered key for an anonymous client; its caches decide no access, and it shares no stream between callers.
 //!
 //! This crate is internal. Programs use it through `gaggle`. The handlers of the client API are in `gaggle-web-api`.
 //!

@@ -55,13 +55,13 @@ impl Client {
         Ok(Some(state))
     }
 
-    /// A page of notifications after [`Self::open_inbox`]. It leaves out the late items that have arrived since.
+    /// At least `limit` notifications, or all, after [`Self::open_inbox`]. Late items that have arrived since are left out.
     #[doc(hidden)]
-    pub async fn inbox_page(&self, before: Option<Timestamp>) -> Result<Vec<Notification>, ClientError> {
+    pub async fn inbox_page(&self, before: Option<Timestamp>, limit: u32) -> Result<Vec<Notification>, ClientError> {
         let query = |before: Option<Timestamp>, limit| {
             Query::Personal(PersonalQuery::InboxPage(before.map(|before| before.hlc), limit))
         };
-        match if_upgraded(self.scan_notifications(before, query).await)? {
+        match if_upgraded(self.scan_notifications(before, limit, query).await)? {
             Some((found, _)) => Ok(found),
             None => Ok(self.notifications(ReadOnes::Included, before).await?.0),
         }

@@ -273,16 +273,20 @@ impl Client {
         read: ReadOnes,
         before: Option<Timestamp>,
     ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
-        self.scan_notifications(before, |before, limit| Query::new_notifications(read, before, limit)).await
+        self.scan_notifications(before, limits::ANSWER_NOTIFICATIONS_MAX, |before, limit| {
+            Query::new_notifications(read, before, limit)
+        })
+        .await
     }
 
     /// Repeats a query for notifications until a page is full or its scan has ended.
     pub(super) async fn scan_notifications(
         &self,
         mut before: Option<Timestamp>,
+        mut limit: u32,
         query: impl Fn(Option<Timestamp>, u32) -> Query,
     ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
-        let (deadline, mut limit) = (self.deadline(), limits::ANSWER_NOTIFICATIONS_MAX);
+        let deadline = self.deadline();
         let (mut all, mut first) = (Vec::new(), None);
         loop {
             let take = |response| {

@@ -16,7 +16,7 @@ use crate::social::tables::policy::Declared;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
 use crate::social::trends;
-use crate::social::viewer::{PostCache, Viewer};
+use crate::social::viewer::Viewer;
 use crate::social::{
     admin, conversations, export, federation, graph, notifications, records, site, timelines, uploads,
 };
@@ -55,7 +55,7 @@ impl QueryRequest {
         self.evaluate_with(rows, None).map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 
-    /// [`Self::evaluate`] with fewer lookups, if the query is for a timeline.
+    /// [`Self::evaluate`] with fewer lookups.
     #[doc(hidden)]
     pub fn evaluate_cached(&self, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
         self.evaluate_with(rows, cache.refresh(rows))
@@ -66,17 +66,15 @@ impl QueryRequest {
         let user = devices::authenticate_reader(rows, self.key, self.readers)?;
         let mut view = View::new(rows, &self.high_watermark);
         view.newest = cache.map(|cache| &cache.newest);
-        let viewer = &Viewer::new(view, user, self.scope);
+        let mut viewer = Viewer::new(view, user, self.scope);
+        viewer.cache = cache.map(|cache| &cache.posts);
+        let viewer = &viewer;
         Ok(match &self.query {
             Query::WhoAmI => who_am_i(view, user)?,
             Query::Names { part, after, .. } => directory::list(view, user, *part, after),
-            Query::Posts(query) => read_posts(viewer, query, cache.map(|cache| &cache.posts))?,
-            Query::Profile(name) => {
-                let account = name.as_ref().map_or(Ok(user), |name| accounts::resolve(view, name))?;
-                let profile = profile::read(viewer, account).ok_or_else(devices::not_registered)?;
-                QueryResponse::new_profiles(vec![profile], None)
-            }
-            Query::Profiles(accounts) => shared_profiles(view, accounts),
+            Query::Posts(query) => read_posts(viewer, query)?,
+            Query::Profile(name) => one_profile(viewer, name.as_deref(), cache)?,
+            Query::Profiles(accounts) => shared_profiles(view, accounts, cache),
             Query::Devices => QueryResponse::Devices(devices::list(rows, user)),
             Query::SearchAccounts { text, after, .. } => directory::search(viewer, text, after),
             Query::Notifications { read, before, limit, .. } => notifications::read(viewer, *read, *before, *limit),
@@ -165,22 +163,37 @@ fn who_am_i(view: View<'_>, user: UserId) -> Result<QueryResponse, Refusal> {
     Ok(QueryResponse::new_who_am_i(name, row.registered.name, row.registered.key))
 }
 
+/// The profile with a name, or the viewer's own. A gateway reads that to authenticate a token.
+fn one_profile(viewer: &Viewer<'_>, name: Option<&str>, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {
+    let &Viewer { view, user, scope, .. } = viewer;
+    let own = |view: View<'_>| profile::read(&Viewer::new(view, user, scope), user);
+    let profile = match name {
+        Some(name) => profile::read(viewer, accounts::resolve(view, name)?),
+        None => view.memoized(cache.map(|cache| &cache.profiles), (user, Some(scope)), own),
+    };
+    Ok(QueryResponse::new_profiles(vec![profile.ok_or_else(devices::not_registered)?], None))
+}
+
 /// Profiles as an anonymous reader sees them, because gateways share them among their users.
-fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
-    let (anonymous, mut seen) = (Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), BTreeSet::new());
+fn shared_profiles(view: View<'_>, accounts: &[String], cache: Option<&Cache>) -> QueryResponse {
+    let (memo, mut seen) = (cache.map(|cache| &cache.profiles), BTreeSet::new());
+    let read = |user| {
+        view.memoized(memo, (user, None), |view| {
+            profile::read(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)
+        })
+    };
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
-    let profiles = users.filter(|user| seen.insert(*user)).filter_map(|user| profile::read(&anonymous, user));
-    QueryResponse::new_profiles(profiles.collect(), None)
+    QueryResponse::new_profiles(users.filter(|user| seen.insert(*user)).filter_map(read).collect(), None)
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "every other timeline merges lists")]
-fn read_posts(viewer: &Viewer<'_>, query: &PostsQuery, cache: Option<&PostCache>) -> Result<QueryResponse, Refusal> {
+fn read_posts(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryResponse, Refusal> {
     match &query.of {
         Timeline::Thread(post) => thread::read(viewer, post, query.limit),
         Timeline::Versions(post) => history::read(viewer, post, query.limit),
         Timeline::At(hlc) => timelines::one(viewer, timelines::items_at(viewer.view, *hlc)),
         Timeline::One(post) => timelines::one(viewer, viewer.view.post(post)),
         Timeline::Search(text) => search::posts(viewer, text, query.before, query.limit),
-        _ => timelines::read(viewer, query, cache),
+        _ => timelines::read(viewer, query),
     }
 }

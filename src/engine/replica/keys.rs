@@ -76,6 +76,12 @@ pub(crate) fn end(prefix: &[u8]) -> Vec<u8> {
     end
 }
 
+/// Whether a key is the [`end`] of a prefix.
+pub(crate) fn is_end_of(prefix: &[u8], key: &[u8]) -> bool {
+    let last = prefix.iter().rposition(|byte| *byte < u8::MAX);
+    key.split_last().map(|(last, start)| (*last, start)) == last.map(|at| (prefix[at] + 1, &prefix[..at]))
+}
+
 /// Reads a big-endian number that fills these bytes.
 fn number(bytes: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(bytes.try_into().ok()?))

@@ -12,13 +12,16 @@ use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
 use gaggle_base::limits;
 
-/// What a value takes besides its texts, with the notes of where it comes from.
-const VALUE_BYTES: usize = 1 << 10;
+/// What a value takes besides itself and its texts: its keys, and its small allocations.
+const VALUE_BYTES: usize = 256;
 /// Values that one answer takes from a memo, as it looks at a limited number of rows. It makes any further ones from the rows.
 const HITS_MAX: usize = 200;
 
 /// A value that can be kept.
-pub(crate) trait Cached: Clone + PartialEq + Debug {
+pub(crate) trait Cached {
+    /// The size at which a memo of such values starts empty again.
+    const MEMO_BYTES_MAX: usize = limits::CACHE_BYTES_MAX / 8 * 3;
+
     /// The bytes of user content in it.
     fn text_bytes(&self) -> usize;
 }
@@ -45,66 +48,123 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
     }
 
     /// What `make` makes of the rows. It must depend on nothing else but the key.
-    pub(crate) fn get(&self, rows: &dyn Rows, key: K, make: impl Fn(&dyn Rows) -> V) -> V {
+    pub(crate) fn get(&self, rows: &dyn Rows, key: K, make: impl Fn(&dyn Rows) -> V) -> V
+    where
+        V: Clone + PartialEq + Debug,
+    {
+        self.get_with((rows, key), |kept| Some(kept.clone()), make, |value| Some(value.clone()))
+    }
+
+    /// [`Self::get`] for a result that `keep` may decline to keep, and `reuse` to reuse.
+    pub(crate) fn get_with<T: PartialEq + Debug>(
+        &self,
+        (rows, key): (&dyn Rows, K),
+        reuse: impl FnOnce(&V) -> Option<T>,
+        make: impl Fn(&dyn Rows) -> T,
+        keep: impl FnOnce(&T) -> Option<V>,
+    ) -> T {
         let kept = &mut *self.0.borrow_mut();
-        if let Some(value) = kept.values.get(&key) {
+        if let Some(found) = kept.values.get(&key) {
             kept.hits += 1;
-            if kept.hits > HITS_MAX {
-                return make(rows);
-            }
+            let Some(value) = (kept.hits <= HITS_MAX).then(|| reuse(found)).flatten() else { return make(rows) };
             debug_assert!(
-                *value == make(rows.unlimited().unwrap_or(rows)) || rows.version().is_none(),
+                value == make(rows.unlimited().unwrap_or(rows)) || rows.version().is_none(),
                 "the cache has an old {value:?}"
             );
-            return value.clone();
+            return value;
         }
-        let watched = Watched { rows, prefixes: RefCell::default() };
+        let watched = Watched { rows, prefixes: RefCell::new(Vec::with_capacity(32)) };
         let value = make(&watched);
-        // Otherwise rows were missing.
-        if rows.version().is_some() {
-            kept.keep(key, value.clone(), watched.prefixes.into_inner());
+        // Without a version, rows were missing.
+        if let Some(copy) = rows.version().and_then(|_| keep(&value)) {
+            kept.keep(key, copy, watched.prefixes.into_inner());
         }
         value
     }
 }
 
+/// The values, and a chained hash table from each prefix to the values that have read it. A value has a dozen prefixes, so
+/// these are flat vectors that only grow, until the memo is full.
 #[derive(Debug)]
 struct Kept<K, V> {
-    values: BTreeMap<K, V>,
-    /// The values that may change with a row whose key begins so.
-    made_from: BTreeMap<Prefix, Vec<K>>,
-    /// The lengths of those prefixes, in each table.
+    /// Boxed, so that a node of the map is small.
+    values: BTreeMap<K, Box<V>>,
+    /// The key of each value that was ever kept.
+    keys: Vec<K>,
+    /// The first prefix of each bucket.
+    buckets: Vec<Link>,
+    /// Each prefix, the next one in its bucket, and its last reader.
+    prefixes: Vec<(Prefix, Link, Link)>,
+    /// Each reader of a prefix as an index into `keys`, and the reader before it.
+    readers: Vec<(Link, Link)>,
+    /// The lengths of the prefixes, in each table.
     lengths: [BTreeSet<usize>; Table::ALL.len()],
-    /// Of all that was ever kept: a value that is forgotten stays in the lists of its other prefixes.
+    /// The size of all that was ever kept.
     bytes: usize,
-    /// Values that the present answer has asked for and found.
+    /// Values that the present query has found.
     hits: usize,
+}
+
+/// An index into a vector of [`Kept`].
+type Link = u32;
+const NO_LINK: Link = Link::MAX;
+
+fn push<T>(items: &mut Vec<T>, item: T) -> Link {
+    items.push(item);
+    Link::try_from(items.len() - 1).unwrap_or(NO_LINK)
 }
 
 impl<K, V> Kept<K, V> {
     fn new() -> Self {
-        Self { values: BTreeMap::new(), made_from: BTreeMap::new(), lengths: Default::default(), bytes: 0, hits: 0 }
+        let (values, keys, prefixes, readers, lengths) = Default::default();
+        Self { values, keys, buckets: vec![NO_LINK], prefixes, readers, lengths, bytes: 0, hits: 0 }
+    }
+
+    fn find(&self, prefix: Prefix) -> Option<usize> {
+        let mut at = self.buckets[prefix.hash as usize & (self.buckets.len() - 1)] as usize;
+        while self.prefixes.get(at)?.0 != prefix {
+            at = self.prefixes[at].1 as usize;
+        }
+        Some(at)
+    }
+
+    fn insert(&mut self, prefix: Prefix) -> usize {
+        self.lengths[prefix.table as usize].insert(prefix.length.into());
+        self.bytes += size_of::<(Prefix, [Link; 5])>();
+        let mut unlinked = push(&mut self.prefixes, (prefix, NO_LINK, NO_LINK));
+        if self.prefixes.len() * 2 > self.buckets.len() {
+            (self.buckets, unlinked) = (vec![NO_LINK; self.buckets.len() * 2], 0);
+        }
+        let mask = self.buckets.len() - 1;
+        for (link, (prefix, next, _)) in (unlinked..).zip(&mut self.prefixes[unlinked as usize..]) {
+            *next = std::mem::replace(&mut self.buckets[prefix.hash as usize & mask], link);
+        }
+        self.prefixes.len() - 1
     }
 }
 
 impl<K: Ord + Copy, V: Cached> Kept<K, V> {
     fn keep(&mut self, key: K, value: V, prefixes: Vec<Prefix>) {
-        if self.bytes >= limits::CACHE_BYTES_MAX {
+        if self.bytes >= V::MEMO_BYTES_MAX {
             *self = Self::new();
         }
-        self.bytes += VALUE_BYTES + value.text_bytes() + prefixes.len() * size_of::<K>();
+        self.bytes += VALUE_BYTES + size_of::<V>() + value.text_bytes() + prefixes.len() * size_of::<[Link; 2]>();
+        let reader = push(&mut self.keys, key);
         for prefix in prefixes {
-            self.lengths[prefix.table as usize].insert(prefix.length.into());
-            self.made_from.entry(prefix).and_modify(|keys| keys.push(key)).or_insert_with(|| vec![key]);
+            let at = self.find(prefix).unwrap_or_else(|| self.insert(prefix));
+            self.prefixes[at].2 = push(&mut self.readers, (reader, self.prefixes[at].2));
         }
-        self.values.insert(key, value);
+        self.values.insert(key, Box::new(value));
     }
 
     /// A row has come, gone or changed.
     fn forget(&mut self, table: Table, key: &[u8]) {
         for length in self.lengths[table as usize].range(..=key.len()) {
-            for made in self.made_from.remove(&Prefix::of(table, &key[..*length])).into_iter().flatten() {
-                self.values.remove(&made);
+            let Some(at) = self.find(Prefix::of(table, &key[..*length])) else { continue };
+            let mut link = std::mem::replace(&mut self.prefixes[at].2, NO_LINK);
+            while let Some(&(reader, earlier)) = self.readers.get(link as usize) {
+                self.values.remove(&self.keys[reader as usize]);
+                link = earlier;
             }
         }
     }
@@ -140,7 +200,7 @@ impl Watched<'_> {
 
 /// How all keys of a range begin.
 fn prefix_of<'a>(from: &'a [u8], to: &[u8]) -> &'a [u8] {
-    if to == keys::end(from) {
+    if keys::is_end_of(from, to) {
         return from;
     }
     &from[..from.iter().zip(to).take_while(|(one, other)| one == other).count()]
@@ -192,7 +252,7 @@ mod tests {
 
     #[test]
     fn a_full_cache_begins_anew() {
-        let (mut kept, room) = (Kept::new(), limits::CACHE_BYTES_MAX / VALUE_BYTES);
+        let (mut kept, room) = (Kept::new(), <()>::MEMO_BYTES_MAX / VALUE_BYTES);
         (0..=room).for_each(|number| kept.keep(person(number), (), Vec::new()));
         assert_eq!(kept.values.into_keys().collect::<Vec<_>>(), [person(room)]);
     }

@@ -11,7 +11,9 @@ use gaggle_engine::service::answer::QueryRequest;
 use gaggle_engine::service::cache::Cache;
 use gaggle_engine::service::commit;
 use gaggle_engine::service::rows::Limited;
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::personal::PersonalQuery;
 
 /// The rows that a query may visit on the driver: a quarter of a millisecond. A timeline of 20 posts needs 150.
 const INLINE_ROWS: usize = 500;
@@ -39,13 +41,18 @@ impl InlineReads {
     /// The result of a query with the epoch of its transaction, or `None` if a reader thread must evaluate it.
     pub(super) fn try_evaluate(&mut self, store: &dyn Store, request: &QueryRequest) -> Option<(Epoch, QueryResult)> {
         let is_page = request.query.is_home_page() && self.takes_page();
-        if !is_page && !request.query.is_one_post() {
+        if !is_page && !is_small(&request.query) {
             return None;
         }
         let mut found = None;
         let read = store.read(&mut |rows| {
             let few = Limited::new(rows, INLINE_ROWS);
-            let result = if is_page { request.evaluate_cached(&few, &mut self.cache) } else { request.evaluate(&few) };
+            // A single post has usually just changed.
+            let result = if !request.query.is_one_post() {
+                request.evaluate_cached(&few, &mut self.cache)
+            } else {
+                request.evaluate(&few)
+            };
             found = (!few.is_spent()).then(|| (commit::epoch(rows), result));
         });
         if is_page && found.is_none() {
@@ -60,6 +67,13 @@ impl InlineReads {
         self.pages_to_skip = self.pages_to_skip.saturating_sub(1);
         takes
     }
+}
+
+/// Whether a query reads one post, the owner of a token, or the state of an inbox.
+fn is_small(query: &Query) -> bool {
+    query.is_one_post()
+        || matches!(query, Query::Posts(PostsQuery { of: Timeline::At(_), .. }))
+        || matches!(query, Query::Profile(None) | Query::Personal(PersonalQuery::Inbox(_)))
 }
 
 #[cfg(test)]

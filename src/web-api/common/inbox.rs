@@ -108,12 +108,18 @@ pub(crate) async fn collect(
     let Window { cleared, newest } = Window::open(&caller.client).await?;
     let (limit, page) = (to_usize(page.limit), &page.upto(newest));
     let (mut found, mut before) = (Vec::new(), page.before());
-    for queries in 1.. {
+    // Most polls find nothing new.
+    if page.is_past(newest) {
+        return Ok((found, None));
+    }
+    // One more shows whether the last group is complete.
+    let mut size = limits::ANSWER_NOTIFICATIONS_MAX.min(page.limit + 1);
+    for queries in 0.. {
         if queries > 1 {
             caller.gateway.rate_limits.request(caller.principal)?;
         }
-        let batch = caller.client.inbox_page(before.and_then(first_of)).await?;
-        let is_last = batch.len() < to_usize(limits::ANSWER_NOTIFICATIONS_MAX);
+        let batch = caller.client.inbox_page(before.and_then(first_of), size).await?;
+        let is_last = batch.len() < to_usize(std::mem::replace(&mut size, limits::ANSWER_NOTIFICATIONS_MAX));
         before = batch.last().map(|last| last.timestamp.hlc);
         let is_in = |one: &Notification| one.timestamp.hlc > cleared && page.contains(one.timestamp.hlc);
         found.extend(batch.into_iter().filter(|one| is_in(one) && is_wanted(one)));

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
 use axum::http::Uri;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::common::inbox::{self, Filter};
@@ -17,7 +18,7 @@ use gaggle_web::entities::notification::{
     group_bounds, group_key, has_numeric_id, names, numeric_id, shares_numeric_id_after, type_name, ungrouped_key,
     warning,
 };
-use gaggle_web::entities::status::original;
+use gaggle_web::entities::status::{Status, original};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
@@ -67,10 +68,9 @@ async fn list(User(caller): User, uri: Uri, Params(params): Params<(PageParams, 
     let (page, filter, grouping) = params;
     let key_of = |one: &Notification| grouping.key_of(one);
     let (found, links) = read_page(&caller, page, &filter, key_of).await?;
-    let mut results = results(&caller, &found, key_of).await?;
-    if grouping.expand_accounts == Some(Expansion::PartialAvatars) {
-        strip_accounts(&mut results);
-    }
+    let groups = groups(&found, key_of);
+    let known = sampled_accounts(&caller, &groups).await?;
+    let results = Results::new(&groups, &known, &caller.base, grouping.expand_accounts.unwrap_or(Expansion::Full));
     Ok(with_links(json(&results)?, &caller, &uri, links))
 }
 
@@ -109,18 +109,6 @@ async fn read_page(
     }
 }
 
-/// Moves the accounts that are not the newest of any group to `partial_accounts`.
-fn strip_accounts(results: &mut Value) {
-    let groups = results["notification_groups"].as_array().into_iter().flatten();
-    let newest: Vec<&Value> = groups.map(|group| &group["sample_account_ids"][0]).collect();
-    let accounts = results["accounts"].as_array().into_iter().flatten().cloned();
-    let (full, others): (Vec<Value>, Vec<Value>) = accounts.partition(|account| newest.contains(&&account["id"]));
-    let keys = ["id", "acct", "url", "avatar", "avatar_static", "avatar_description", "locked", "bot"];
-    let strip = |account: &Value| keys.into_iter().map(|key| (key, account[key].clone())).collect::<Value>();
-    results["partial_accounts"] = others.iter().map(strip).collect();
-    results["accounts"] = full.into();
-}
-
 /// The notifications in a group, newest first.
 async fn find(caller: &Caller, key: &str) -> ApiResult<Vec<Notification>> {
     let (since, max) = group_bounds(key).ok_or_else(ApiError::not_found)?;
@@ -131,7 +119,8 @@ async fn find(caller: &Caller, key: &str) -> ApiResult<Vec<Notification>> {
 
 async fn read(User(caller): User, Path(key): Path<String>) -> ApiResult {
     let found = find(&caller, &key).await?;
-    json(&results(&caller, &found, |_| key.clone()).await?)
+    let groups = groups(&found, |_| key.clone());
+    json(&Results::new(&groups, &sampled_accounts(&caller, &groups).await?, &caller.base, Expansion::Full))
 }
 
 async fn dismiss(User(caller): User, Path(key): Path<String>) -> ApiResult {
@@ -141,7 +130,8 @@ async fn dismiss(User(caller): User, Path(key): Path<String>) -> ApiResult {
 async fn accounts(User(caller): User, Path(key): Path<String>) -> ApiResult {
     let mut found = find(&caller, &key).await?;
     found.truncate(to_usize(PageSize::ACCOUNTS.max));
-    json(&results(&caller, &found, ungrouped_key).await?["accounts"])
+    let groups = groups(&found, ungrouped_key);
+    json(&Results::new(&groups, &sampled_accounts(&caller, &groups).await?, &caller.base, Expansion::Full).accounts)
 }
 
 async fn unread_count(User(caller): User, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
@@ -149,13 +139,11 @@ async fn unread_count(User(caller): User, Params(params): Params<(PageParams, Fi
     json(&json!({"count": inbox::unread_count(&caller, &page, &filter, |one| grouping.key_of(one)).await?}))
 }
 
-/// The `GroupedNotificationsResults` entity: the groups, and each account and status that they refer to, once.
-async fn results(
-    caller: &Caller,
-    found: &[Notification],
-    key_of: impl Fn(&Notification) -> String,
-) -> ApiResult<Value> {
-    let mut groups: Vec<(String, Vec<&Notification>)> = Vec::new();
+/// The key of a group, and its members.
+type Group<'a> = (String, Vec<&'a Notification>);
+
+fn groups(found: &[Notification], key_of: impl Fn(&Notification) -> String) -> Vec<Group<'_>> {
+    let mut groups: Vec<Group<'_>> = Vec::new();
     for one in found {
         let key = key_of(one);
         match groups.iter_mut().find(|(known, _)| *known == key) {
@@ -163,26 +151,49 @@ async fn results(
             None => groups.push((key, vec![one])),
         }
     }
-    let sampled = groups.iter().flat_map(|(_, members)| members.iter().take(SAMPLE).copied());
-    let known = caller.accounts(names(sampled)).await?;
-    let (mut accounts, mut statuses, mut shown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
-    for (key, members) in &groups {
-        let mut sample = Vec::new();
-        for one in members.iter().take(SAMPLE) {
-            let Some(user) = named(&known, &one.by) else { continue };
-            sample.push(user.id());
-            accounts.insert(user.id(), &user.json);
-            if let Some(post) = &one.post {
-                statuses.insert(ids::of_timestamp(post.details.created), original(post, &known, &caller.base));
+    groups
+}
+
+async fn sampled_accounts(caller: &Caller, groups: &[Group<'_>]) -> ApiResult<Accounts> {
+    let names = names(groups.iter().flat_map(|(_, members)| members.iter().take(SAMPLE).copied()));
+    caller.accounts(names).await
+}
+
+/// The `GroupedNotificationsResults` entity: the groups, and each account and status that they refer to, once.
+#[derive(Serialize)]
+struct Results<'a> {
+    accounts: Vec<&'a RawValue>,
+    statuses: Vec<Status<'a>>,
+    notification_groups: Vec<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    partial_accounts: Option<Vec<Value>>,
+}
+
+impl<'a> Results<'a> {
+    fn new(groups: &[Group<'a>], known: &'a Accounts, base: &str, expansion: Expansion) -> Self {
+        let (mut accounts, mut posts, mut shown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        for (key, members) in groups {
+            let mut sample = Vec::new();
+            for one in members.iter().take(SAMPLE) {
+                let Some(user) = named(known, &one.by) else { continue };
+                let (_, is_full) = accounts.entry(user.id()).or_insert((&*user.json, expansion == Expansion::Full));
+                *is_full |= sample.is_empty();
+                sample.push(user.id());
+                posts.extend(one.post.as_ref().map(|post| (post.details.created, post)));
             }
+            shown.extend(group(key, members, &sample, known).filter(|_| !sample.is_empty()));
         }
-        shown.extend(group(key, members, &sample, &known).filter(|_| !sample.is_empty()));
+        let (full, others): (Vec<_>, Vec<_>) = accounts.into_values().partition(|(_, is_full)| *is_full);
+        let keys = ["id", "acct", "url", "avatar", "avatar_static", "avatar_description", "locked", "bot"];
+        let strip = |account: Value| keys.into_iter().map(|key| (key, account[key].clone())).collect();
+        Self {
+            accounts: full.into_iter().map(|(account, _)| account).collect(),
+            statuses: posts.into_values().filter_map(|post| original(post, known, base)).collect(),
+            notification_groups: shown,
+            partial_accounts: (expansion != Expansion::Full)
+                .then(|| others.iter().map(|(one, _)| strip(json!(one))).collect()),
+        }
     }
-    Ok(json!({
-        "accounts": accounts.values().collect::<Vec<_>>(),
-        "statuses": statuses.values().flatten().collect::<Vec<_>>(),
-        "notification_groups": shown,
-    }))
 }
 
 /// The `NotificationGroup` entity. `members` are newest first, and `sample` holds account ids.

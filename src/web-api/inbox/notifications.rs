@@ -2,7 +2,7 @@
 
 use axum::extract::Path;
 use axum::http::Uri;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::common::inbox::{self, Filter, Window};
 use crate::common::paging::{PageParams, with_links};
@@ -30,7 +30,7 @@ pub(crate) fn routes() -> ApiRoutes {
 async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
     let (found, links) = inbox::page(&caller, &page, &filter, ungrouped_key).await?;
     let accounts = caller.accounts(names(&found)).await?;
-    let entities: Vec<Value> = found.iter().filter_map(|one| notification(one, &accounts, &caller.base)).collect();
+    let entities: Vec<_> = found.iter().filter_map(|one| notification(one, &accounts, &caller.base)).collect();
     Ok(with_links(json(&entities)?, &caller, &uri, links))
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
@@ -36,7 +37,7 @@ pub struct Account {
 
 impl Account {
     pub fn new(profile: Profile, base: &str, site: Arc<SitePictures>) -> ApiResult<Self> {
-        let json = serde_json::value::to_raw_value(&account(&profile, base, &site)).map_err(ApiError::internal)?;
+        let json = serde_json::value::to_raw_value(&entity(&profile, base, &site)).map_err(ApiError::internal)?;
         Ok(Self { profile, json, site })
     }
 
@@ -121,46 +122,91 @@ pub(crate) fn page_url(profile: &Profile, base: &str) -> String {
 }
 
 /// The `Account` entity.
-pub fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
-    let mut account = as_local(profile, base, site);
-    if let (Value::Object(account), Some(remote)) = (&mut account, &profile.remote) {
-        account.extend(remote_fields(profile, remote, base).into_iter().map(|(name, value)| (name.to_owned(), value)));
-    }
-    account
+#[derive(Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "as the API has them")]
+struct Entity<'a> {
+    id: String,
+    username: String,
+    acct: String,
+    display_name: &'a str,
+    locked: bool,
+    bot: bool,
+    discoverable: bool,
+    indexable: bool,
+    group: bool,
+    created_at: String,
+    note: String,
+    url: String,
+    uri: String,
+    avatar: String,
+    avatar_static: String,
+    avatar_description: String,
+    header: String,
+    header_static: String,
+    header_description: String,
+    followers_count: u32,
+    following_count: u32,
+    statuses_count: u32,
+    last_status_at: Option<String>,
+    hide_collections: bool,
+    show_media: bool,
+    show_media_replies: bool,
+    show_featured: bool,
+    feature_approval: Approval,
+    noindex: bool,
+    emojis: Vec<Value>,
+    roles: Vec<Value>,
+    fields: Vec<Value>,
+    moved: Option<Box<Self>>,
+    suspended: bool,
+    limited: bool,
+    memorial: bool,
 }
 
-/// The fields of the entity that another server defines.
-fn remote_fields(profile: &Profile, of: &RemoteProfile, base: &str) -> Vec<(&'static str, Value)> {
+/// The `Account` entity as a value, to which other entities add fields.
+pub fn account(profile: &Profile, base: &str, site: &SitePictures) -> Value {
+    json!(entity(profile, base, site))
+}
+
+fn entity<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity<'a> {
+    let local = as_local(profile, base, site);
+    match &profile.remote {
+        Some(remote) => with_remote_fields(local, profile, remote, base),
+        None => local,
+    }
+}
+
+/// Replaces the fields that another server defines.
+fn with_remote_fields<'a>(local: Entity<'a>, profile: &Profile, of: &RemoteProfile, base: &str) -> Entity<'a> {
     let owner = profile.user.to_string();
     let verified = of.details.as_ref().map_or(&[][..], |details| &details.verified_links);
     let field = |(name, value): &(String, String)| {
         let verified_at = verified_at(verified, || link_in_html(value));
         json!({"name": name, "value": value, "verified_at": verified_at})
     };
-    let mut fields = vec![
-        ("username", json!(username(profile))),
-        ("acct", json!(acct(profile))),
-        ("url", json!(page_url(profile, base))),
-        ("uri", json!(of.uri)),
-        ("note", json!(of.note)),
-        ("bot", json!(of.bot)),
-        ("group", json!(of.group)),
-        ("discoverable", json!(of.discoverable)),
-        ("noindex", json!(true)),
-        ("emojis", json!(remote::emojis(&of.emojis, &owner, base))),
-        ("fields", of.fields.iter().map(field).collect()),
-    ];
-    fields.extend(of.published.map(|date| ("created_at", json!(format!("{}T00:00:00.000Z", day(date))))));
-    for (names, url) in [(["avatar", "avatar_static"], &of.avatar), (["header", "header_static"], &of.header)] {
-        let urls = url
-            .iter()
-            .flat_map(|url| [ORIGINAL, PREVIEW].map(|variant| json!(remote::url(base, &owner, url, variant))));
-        fields.extend(names.into_iter().zip(urls));
+    let picture = |url: &Option<String>, variant| url.as_ref().map(|url| remote::url(base, &owner, url, variant));
+    Entity {
+        username: username(profile),
+        acct: acct(profile),
+        url: page_url(profile, base),
+        uri: of.uri.clone(),
+        note: of.note.clone(),
+        bot: of.bot,
+        group: of.group,
+        discoverable: of.discoverable,
+        noindex: true,
+        emojis: remote::emojis(&of.emojis, &owner, base),
+        fields: of.fields.iter().map(field).collect(),
+        created_at: of.published.map_or(local.created_at, |date| format!("{}T00:00:00.000Z", day(date))),
+        avatar: picture(&of.avatar, ORIGINAL).unwrap_or(local.avatar),
+        avatar_static: picture(&of.avatar, PREVIEW).unwrap_or(local.avatar_static),
+        header: picture(&of.header, ORIGINAL).unwrap_or(local.header),
+        header_static: picture(&of.header, PREVIEW).unwrap_or(local.header_static),
+        ..local
     }
-    fields
 }
 
-fn as_local(profile: &Profile, base: &str, site: &SitePictures) -> Value {
+fn as_local<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity<'a> {
     let Profile { user, name, display_name, about, last_post, posts, following, followers, locked, .. } = profile;
     let (id, name) = (ids::of_user(*user), handle(name));
     let url = format!("{base}/@{name}");
@@ -173,44 +219,44 @@ fn as_local(profile: &Profile, base: &str, site: &SitePictures) -> Value {
     let extras = profile.extras.as_deref().cloned().unwrap_or_default();
     let texts = preferences.fields.iter().flat_map(|(name, value)| [name, value]).chain([display_name, about]);
     let emojis = emoji::used_in(texts.map(String::as_str), site, base);
-    json!({
-        "id": id,
-        "username": name,
-        "acct": name,
-        "display_name": display_name,
-        "locked": locked,
-        "bot": preferences.bot,
-        "discoverable": preferences.discoverable,
-        "indexable": profile.search_opt_out.is_none(),
-        "group": false,
-        "created_at": format!("{}T00:00:00.000Z", day(profile.created_at())),
-        "note": Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).paragraphs(about),
-        "url": url,
-        "uri": permanent_url(*user, base),
-        "avatar": avatar,
-        "avatar_static": still(profile.avatar.as_deref()).as_ref().unwrap_or(&avatar),
-        "avatar_description": convert::plain(&extras.avatar_description),
-        "header": header,
-        "header_static": still(profile.header.as_deref()).as_ref().unwrap_or(&header),
-        "header_description": convert::plain(&extras.header_description),
-        "followers_count": followers,
-        "following_count": following,
-        "statuses_count": posts,
-        "last_status_at": last_post.map(|at| day(at.wall())),
-        "hide_collections": profile.hides_follows.is_some(),
-        "show_media": true,
-        "show_media_replies": true,
-        "show_featured": false,
-        "feature_approval": Approval::DENIED,
-        "noindex": !preferences.discoverable,
-        "emojis": emojis,
-        "roles": role::badges(profile.role),
-        "fields": fields(profile, &preferences, base),
-        "moved": profile.moved.as_ref().map(|successor| account(successor, base, site)),
-        "suspended": false,
-        "limited": profile.silenced.is_some(),
-        "memorial": false,
-    })
+    Entity {
+        id,
+        username: name.clone(),
+        acct: name,
+        display_name,
+        locked: *locked,
+        bot: preferences.bot,
+        discoverable: preferences.discoverable,
+        indexable: profile.search_opt_out.is_none(),
+        group: false,
+        created_at: format!("{}T00:00:00.000Z", day(profile.created_at())),
+        note: Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).paragraphs(about),
+        url,
+        uri: permanent_url(*user, base),
+        avatar: avatar.clone(),
+        avatar_static: still(profile.avatar.as_deref()).unwrap_or(avatar),
+        avatar_description: convert::plain(&extras.avatar_description),
+        header: header.clone(),
+        header_static: still(profile.header.as_deref()).unwrap_or(header),
+        header_description: convert::plain(&extras.header_description),
+        followers_count: *followers,
+        following_count: *following,
+        statuses_count: *posts,
+        last_status_at: last_post.map(|at| day(at.wall())),
+        hide_collections: profile.hides_follows.is_some(),
+        show_media: true,
+        show_media_replies: true,
+        show_featured: false,
+        feature_approval: Approval::DENIED,
+        noindex: !preferences.discoverable,
+        emojis,
+        roles: role::badges(profile.role),
+        fields: fields(profile, &preferences, base),
+        moved: profile.moved.as_ref().map(|successor| Box::new(entity(successor, base, site))),
+        suspended: false,
+        limited: profile.silenced.is_some(),
+        memorial: false,
+    }
 }
 
 /// The handle for a mention in a profile, if that account exists.

@@ -5,11 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use serde::Serialize;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::entities::account::{Accounts, named};
 use crate::entities::dates::wall_time;
-use crate::entities::status::{self, original};
+use crate::entities::status::{self, Status, original};
 use crate::ids;
 use gaggle_base::id::Origin;
 use gaggle_base::time::{Hlc, Wall};
@@ -55,22 +57,34 @@ pub fn names<'a>(found: impl IntoIterator<Item = &'a Notification>) -> BTreeSet<
     found.into_iter().flat_map(|one| status::names(&one.post).into_iter().chain([one.by.clone()])).collect()
 }
 
+/// The `Notification` entity.
+#[derive(Serialize)]
+pub struct Entity<'a> {
+    group_key: String,
+    id: String,
+    r#type: &'static str,
+    created_at: String,
+    account: &'a RawValue,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<Status<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    moderation_warning: Option<Value>,
+}
+
 /// A notification. Its id is its timestamp.
-pub fn notification(one: &Notification, accounts: &Accounts, base: &str) -> Option<Value> {
-    let mut notification = json!({
-        "group_key": group_key(one),
-        "id": ids::of_timestamp(one.timestamp.hlc),
-        "type": type_name(one.kind),
-        "created_at": wall_time(one.created_at()),
-        "account": named(accounts, &one.by)?.json,
-    });
-    if let Some(post) = &one.post {
-        notification["status"] = json!(original(post, accounts, base)?);
-    }
-    if let Some(warning) = warning(one, accounts) {
-        notification["moderation_warning"] = warning;
-    }
-    Some(notification)
+pub fn notification<'a>(one: &'a Notification, accounts: &'a Accounts, base: &str) -> Option<Entity<'a>> {
+    Some(Entity {
+        group_key: group_key(one),
+        id: ids::of_timestamp(one.timestamp.hlc),
+        r#type: type_name(one.kind),
+        created_at: wall_time(one.created_at()),
+        account: &named(accounts, &one.by)?.json,
+        status: match &one.post {
+            Some(post) => Some(original(post, accounts, base)?),
+            None => None,
+        },
+        moderation_warning: warning(one, accounts),
+    })
 }
 
 /// The `AccountWarning` entity of a notification from the moderators.

@@ -1,5 +1,7 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
+use std::cell::OnceCell;
+
 use crate::replica::rows::Rows;
 use crate::social::tables::item::Item;
 use crate::social::tables::records;
@@ -51,29 +53,34 @@ pub(crate) fn check_not_deleted(rows: &dyn Rows, user: UserId) -> Result<(), Ref
 /// What operators hide. That is usually nothing, and then two lookups serve a whole list.
 pub(crate) struct Hidden<'a> {
     rows: &'a dyn Rows,
-    in_use: Vec<Collection>,
+    /// Whether any account is suspended, and whether any post is removed.
+    in_use: [OnceCell<bool>; 2],
 }
 
 impl<'a> Hidden<'a> {
     pub(crate) fn new(rows: &'a dyn Rows) -> Self {
-        let collections = [Collection::Suspend, Collection::Remove].into_iter();
-        Self { rows, in_use: collections.filter(|collection| records::is_in_use(rows, *collection)).collect() }
+        Self { rows, in_use: Default::default() }
+    }
+
+    fn uses(&self, collection: Collection) -> bool {
+        *self.in_use[usize::from(collection == Collection::Remove)]
+            .get_or_init(|| records::is_in_use(self.rows, collection))
     }
 
     /// Whether an account is suspended.
     pub(crate) fn has_account(&self, user: UserId) -> bool {
-        self.in_use.contains(&Collection::Suspend) && is_suspended(self.rows, user)
+        self.uses(Collection::Suspend) && is_suspended(self.rows, user)
     }
 
     /// Whether a post is removed, or its author is suspended.
     pub(crate) fn has_post(&self, post: &PostId) -> bool {
         let is_removed = || records::has_owner(self.rows, Collection::Remove, &RecordKey::Post(post.clone()));
-        self.has_account(post.author) || (self.in_use.contains(&Collection::Remove) && is_removed())
+        self.has_account(post.author) || (self.uses(Collection::Remove) && is_removed())
     }
 
     /// Whether the post of an item is removed.
     pub(crate) fn is_removed(&self, item: &Item) -> bool {
-        let cause = self.in_use.contains(&Collection::Remove).then(|| item.cause(self.rows)).flatten();
+        let cause = self.uses(Collection::Remove).then(|| item.cause(self.rows)).flatten();
         let key = cause.map(|cause| RecordKey::Post(PostId { author: item.user, request: cause.request }));
         key.is_some_and(|key| records::has_owner(self.rows, Collection::Remove, &key))
     }

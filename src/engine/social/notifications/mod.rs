@@ -73,16 +73,17 @@ fn select(
         .filter_map(|item| Some((item.timestamp, notices.shown_at(item)?)))
         // Of the viewer's own records, only those for the end of a poll and for an edit notify.
         .filter(|(_, item)| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
-        // One lookup settles all writes of a record.
-        .filter(|(_, item)| {
-            let write = || Toggle::of(view, item).map(|toggle| toggle.notifying);
-            item.kind != Kind::Record
-                || *writes.entry((item.user, item.subject.clone())).or_insert_with(write) == Some(item.timestamp)
-        })
         .filter_map(|(position, item)| {
-            let found = match item.revised_post() {
-                Some(post) => for_edit(viewer, item.timestamp, renderer.render(&view.post(&post)?)?),
-                None => for_item(viewer, &item, renderer.render(&item), renderer.name(item.user)),
+            let found = if let Some(post) = item.revised_post() {
+                for_edit(viewer, item.timestamp, render(viewer, &mut renderer, &view.post(&post)?)?)
+            } else if item.kind == Kind::Record {
+                // One lookup settles all writes of a record.
+                let toggle = writes.entry((item.user, item.subject.clone())).or_insert_with(|| Toggle::of(view, &item));
+                let record = toggle.as_ref()?.notifying(&item)?;
+                let post = marked_post(viewer, &mut renderer, &item, record);
+                for_item(viewer, (&item, Some(record)), post, renderer.name(item.user))
+            } else {
+                for_item(viewer, (&item, None), render(viewer, &mut renderer, &item), renderer.name(item.user))
             };
             notices.moved(found.filter(|one| policy::verdict(viewer, item.user, one) == wanted)?, position)
         })
@@ -90,6 +91,19 @@ fn select(
         .collect();
     let next = (scanned == limits::ANSWER_EFFECTS_MAX && upto > marker).then_some(upto);
     QueryResponse::new_notifications(found, view.upto.clone(), next)
+}
+
+fn render(viewer: &Viewer<'_>, renderer: &mut Renderer<'_>, item: &Item) -> Option<Rendered> {
+    viewer.cached(item).unwrap_or_else(|| renderer.render(item))
+}
+
+/// The post that a notifying record is about. All likes of a post share its entry in the cache.
+fn marked_post(viewer: &Viewer<'_>, renderer: &mut Renderer<'_>, item: &Item, record: &Record) -> Option<Rendered> {
+    let RecordKey::Post(post) = &record.key else { return None };
+    if record.collection != Collection::Like || record.value != Value::On {
+        return render(viewer, renderer, item);
+    }
+    Some(render(viewer, renderer, &viewer.view.post(post)?)?.at(item.timestamp, item.entries.seq))
 }
 
 /// [`for_edit`], if the viewer accepts it.
@@ -100,7 +114,9 @@ pub(crate) fn of_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered)
 
 /// [`for_item`], if the viewer accepts it.
 pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
-    for_item(viewer, item, post, by).filter(|one| policy::verdict(viewer, item.user, one) == Verdict::Accept)
+    let toggle = (item.kind == Kind::Record).then(|| Toggle::of(viewer.view, item)).flatten();
+    let record = toggle.as_ref().and_then(|toggle| toggle.notifying(item));
+    for_item(viewer, (item, record), post, by).filter(|one| policy::verdict(viewer, item.user, one) == Verdict::Accept)
 }
 
 /// Whether a post is here only because the viewer has asked to be notified of all posts of its author.
@@ -133,9 +149,14 @@ fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option
     })
 }
 
-/// The notification for an item in the viewer's inbox. `post` is the post that the item created or refers to, and `by` the
-/// name of the item's account.
-fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
+/// The notification for an item in the viewer's inbox, with its record if that notifies. `post` is the post that the item
+/// created or refers to, and `by` the name of the item's account.
+fn for_item(
+    viewer: &Viewer<'_>,
+    (item, record): (&Item, Option<&Record>),
+    post: Option<Rendered>,
+    by: String,
+) -> Option<Notification> {
     let view = viewer.view;
     if moderation::is_suspended(view.rows, item.user) {
         return None;
@@ -158,7 +179,7 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
             is_addressed(viewer, post).then_some(NotificationKind::Mention)?
         }
     } else {
-        let Toggle { record, .. } = Toggle::of(view, item).filter(|toggle| toggle.notifying == item.timestamp)?;
+        let record = record?;
         match (record.collection, &post) {
             (Collection::Follow, _) if !Follows::new(view).is_pending(item.user, viewer.user) => {
                 NotificationKind::Follow
@@ -184,7 +205,7 @@ fn for_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String
     Some(build!(Notification { post, ..Notification::from_parts(kind, by, item.timestamp) }))
 }
 
-/// The record that an item wrote, with the write that matters for notifications.
+/// The write of an item's record that matters for notifications.
 struct Toggle {
     record: Record,
     /// The one write that may notify: the one that turned a toggle on, or the last write of a value.
@@ -193,12 +214,22 @@ struct Toggle {
 
 impl Toggle {
     fn of(view: View<'_>, item: &Item) -> Option<Self> {
+        let writes = records::newest_writes(view.rows, item.user, &item.subject, 2);
+        // Most records are written once.
+        if let Ok([(notifying, row)]) = <[_; 1]>::try_from(writes) {
+            return view.sees(notifying, &row.cause.entries).then_some(Self { record: row.record, notifying });
+        }
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-        let notifying = match record.value == Value::On {
-            true => view.turned_on(item.user, record.collection, &record.key)?.0,
-            false => view.record(item.user, record.collection, &record.key)?.0,
+        let (notifying, row) = match record.value == Value::On {
+            true => view.turned_on(item.user, record.collection, &record.key)?,
+            false => view.record(item.user, record.collection, &record.key)?,
         };
-        Some(Self { record, notifying })
+        Some(Self { record: row.record, notifying })
+    }
+
+    /// The record, if this item is the write that notifies.
+    fn notifying(&self, item: &Item) -> Option<&Record> {
+        (self.notifying == item.timestamp).then_some(&self.record)
     }
 }
 

@@ -120,6 +120,6 @@ impl Item {
 
 impl Cached for Vec<Item> {
     fn text_bytes(&self) -> usize {
-        self.iter().filter(|item| item.kind == Kind::Post).map(|item| item.subject.len()).sum()
+        self.iter().map(|item| size_of::<Item>() + item.subject.len()).sum()
     }
 }

@@ -3,7 +3,11 @@
 //! An effect is visible as soon as the vector holds any entry that carries its request. So a retry that two hosts
 //! accepted during a partition is one effect, whichever entry arrived first.
 
+use std::cell::Cell;
+use std::fmt::Debug;
+
 use crate::replica::keys::{self, Timestamp};
+use crate::replica::memo::{Cached, Memo};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
@@ -12,7 +16,7 @@ use crate::social::tables::names::{self, UserRow};
 use crate::social::tables::newest::NewestCache;
 use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
-use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::id::{EntryId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
@@ -37,11 +41,25 @@ pub struct View<'a> {
     /// A cache that is valid for these rows.
     pub(crate) newest: Option<&'a NewestCache>,
     bound: Bound,
+    /// Set as soon as a result may differ in a later view of the same rows.
+    is_provisional: Option<&'a Cell<bool>>,
+}
+
+/// A cached value that holds in every view with at least these entries.
+#[derive(Debug)]
+pub(crate) struct AsOf<V>(VersionVector, V);
+
+impl<V: Cached> Cached for AsOf<V> {
+    const MEMO_BYTES_MAX: usize = V::MEMO_BYTES_MAX;
+
+    fn text_bytes(&self) -> usize {
+        self.1.text_bytes() + self.0.len() * size_of::<EntryId>()
+    }
 }
 
 impl<'a> View<'a> {
     pub fn new(rows: &'a dyn Rows, upto: &'a VersionVector) -> Self {
-        Self { rows, upto, newest: None, bound: Bound::Vector }
+        Self { rows, upto, newest: None, bound: Bound::Vector, is_provisional: None }
     }
 
     /// [`Self::unbounded`], for code that has no vector.
@@ -57,7 +75,29 @@ impl<'a> View<'a> {
 
     /// Whether the effect with these entries is visible.
     pub(crate) fn sees(&self, at: Timestamp, entries: &Carriers) -> bool {
+        if let Some(is_provisional) = self.is_provisional
+            && (!entries.also.is_empty() || !entries.any_in(self.upto, at.origin))
+        {
+            is_provisional.set(true);
+        }
         self.bound == Bound::None || entries.any_in(self.upto, at.origin)
+    }
+
+    /// What `make` makes of this view, from a memo if possible. It may use the vector only through this type's methods.
+    pub(crate) fn memoized<K: Ord + Copy, V: Cached + Clone + PartialEq + Debug>(
+        &self,
+        memo: Option<&Memo<K, AsOf<V>>>,
+        key: K,
+        make: impl Fn(View<'_>) -> V,
+    ) -> V {
+        let Some(memo) = memo.filter(|_| self.bound == Bound::Vector) else { return make(*self) };
+        let is_provisional = Cell::new(false);
+        memo.get_with(
+            (self.rows, key),
+            |AsOf(since, value)| self.upto.covers(since).then(|| value.clone()),
+            |rows| make(View { is_provisional: Some(&is_provisional), ..View::new(rows, self.upto) }),
+            |value| (!is_provisional.get()).then(|| AsOf(self.upto.clone(), value.clone())),
+        )
     }
 
     fn visible(&self, key: &[u8], value: &[u8]) -> Option<(Timestamp, RecordRow)> {

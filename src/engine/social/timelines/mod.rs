@@ -24,7 +24,7 @@ use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{posts, spellings};
-use crate::social::viewer::{Filter, Follows, PostCache, Reader, Viewer};
+use crate::social::viewer::{Filter, Follows, Reader, Viewer};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::operator_id;
@@ -37,16 +37,12 @@ pub(crate) const COLLECTIONS: &[Declaration] =
     &[declare(Collection::HomeRead, Own, Text(20), Owner(ANY), Local).verb("read", "read")];
 
 /// One page of a timeline that merges lists.
-pub(crate) fn read(
-    viewer: &Viewer<'_>,
-    query: &PostsQuery,
-    cache: Option<&PostCache>,
-) -> Result<QueryResponse, Refusal> {
+pub(crate) fn read(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryResponse, Refusal> {
     let moderator =
         matches!(query.of, Timeline::Readable | Timeline::Marked(Collection::Remove)).then(|| viewer.moderating());
     let viewer = moderator.as_ref().unwrap_or(viewer);
     let (sources, filter) = plan(viewer, &query.of)?;
-    let reader = &mut Reader::new(viewer, filter).with_cache(cache);
+    let reader = &mut Reader::new(viewer, filter);
     Ok(match (&query.since, query.after) {
         (Some(since), _) => {
             let page = page::after_cursor(reader, &sources, since, query);
@@ -126,7 +122,11 @@ pub(crate) fn items_at(view: View<'_>, hlc: Hlc) -> Vec<Item> {
         let entry = log::find::<Payload>(view.rows, view.upto, hlc)?;
         Some(RequestRow::<Payload>::get(view.rows, entry.user, &entry.request)?.entries.first()?.hlc)
     };
-    let hlc = posts::resolve_alias(view.rows, hlc).or_else(in_log).unwrap_or(hlc);
+    let items = items_listed_at(view, posts::resolve_alias(view.rows, hlc).unwrap_or(hlc));
+    items.is_empty().then(in_log).flatten().map_or(items, |hlc| items_listed_at(view, hlc))
+}
+
+fn items_listed_at(view: View<'_>, hlc: Hlc) -> Vec<Item> {
     let mut items = Vec::new();
     for (table, list) in [Source::POSTS, Source::all(Topic::Boosts)].iter().map(Source::place) {
         let prefix = [&list[..], &keys::timestamp_of(hlc)].concat();

@@ -4,6 +4,7 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use super::preferences::Preferences;
+use super::rendered::PostCache;
 use crate::replica::{meta, rows};
 use crate::social::moderation::Hidden;
 use crate::social::tables::exclusions::Role;
@@ -49,6 +50,8 @@ pub struct Viewer<'a> {
     pub user: UserId,
     pub scope: Scope,
     pub preferences: Preferences<'a>,
+    /// A cache that is valid for the view's rows.
+    pub(crate) cache: Option<&'a PostCache>,
     /// Whether audiences do not apply.
     is_moderating: bool,
     /// Whether each account that was looked up blocks the viewer; `None` if nobody does.
@@ -70,6 +73,7 @@ impl<'a> Viewer<'a> {
             user,
             scope,
             preferences: Preferences::new(view, user),
+            cache: None,
             is_moderating: false,
             blocked_by,
             has_restricted,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::mutes;
 use super::preferences::Preferences;
-use super::render::Rendered;
+use super::rendered::Rendered;
 use crate::replica::keys::Timestamp;
 use crate::social::blocks;
 use crate::social::moderation;

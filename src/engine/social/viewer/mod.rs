@@ -16,10 +16,11 @@ mod opt_outs;
 mod preferences;
 mod reader;
 mod render;
+mod rendered;
 
 pub(crate) use crate::social::tables::follows::Follows;
 pub(crate) use access::{Viewer, unknown_post};
 pub(crate) use interests::Interests;
 pub(crate) use reader::{Filter, Reader};
 pub(crate) use render::Renderer;
-pub(crate) use render::{PostCache, Rendered};
+pub(crate) use rendered::{PostCache, Rendered};

@@ -2,7 +2,7 @@
 
 use super::access::Viewer;
 use super::interests::Interests;
-use super::render::{PostCache, Renderer};
+use super::render::Renderer;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use gaggle_protocol::model::payload::Kind;
@@ -50,19 +50,13 @@ pub(crate) struct Reader<'a> {
     renderer: Renderer<'a>,
     interests: Interests<'a>,
     filter: Filter,
-    cache: Option<&'a PostCache>,
 }
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(viewer: &'a Viewer<'a>, filter: Filter) -> Self {
         let interests = Interests::new(viewer.view, viewer.user);
         let interests = if filter == Filter::HomeWithHistory { interests.with_history() } else { interests };
-        Self { viewer, renderer: Renderer::new(viewer.view), interests, filter, cache: None }
-    }
-
-    /// Takes rendered posts from a cache that is valid for the viewer's rows.
-    pub(crate) fn with_cache(self, cache: Option<&'a PostCache>) -> Self {
-        Self { cache, ..self }
+        Self { viewer, renderer: Renderer::new(viewer.view), interests, filter }
     }
 
     /// Whether an item has a post that [`Self::read`] would consider. This is cheaper, because it counts nothing.
@@ -87,8 +81,10 @@ impl<'a> Reader<'a> {
         {
             return None;
         }
-        let rendered = if let Some(cache) = self.cache.filter(|_| item.kind == Kind::Post) {
-            self.renderer.cached(cache, item).filter(|post| self.accepts(item, post.details()))?
+        // A search reads many posts once.
+        let is_cached = !matches!(self.filter, Filter::Removed | Filter::Search);
+        let rendered = if let Some(cached) = is_cached.then(|| self.viewer.cached(item)).flatten() {
+            cached.filter(|post| self.accepts(item, post.details()))?
         } else {
             let post = if self.filter == Filter::Removed {
                 self.renderer.unmoderated(item)

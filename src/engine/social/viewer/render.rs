@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::access::Viewer;
+use super::rendered::Rendered;
 use super::{consent, embeds, mutes};
 use crate::replica::keys::Timestamp;
-use crate::replica::memo::{Cached, Memo};
 use crate::replica::meta;
 use crate::replica::payload::{Carriers, Cause};
-use crate::replica::rows::{self, Rows};
+use crate::replica::rows;
 use crate::social::blocks;
 use crate::social::counts::{Counter, PostCounts};
 use crate::social::moderation::Hidden;
@@ -21,7 +21,6 @@ use crate::social::tables::{given_id, remote};
 use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::id::{Seq, UserId, VersionVector};
-use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::evidence::Evidence;
@@ -29,64 +28,20 @@ use gaggle_protocol::model::posts::poll::PollView;
 use gaggle_protocol::model::posts::post::{Audience, Post, PostId, Visibility};
 use gaggle_protocol::model::posts::preview::first_link;
 use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
-use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::{RecordKey, key_of};
 use gaggle_protocol::model::requests::response::{PostDetails, PostView, Quote, shown_text};
 
 /// The levels of quotes that are rendered. Of the second level, a viewer gets only the state and the timestamp.
 const QUOTE_DEPTH: u8 = 2;
 
-/// Rendered posts by their timestamp.
-pub(crate) type PostCache = Memo<Timestamp, Option<Rendered>>;
-
-/// A post that no viewer has been checked for. Only [`Viewer::reveal`] gives access to its content.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Rendered {
-    post: PostView,
-    /// The audience of the post that it replies to.
-    parent_audience: Option<Audience>,
-    /// The post that it quotes, unless that is gone or revoked.
-    quoted: Option<Box<Self>>,
-}
-
-impl Rendered {
-    /// The metadata, for deciding which lists it belongs in.
-    pub(crate) fn details(&self) -> &PostDetails {
-        &self.post.details
-    }
-
-    pub(crate) fn post_id(&self) -> PostId {
-        self.post.post_id()
-    }
-
-    /// Its position in a timeline: the timestamp of the post or of its boost.
-    pub(crate) fn timestamp(&self) -> Timestamp {
-        self.post.timestamp
-    }
-
-    pub(crate) fn content_bytes(&self) -> usize {
-        self.post.content_bytes() + self.quoted.as_ref().map_or(0, |quoted| quoted.post.embedded_bytes())
-    }
-
-    /// The same post at the position of another of its entries.
-    pub(crate) fn at(mut self, timestamp: Timestamp, seq: Seq) -> Self {
-        (self.post.timestamp, self.post.seq) = (timestamp, seq);
-        self
-    }
-
-    /// The same post under the id of another of its entries.
-    pub(crate) fn with_id(mut self, id: Hlc) -> Self {
-        self.post.details.created = id;
-        self
-    }
-}
-
-impl Cached for Option<Rendered> {
-    fn text_bytes(&self) -> usize {
-        self.as_ref().map_or(0, Rendered::content_bytes)
-    }
-}
-
 impl Viewer<'_> {
+    /// [`Renderer::render`] through the viewer's cache, if it has one.
+    pub(crate) fn cached(&self, item: &Item) -> Option<Option<Rendered>> {
+        let cache = self.cache?;
+        let id = if item.kind == Kind::Post { item.user } else { key_of([&item.user.0[..], &item.subject].concat()) };
+        Some(self.view.memoized(Some(cache), (item.timestamp, id), |view| Renderer::new(view).render(item)))
+    }
+
     /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.
     pub(crate) fn reveal(&self, Rendered { mut post, parent_audience, quoted }: Rendered) -> Option<PostView> {
         let details = &mut post.details;
@@ -183,12 +138,6 @@ impl<'a> Renderer<'a> {
     /// The post that an item created or refers to, unless operators hide it. The caller sets the cursor.
     pub(crate) fn render(&mut self, item: &Item) -> Option<Rendered> {
         self.uncounted(item).map(|post| self.counted(post))
-    }
-
-    /// [`Self::render`] through a cache, for the item of a post. That of a boost depends on the view, and is not cached.
-    pub(super) fn cached(&self, cache: &PostCache, item: &Item) -> Option<Rendered> {
-        let render = |rows: &dyn Rows| Renderer::new(View::new(rows, &VersionVector::new())).render(item);
-        cache.get(self.view.rows, item.timestamp, render)
     }
 
     /// The first half of [`Self::render`].

@@ -1,4 +1,4 @@
-//! Timelines are the same with the cache and without, whatever is written between them.
+//! Timelines, profiles and notifications are the same with the cache and without, whatever is written between them.
 
 use proptest::prelude::*;
 
@@ -8,7 +8,7 @@ use gaggle_base::id::{EntryId, Origin, PublicKey, RequestId, Seq, UserId, Versio
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
 use gaggle_engine::service::admission::{WriteOp, WriteRequest};
-use gaggle_engine::service::answer::answer;
+use gaggle_engine::service::answer::{QueryRequest, answer};
 use gaggle_engine::service::cache::Cache;
 use gaggle_engine::service::commit::{self, EntryBatch, Write, WriteId};
 use gaggle_engine::service::entry::Entry;
@@ -20,6 +20,7 @@ use gaggle_engine::service::rows::{Limited, Rows};
 use gaggle_engine::service::set::{Setting, Value};
 use gaggle_engine::service::trim::RetentionLimits;
 use gaggle_protocol::model::record::operator_key;
+use gaggle_protocol::model::requests::query as model;
 
 const NAMES: [&str; 3] = ["ann", "bob", "eve"];
 
@@ -101,6 +102,12 @@ fn compare(cache: &mut Cache, rows: &dyn Rows, who: usize, chance: usize) {
     let _ = cache.answer(&Limited::new(rows, chance), &shown, Readers::Everybody, &query);
     let cached = cache.answer(rows, &shown, Readers::Everybody, &query);
     assert_eq!(cached, answer(rows, &shown, Readers::Everybody, &query));
+    let mut request = QueryRequest::of_v1(query, shown, Readers::Everybody);
+    let notifications = model::Query::new_notifications(model::ReadOnes::Included, None, 20);
+    for query in [model::Query::Profiles(NAMES.map(str::to_owned).into()), model::Query::Profile(None), notifications] {
+        request.query = query;
+        assert_eq!(request.evaluate_cached(rows, cache), request.evaluate(rows));
+    }
 }
 
 proptest! {

@@ -1,0 +1,63 @@
+//! A post between its rendering, which all readers share, and the check of one viewer.
+
+use crate::replica::keys::Timestamp;
+use crate::replica::memo::{Cached, Memo};
+use crate::social::tables::view::AsOf;
+use gaggle_base::id::{Seq, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_protocol::model::posts::post::{Audience, PostId};
+use gaggle_protocol::model::requests::response::{PostDetails, PostView};
+
+/// Rendered posts and boosts by their timestamp, and a hash that tells imported writes of one time apart.
+pub(crate) type PostCache = Memo<(Timestamp, UserId), AsOf<Option<Rendered>>>;
+
+/// A post that no viewer has been checked for. Only `Viewer::reveal` gives access to its content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Rendered {
+    pub(super) post: PostView,
+    /// The audience of the post that it replies to.
+    pub(super) parent_audience: Option<Audience>,
+    /// The post that it quotes, unless that is gone or revoked.
+    pub(super) quoted: Option<Box<Self>>,
+}
+
+impl Rendered {
+    /// The metadata, for deciding which lists it belongs in.
+    pub(crate) fn details(&self) -> &PostDetails {
+        &self.post.details
+    }
+
+    pub(crate) fn post_id(&self) -> PostId {
+        self.post.post_id()
+    }
+
+    /// Its position in a timeline: the timestamp of the post or of its boost.
+    pub(crate) fn timestamp(&self) -> Timestamp {
+        self.post.timestamp
+    }
+
+    pub(crate) fn content_bytes(&self) -> usize {
+        self.post.content_bytes() + self.quoted.as_ref().map_or(0, |quoted| quoted.post.embedded_bytes())
+    }
+
+    /// The same post at the position of another of its entries.
+    pub(crate) fn at(mut self, timestamp: Timestamp, seq: Seq) -> Self {
+        (self.post.timestamp, self.post.seq) = (timestamp, seq);
+        self
+    }
+
+    /// The same post under the id of another of its entries.
+    pub(crate) fn with_id(mut self, id: Hlc) -> Self {
+        self.post.details.created = id;
+        self
+    }
+}
+
+impl Cached for Option<Rendered> {
+    const MEMO_BYTES_MAX: usize = limits::CACHE_BYTES_MAX;
+
+    fn text_bytes(&self) -> usize {
+        self.as_ref().map_or(0, Rendered::content_bytes)
+    }
+}
