@@ -188,18 +188,18 @@ async fn folders_and_keys_of_processes_that_cannot_be_used_are_named() {
         (0..=newer.len() - 10).filter(|at| newer[*at..].starts_with(b"format\x00\x00\x00\x01")).collect();
     assert!(!places.is_empty(), "the format is not where it was");
     for at in places {
-        newer[at + 9] = 3;
+        newer[at + 9] = 4;
     }
     std::fs::write(&data, newer).unwrap();
-    refused(&cluster, &["node", "W5"], 1, "failed", "disk format 3").await;
-    refused(&cluster, &["up", "--host", "lenss3"], 1, "failed", "disk format 3").await;
+    refused(&cluster, &["node", "W5"], 1, "failed", "disk format 4").await;
+    refused(&cluster, &["up", "--host", "lenss3"], 1, "failed", "disk format 4").await;
 
     // The others serve without it.
     cluster.start_what_can();
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     let log = std::fs::read_to_string(cluster.path("lenss1.log")).unwrap();
     let line = log.lines().find(|line| line.contains("lenss3 is not running")).expect("a line about the host");
-    assert!(line.contains("disk format 3") && line.contains("will be retried"), "{line}");
+    assert!(line.contains("disk format 4") && line.contains("will be retried"), "{line}");
     cluster.stop();
     std::fs::write(&data, good).unwrap();
 
