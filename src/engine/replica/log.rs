@@ -150,6 +150,11 @@ fn stored(rows: &dyn Rows, id: EntryId) -> Option<(Hlc, Vec<u8>)> {
 
 /// No entry that a cursor lacks has an earlier clock than this, whether readers are shown it yet or not.
 pub(crate) fn first_clock_after<P: Payload>(rows: &dyn Rows, cursor: &VersionVector) -> Hlc {
+    first_clock_with::<P>(rows, cursor, &VersionVector::new())
+}
+
+/// [`first_clock_after`], also within a commit. That stores its vector only at its end, so `applied` names its entries.
+pub(crate) fn first_clock_with<P: Payload>(rows: &dyn Rows, cursor: &VersionVector, applied: &VersionVector) -> Hlc {
     if meta::has_unheld(rows) {
         return Hlc::ZERO;
     }
@@ -158,7 +163,9 @@ pub(crate) fn first_clock_after<P: Payload>(rows: &dyn Rows, cursor: &VersionVec
         let next = EntryId { origin, seq: Seq(held.0.saturating_add(1)) };
         stored(rows, next).map_or_else(|| clock_of_held::<P>(rows, origin, held), |(clock, _)| clock)
     };
-    meta::held(rows).iter().filter_map(lacks).map(clock).min().unwrap_or(Hlc(u64::MAX))
+    let mut held = meta::held(rows);
+    held.merge(applied);
+    held.iter().filter_map(lacks).map(clock).min().unwrap_or(Hlc(u64::MAX))
 }
 
 /// The same for one origin whose log is truncated, by binary search over its expiring effects: timestamps rise with

@@ -163,7 +163,8 @@ impl<'a> Inbox<'a> {
             self.checkpoints.iter().any(|(.., other)| finishes(other))
         };
         let open = self.checkpoints.iter().filter(move |(_, entry, one)| !is_finished(*entry, one));
-        open.map(|(.., one)| (one, log::first_clock_after::<Payload>(self.viewer.view.rows, &one.held)))
+        let view = self.viewer.view;
+        open.map(move |(.., one)| (one, log::first_clock_with::<Payload>(view.rows, &one.held, view.upto)))
             .filter(|(one, from)| *from <= one.upto)
     }
 
