@@ -11,6 +11,7 @@ use rustix::io::Errno;
 use super::env::{self, Files, Options, StoreEnv, damage_in, is_damaged_page};
 use super::history::History;
 use super::journal::{self, Journal, Place};
+use super::packed::RecentPool;
 use super::packing::Packing;
 use super::rows::{FirstError, Newer, RowError, View, WriteView};
 use super::seal::open_value;
@@ -38,6 +39,7 @@ pub struct LmdbStore {
     pub(super) dbs: Dbs,
     journal: Journal,
     history: History,
+    recent: RecentPool,
     options: Options,
     files: Files,
     /// The first failure. After it, nothing is written.
@@ -91,8 +93,22 @@ impl LmdbStore {
     pub(super) fn of(env::Opened { env, dbs, journal, options, files }: env::Opened) -> Self {
         let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
         let (limit, reads) = (options.map as u64, Default::default());
-        let (damage, is_unusable) = Default::default();
-        Self { env, dbs, journal, history, options, files, failed, damage, is_unusable, cleared_at, limit, reads }
+        let (recent, damage, is_unusable) = Default::default();
+        Self {
+            env,
+            dbs,
+            journal,
+            history,
+            recent,
+            options,
+            files,
+            failed,
+            damage,
+            is_unusable,
+            cleared_at,
+            limit,
+            reads,
+        }
     }
 
     /// Whether this handle has found damage that makes the whole store unusable.
@@ -223,10 +239,12 @@ impl LmdbStore {
         // As the tables have it: that is all that an older program would see.
         let (tables, version, history) = (View::new(&self.dbs, &txn, &error), last.version(), &self.history);
         let has_journal = commit::version(&tables) >= self.options.journal_since;
-        let view = tables.under(std::mem::take(&mut last.newer));
+        let mut view = tables.under(std::mem::take(&mut last.newer));
+        view.recent = self.recent.take(txn.id() - 1);
         let mut rows = WriteView { view, record: Vec::new() };
         let outcome = batch(&mut rows);
-        let WriteView { view: View { newer, .. }, record } = rows;
+        let WriteView { view: View { newer, recent, .. }, record } = rows;
+        self.recent.give_back(txn.id() - 1, recent);
         // Before the outcome, which may be wrong if a row could not be read. Returning here changes nothing.
         if let Some(error) = error.take() {
             return Err(self.row_error(error));
@@ -407,7 +425,9 @@ impl LmdbStore {
         let (version, error) = (place.version(), FirstError::default());
         let mut view = View::new(&self.dbs, &txn, &error).under(place.newer);
         view.history = Some((version, &self.history));
+        view.recent = self.recent.take(txn.id());
         reader(&view);
+        self.recent.give_back(txn.id(), view.recent);
         Ok(error.take())
     }
 

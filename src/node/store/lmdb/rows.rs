@@ -127,7 +127,7 @@ pub(super) struct View<'a> {
     dbs: &'a Dbs,
     txn: &'a RoTxn<'a, AnyTls>,
     layout: Layout,
-    recent: Recent,
+    pub(super) recent: Recent,
     pub(super) newer: Newer,
     /// The version of these rows, and the commits that have led to it.
     pub(super) history: Option<(RowsVersion, &'a History)>,

@@ -183,6 +183,27 @@ fn damage_stays_with_its_group_or_block_and_stops_no_write() {
     }
 }
 
+/// The keys of blocks are in LMDB's own pages, which have no checksum.
+#[test]
+fn a_damaged_key_of_a_block_hides_no_other_block() {
+    // The key moves to a later block, or to another table.
+    for (at, change) in [(1, 8), (0, 2)] {
+        let folder = tempfile::tempdir().unwrap();
+        let store = packing(folder.path(), 0);
+        put_numbers(&store, 0..3_000);
+        let blocks = Vec::from_iter(store.dump_databases().into_iter().map(|row| row.1).filter(|key| key[0] >= 128));
+        drop(store);
+        let (path, node) = (folder.path().join("store/data.mdb"), [&3_u16.to_ne_bytes()[..], &blocks[2]].concat());
+        let mut file = std::fs::read(&path).unwrap();
+        let start = file.windows(node.len()).position(|bytes| bytes == node).unwrap();
+        file[start + 2 + at] += change;
+        std::fs::write(path, file).unwrap();
+        let store = packing(folder.path(), 0);
+        assert!(store.read(&mut |rows| drop(ascending(rows, Table::Posts, b"", b""))).is_err());
+        store.read(&mut |rows| assert!(rows.get(Table::Posts, &1_900_u16.to_be_bytes()).is_some())).unwrap();
+    }
+}
+
 #[test]
 fn a_damaged_count_does_not_hide_the_state_of_the_store() {
     let folder = tempfile::tempdir().unwrap();

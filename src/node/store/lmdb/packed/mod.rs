@@ -9,7 +9,9 @@ mod block;
 mod codec;
 mod group;
 mod read;
+mod recent;
 mod write;
 
-pub(super) use read::{KEY_BYTES_MAX, Packed, Recent, carve, damaged};
+pub(super) use read::{KEY_BYTES_MAX, Packed, carve, damaged};
+pub(super) use recent::{Recent, RecentPool};
 pub(super) use write::Change;

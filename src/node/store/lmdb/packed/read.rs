@@ -1,14 +1,14 @@
 //! Finds and visits packed rows.
 
-use std::cell::RefCell;
 use std::cmp::Ordering;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use heed::types::Bytes;
 use heed::{Database, MdbError, RoTxn};
 
 use super::block::{self, Slot};
 use super::group::Group;
+use super::recent::{Point, Recent, Span};
 use gaggle_engine::service::rows::{self, Table, Walk};
 
 /// The longest key of a packed row.
@@ -26,25 +26,6 @@ pub(crate) fn carve(table: Table, bytes: &[u8], mut visit: impl FnMut(&[u8], &[u
     }
 }
 
-/// The groups that a transaction has read last. Its next lookup is often in one of them, and then needs no seek.
-#[derive(Default)]
-pub(crate) struct Recent(RefCell<[Option<Rc<Group>>; 16]>);
-
-impl Recent {
-    fn find(&self, table: Table, from: &[u8], to: &[u8]) -> Option<Rc<Group>> {
-        let mut groups = self.0.borrow_mut();
-        let at = groups.iter().position(|group| group.as_ref().is_some_and(|group| group.spans(table, from, to)))?;
-        groups[..=at].rotate_right(1);
-        groups[0].clone()
-    }
-
-    fn keep(&self, group: Rc<Group>) -> Rc<Group> {
-        let mut groups = self.0.borrow_mut();
-        groups.rotate_right(1);
-        Rc::clone(groups[0].insert(group))
-    }
-}
-
 /// The key and the bytes of a block.
 pub(super) type Stored<'t> = (&'t [u8], &'t [u8]);
 
@@ -57,14 +38,8 @@ pub(crate) struct Packed {
 
 impl Packed {
     pub(crate) fn get(self, txn: &RoTxn<'_>, recent: &Recent, key: &[u8]) -> heed::Result<Option<Vec<u8>>> {
-        let value =
-            |group: Rc<Group>| group.range(key, &[]).next().filter(|row| row.0 == key).map(|row| row.1.to_vec());
-        if let Some(group) = recent.find(self.table, key, key) {
-            return Ok(value(group));
-        }
-        let Some(block) = self.block_of(txn, key)? else { return Ok(None) };
-        let slot = self.slots(block)?.into_iter().rfind(|slot| slot.bound <= key).ok_or_else(damaged)?;
-        Ok(value(recent.keep(self.group(slot)?)))
+        let span = self.span(txn, recent, Point::At(key), &mut Vec::new())?;
+        Ok(span.group.range(key, &[]).next().filter(|row| row.0 == key).map(|row| row.1.to_vec()))
     }
 
     /// Whether the first block is there. LMDB can take a page of garbage for one without the key.
@@ -81,45 +56,85 @@ impl Packed {
         order: Ordering,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> heed::Result<Walk> {
-        let mut stops_in =
-            |group: &Group| in_order(group.range(from, to), order).any(|(key, value)| visit(key, value) == Walk::Stop);
-        if let Some(group) = recent.find(self.table, from, to) {
-            return Ok(if stops_in(&group) { Walk::Stop } else { Walk::On });
-        }
-        let is_below_end = |key: &[u8]| to.is_empty() || key < to;
-        let mut next = match order.is_lt() {
-            true => self.block_of(txn, from)?.map_or_else(|| self.after(txn, &self.key(from)), |one| Ok(Some(one)))?,
-            false if to.is_empty() => self.before(txn, &[self.prefix() + 1])?,
-            false => self.block_of(txn, to)?,
-        };
-        while let Some(block @ (key, _)) = next {
-            let slots = self.slots(block)?;
-            let (start, end) = (
-                slots.partition_point(|slot| slot.bound <= from),
-                slots.partition_point(|slot| is_below_end(slot.bound)),
-            );
-            let mut is_last = if order.is_lt() { end < slots.len() } else { start > 0 };
-            for slot in in_order(slots[start.saturating_sub(1).min(end)..end].iter(), order) {
-                let group = recent.keep(self.group(*slot)?);
-                if stops_in(&group) {
-                    return Ok(Walk::Stop);
-                }
-                is_last |= order.is_lt() && !is_below_end(group.last_key());
-            }
-            next = match order.is_lt() {
-                _ if is_last => None,
-                true => self.after(txn, key)?.filter(|(key, _)| is_below_end(&key[1..])),
-                false => self.before(txn, key)?,
+        let (first, last) = (Point::At(from), if to.is_empty() { Point::End } else { Point::Below(to) });
+        let mut slots = Vec::new();
+        let mut span = self.span(txn, recent, if order.is_lt() { first } else { last }, &mut slots)?;
+        while !in_order(span.group.range(from, to), order).any(|(key, value)| visit(key, value) == Walk::Stop) {
+            let next = match order.is_lt() {
+                true => span.end.as_deref().filter(|end| last.reaches(end)).map(Point::At),
+                false => (!first.reaches(&span.start)).then_some(Point::Below(&span.start)),
             };
+            let Some(next) = next else { return Ok(Walk::On) };
+            let next = self.span(txn, recent, next, &mut slots)?;
+            let (lower, upper) = if order.is_lt() { (&span, &next) } else { (&next, &span) };
+            if !lower.is_end_verified || lower.end.as_ref() != Some(&upper.start) {
+                return Err(damaged());
+            }
+            span = next;
         }
-        Ok(Walk::On)
+        Ok(Walk::Stop)
+    }
+
+    /// The span that contains a point. `slots` keeps the block that a walk is in.
+    fn span<'t>(
+        self,
+        txn: &'t RoTxn<'_>,
+        recent: &Recent,
+        point: Point<'_>,
+        slots: &mut Vec<Slot<'t>>,
+    ) -> heed::Result<Arc<Span>> {
+        if let Some(span) = recent.find(self.table, point) {
+            return Ok(span);
+        }
+        let reached = |slots: &[Slot<'_>]| slots.partition_point(|slot| point.reaches(slot.bound));
+        if !(1..slots.len()).contains(&reached(slots)) {
+            let block = match point {
+                Point::Below(key) if key.len() <= KEY_BYTES_MAX => self.before(txn, &self.key(key))?,
+                Point::At(key) | Point::Below(key) => self.block_of(txn, key)?,
+                Point::End => self.last(txn)?,
+            };
+            *slots = block.map_or(Ok(Vec::new()), |block| self.slots(block))?;
+        }
+        let (below, above) = slots.split_at(reached(slots));
+        // The keys before the first block form a span without rows.
+        let start = below.last().map_or(Vec::new(), |slot| slot.bound.to_vec());
+        let (end, is_end_verified) = match above.first() {
+            Some(next) => (Some(next.bound.to_vec()), true),
+            None => self.end_of(txn, slots)?,
+        };
+        let span = Span {
+            start,
+            end,
+            is_end_verified,
+            group: below.last().map_or(Ok(Group::default()), |slot| self.group(*slot))?,
+        };
+        // A damaged page can lead to the wrong block.
+        if !span.contains(point) || (below.is_empty() && !above.is_empty()) {
+            return Err(damaged());
+        }
+        // In the cache, a wrong end would hide the rows of intact blocks.
+        Ok(if is_end_verified { recent.keep(self.table, span) } else { Arc::new(span) })
+    }
+
+    /// The bound of the block after the one with these groups, and whether a checksum confirms it. LMDB's keys have none.
+    fn end_of(self, txn: &RoTxn<'_>, slots: &[Slot<'_>]) -> heed::Result<(Option<Vec<u8>>, bool)> {
+        let own = slots.first().map(|slot| slot.bound);
+        match self.after(txn, &self.key(own.unwrap_or_default()))? {
+            Some(next @ (key, _)) => Ok((Some(key[1..].to_vec()), self.slots(next).is_ok())),
+            None if self.last(txn)?.map(|(key, _)| &key[1..]) == own => Ok((None, true)),
+            None => Err(damaged()),
+        }
+    }
+
+    fn last<'t>(self, txn: &'t RoTxn<'_>) -> heed::Result<Option<Stored<'t>>> {
+        self.before(txn, &[self.prefix() + 1])
     }
 
     pub(super) fn slots(self, (key, bytes): Stored<'_>) -> heed::Result<Vec<Slot<'_>>> {
         block::parse(self.table, bytes).filter(|slots| *slots[0].bound == key[1..]).ok_or_else(damaged)
     }
 
-    pub(super) fn group(self, slot: Slot<'_>) -> heed::Result<Rc<Group>> {
+    pub(super) fn group(self, slot: Slot<'_>) -> heed::Result<Group> {
         Group::decode(self.table, slot.group).ok_or_else(damaged)
     }
 
