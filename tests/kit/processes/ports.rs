@@ -4,6 +4,7 @@
 //! not become some client's. A TCP listener on the first number of a block, which UDP does not see, reserves the block
 //! among all test programs of this machine, and the kernel gives it back however a test ends.
 
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
 use std::time::Duration;
 
@@ -14,6 +15,8 @@ const BLOCK: u16 = 16;
 const BLOCKS: u16 = 600;
 /// How long the kernel may take to end killed processes.
 const END_WAIT: Duration = Duration::from_secs(10);
+/// A port that has not refused a datagram after so long counts as taken.
+const REFUSAL_WAIT: Duration = Duration::from_millis(10);
 
 /// A block of ports.
 #[derive(Debug)]
@@ -42,8 +45,16 @@ impl Ports {
         self.reserved.local_addr().unwrap().port() + number
     }
 
+    /// Whether each port refuses a datagram. Binding it would not do: a child that another test starts meanwhile would hold
+    /// the socket until it runs its program.
     fn are_free(&self) -> bool {
-        (1..BLOCK).all(|number| UdpSocket::bind((Ipv4Addr::LOCALHOST, self.get(number))).is_ok())
+        (1..BLOCK).all(|number| {
+            let probe = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+            probe.set_read_timeout(Some(REFUSAL_WAIT)).unwrap();
+            probe.connect((Ipv4Addr::LOCALHOST, self.get(number))).unwrap();
+            let response = probe.send(&[]).and_then(|_| probe.recv(&mut [0]));
+            response.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
+        })
     }
 
     /// A killed server may outlive the reservation of its block for a moment.
