@@ -34,6 +34,7 @@ use crate::server::state::{Gateway, Routes};
 use crate::server::tls::CurrentCertificate;
 use crate::{alerts, dns, federation, floating, jobs, media, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
+use gaggle_base::topology::shared::Layers;
 use gaggle_base::topology::{Settings, Topology, Web};
 use gaggle_client::v2::Client;
 use gaggle_client::{
@@ -175,7 +176,6 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let (client, servers) = connect(options, backend).await;
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "gateway is listening");
-    let all = options.topology.processes().count();
     let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
     let (demo, samples) = (DemoFolder::find(&options.topology, options.base()), Samples::default());
@@ -190,7 +190,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     dates::set_clock(client.clone());
     let host = options.topology.process(options.id).map(|process| process.host);
     let (tasks, readiness, connections) = (&first.tasks, Readiness::new(host), Connections::default());
-    tasks.spawn(watch_keys(first.client(), options.file.clone(), servers, all));
+    tasks.spawn(watch_keys(first.client(), options.clone(), servers));
     tasks.spawn(outages.clone().watch(options.topology.hosts.len()));
     tasks.spawn(samples.clone().collect(first.client(), files.events().samples_file(options.id)));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
@@ -330,10 +330,20 @@ async fn try_connect(
 }
 
 /// Passes new public keys to the client. At a cluster's first start, a gateway may come up before every process has a key.
-async fn watch_keys(client: Client, file: PathBuf, mut servers: Vec<ServerAddr>, all: usize) {
+async fn watch_keys(client: Client, options: DoorOptions, mut servers: Vec<ServerAddr>) {
+    let (all, certs) = (options.topology.processes().count(), options.base().join(&options.topology.certs));
+    let mut sources = None::<(Layers, Keyring)>;
     loop {
         tokio::time::sleep(if servers.len() < all { KEYS_PAUSE } else { KEYS_PAUSE_LATER }).await;
-        if let Ok(now) = ClientOptions::from_topology(&file)
+        // Parsing the topology is much of an idle gateway's work. Without a primary, a DNS name may have moved.
+        let is_unchanged = sources.as_mut().is_some_and(|(layers, keys)| layers.is_current() && !keys.refresh());
+        if is_unchanged && servers.len() == all && client.served_by().is_some() {
+            continue;
+        }
+        let read = Layers::read(&options.file).ok().zip(Keyring::load(&certs).ok());
+        let now = ClientOptions::from_topology(&options.file);
+        sources = read.filter(|_| now.is_ok());
+        if let Ok(now) = now
             && now.servers() != servers
         {
             servers = now.servers().to_vec();
