@@ -55,7 +55,7 @@ pub(crate) struct Init {
     /// Restore the data and settings of the newest automatic backup in this folder or bucket
     #[arg(long, value_name = "FROM", conflicts_with = "token")]
     restore: Option<String>,
-    /// Practise the restore: send no e-mail, push messages or alerts, and make no backups. A --url on loopback implies it
+    /// Practise the restore: send no e-mail, push messages or alerts, do not federate, and make no backups. A --url on loopback implies it
     #[arg(long, requires = "restore", conflicts_with = "floating_address")]
     drill: bool,
     /// Exchange posts with Mastodon and other ActivityPub servers; the URL then becomes permanent
