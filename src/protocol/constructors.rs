@@ -114,7 +114,7 @@ impl QueryResponse {
     }
 
     pub fn new_notifications(found: Vec<Notification>, cursor: VersionVector, next: Option<Hlc>) -> Self {
-        Self::Notifications { found, cursor, next }
+        Self::Notifications { found, cursor, next, inbox: None }
     }
 
     pub fn new_names(names: Vec<String>, next: Option<String>) -> Self {

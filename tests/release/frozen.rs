@@ -52,6 +52,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-13-federation.txt", "dffd523665acb9c16fa418cc126383dc32c9b417f611b2548b5a9c9393ea5370"),
     ("disk-3.txt", "7bf7000d99f330b21d4466d55ee7370a7f2fb81d2636a76b93973c29c4905166"),
     ("wire-13-reports.txt", "07528e9311325ffc8a73a22b02484a4b948ff23a3c32d9599a0e8ca15fb25cc3"),
+    ("wire-13-inbox.txt", "04d72aab50fdb667c6916227c3500c344f881b5fbda336d278124c8445004e00"),
     ("host-version-13.txt", "74cc487a5a47d02d7644d33daad0beafda15ee603742d4a53ba9d8c4439bcd16"),
 ];
 

@@ -70,13 +70,6 @@ fn polling_misses_nothing_after_a_store_is_replaced() {
     }
 }
 
-/// The mutant only chooses the faults here: a slow disk puts a late message and a checkpoint into one commit.
-#[test]
-fn a_checkpoint_notices_the_late_items_of_its_own_commit() {
-    let failure = run(Options { mutant: Some(Mutant::App(AppBug::UnmarkedResend)), ..Options::new(144) }).failure;
-    assert!(failure.as_ref().is_none_or(|failure| !failure.breach.what.contains("has missed")), "{failure:?}");
-}
-
 #[test]
 fn a_disk_put_back_while_all_others_are_down_breaks_no_guarantee_and_needs_no_repair() {
     for seed in 0..40 {

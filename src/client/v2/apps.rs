@@ -5,7 +5,7 @@ use super::{Timestamp, if_upgraded};
 use crate::error::ClientError;
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::{Query, ReadOnes};
-use gaggle_protocol::model::requests::response::{Notification, PostView};
+use gaggle_protocol::model::requests::response::{Notification, PostView, QueryResponse};
 use gaggle_protocol::model::users::inbox::InboxState;
 use gaggle_protocol::model::users::personal::PersonalQuery;
 use gaggle_protocol::reads;
@@ -53,6 +53,15 @@ impl Client {
             }
         }
         Ok(Some(state))
+    }
+
+    /// [`Self::open_inbox`] and the first [`Self::inbox_page`] in one query. `None` if that is not enough, as when the inbox
+    /// needs a checkpoint first.
+    #[doc(hidden)]
+    pub async fn inbox_top(&self, limit: u32) -> Result<Option<(InboxState, Vec<Notification>)>, ClientError> {
+        let page = if_upgraded(self.query(Query::Personal(PersonalQuery::InboxPage(None, limit)), Some).await)?;
+        let Some(QueryResponse::Notifications { found, next: None, inbox, .. }) = page else { return Ok(None) };
+        Ok(inbox.filter(|state| !state.needs_checkpoint).map(|state| (state, found)))
     }
 
     /// At least `limit` notifications, or all, after [`Self::open_inbox`]. Late items that have arrived since are left out.

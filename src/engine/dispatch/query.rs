@@ -25,6 +25,7 @@ use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::files::MediaId;
@@ -47,9 +48,16 @@ pub struct QueryRequest {
     pub readers: Readers,
     /// The entries that the response reflects.
     pub high_watermark: VersionVector,
+    /// No entry with this timestamp or an earlier one can still arrive. Only the queries of an inbox need it.
+    pub(crate) stable: Hlc,
 }
 
 impl QueryRequest {
+    /// A query of a caller that can handle all posts.
+    pub(crate) fn new(key: UserId, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
+        Self { key, query, scope: Scope::All, readers, high_watermark, stable: Hlc::ZERO }
+    }
+
     /// Evaluates the query on one consistent view of the rows.
     pub fn evaluate(&self, rows: &dyn Rows) -> Result<QueryResponse, Refusal> {
         self.evaluate_with(rows, None).map(|response| dates::annotate(rows, federation::size::fit(response)))
@@ -67,7 +75,7 @@ impl QueryRequest {
         let mut view = View::new(rows, &self.high_watermark);
         view.newest = cache.map(|cache| &cache.newest);
         let mut viewer = Viewer::new(view, user, self.scope);
-        viewer.cache = cache.map(|cache| &cache.posts);
+        (viewer.cache, viewer.events) = cache.map(|cache| (&cache.posts, &cache.events)).unzip();
         let viewer = &viewer;
         Ok(match &self.query {
             Query::WhoAmI => who_am_i(view, user)?,
@@ -102,7 +110,7 @@ impl QueryRequest {
             Query::Suggestions(limit) => suggestions::read(viewer, *limit),
             Query::Activity(now) => trends::activity(viewer, *now),
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
-            Query::Personal(query) => crate::social::personal::read(viewer, query)?,
+            Query::Personal(query) => crate::social::personal::read(viewer, query, self.stable)?,
             Query::FollowedTags => hashtags::followed(view, user),
             Query::Totals => QueryResponse::new_totals(rows.count(Table::Names), posts::unrestricted_count(rows)),
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,

@@ -42,6 +42,11 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
         self.0.get_mut().forget(table, key);
     }
 
+    /// The memory that it takes, approximately.
+    pub(crate) fn bytes(&self) -> usize {
+        self.0.borrow().bytes
+    }
+
     /// Starts a new query, which may again take `HITS_MAX` values.
     pub(crate) fn reset_hits(&mut self) {
         self.0.get_mut().hits = 0;

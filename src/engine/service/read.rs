@@ -43,7 +43,7 @@ impl QueryRequest {
     /// A version 1 query.
     #[doc(hidden)]
     pub fn of_v1(query: Query, high_watermark: VersionVector, readers: Readers) -> Self {
-        Self { key: query.user, query: query.question.into(), scope: Scope::Unrestricted, readers, high_watermark }
+        Self { scope: Scope::Unrestricted, ..Self::new(query.user, query.question.into(), readers, high_watermark) }
     }
 
     /// The result of a query that [`Self::of_v1`] made.

@@ -12,6 +12,7 @@ use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::operator_id;
@@ -20,8 +21,8 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::personal::{AccountOptions, PersonalQuery};
 use gaggle_protocol::unknown_variant;
 
-/// Evaluates a query.
-pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryResponse, Refusal> {
+/// Evaluates a query, given the host's stable timestamp.
+pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery, stable: Hlc) -> Result<QueryResponse, Refusal> {
     let (view, preferences) = (viewer.view, &viewer.preferences);
     // A revocation is known at any version.
     let needs_version_13 = query.is_for_apps() && !matches!(query, PersonalQuery::IsRevoked(_));
@@ -53,8 +54,10 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery) -> Result<QueryRe
         PersonalQuery::Inviter => {
             Value::of(&issuers::inviter(view, viewer.user).map(|user| names::shown_or_id(view.rows, user)))
         }
-        PersonalQuery::Inbox(stable) => Value::of(&notifications::late::state(viewer, *stable)),
-        PersonalQuery::InboxPage(before, limit) => return Ok(notifications::read_for_app(viewer, *before, *limit)),
+        PersonalQuery::Inbox(_) => Value::of(&notifications::late::Inbox::new(viewer).state(stable)),
+        PersonalQuery::InboxPage(before, limit) => {
+            return Ok(notifications::read_for_app(viewer, *before, *limit, stable));
+        }
         PersonalQuery::HasRequest(id) => {
             let is_stored =
                 |owner| RequestRow::<Payload>::get(view.rows, owner, id).and_then(|row| row.first_in(view.upto));

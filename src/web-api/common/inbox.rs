@@ -11,7 +11,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
 use gaggle_client::v2::personal::key;
-use gaggle_client::v2::{Client, Collection, Notification, Operation, Value, first_of, reads};
+use gaggle_client::v2::{Client, Collection, InboxState, Notification, Operation, Value, first_of, reads};
 use gaggle_web::entities::notification::{KINDS, has_numeric_id, type_name};
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
@@ -55,9 +55,13 @@ pub(crate) struct Window {
 }
 
 impl Window {
+    fn of(state: &InboxState) -> Self {
+        Self { cleared: state.cleared, newest: state.newest }
+    }
+
     pub(crate) async fn open(client: &Client) -> ApiResult<Self> {
         Ok(match client.open_inbox().await? {
-            Some(state) => Self { cleared: state.cleared, newest: state.newest },
+            Some(state) => Self::of(&state),
             None => Self {
                 cleared: stored_timestamp(client, Collection::NotificationsCleared).await?,
                 newest: Hlc(u64::MAX),
@@ -105,20 +109,27 @@ pub(crate) async fn collect(
     is_wanted: impl Fn(&Notification) -> bool,
     group: impl Fn(&Notification) -> String,
 ) -> ApiResult<(Vec<Notification>, Option<Hlc>)> {
-    let Window { cleared, newest } = Window::open(&caller.client).await?;
+    // One more shows whether the last group is complete.
+    let mut size = limits::ANSWER_NOTIFICATIONS_MAX.min(page.limit + 1);
+    let mut top = if page.is_first() { caller.client.inbox_top(size).await? } else { None };
+    let Window { cleared, newest } = match &top {
+        Some((state, _)) => Window::of(state),
+        None => Window::open(&caller.client).await?,
+    };
     let (limit, page) = (to_usize(page.limit), &page.upto(newest));
     let (mut found, mut before) = (Vec::new(), page.before());
     // Most polls find nothing new.
     if page.is_past(newest) {
         return Ok((found, None));
     }
-    // One more shows whether the last group is complete.
-    let mut size = limits::ANSWER_NOTIFICATIONS_MAX.min(page.limit + 1);
     for queries in 0.. {
         if queries > 1 {
             caller.gateway.rate_limits.request(caller.principal)?;
         }
-        let batch = caller.client.inbox_page(before.and_then(first_of), size).await?;
+        let batch = match top.take() {
+            Some((_, batch)) => batch,
+            None => caller.client.inbox_page(before.and_then(first_of), size).await?,
+        };
         let is_last = batch.len() < to_usize(std::mem::replace(&mut size, limits::ANSWER_NOTIFICATIONS_MAX));
         before = batch.last().map(|last| last.timestamp.hlc);
         let is_in = |one: &Notification| one.timestamp.hlc > cleared && page.contains(one.timestamp.hlc);

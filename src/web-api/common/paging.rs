@@ -153,6 +153,11 @@ impl Page {
         self.min
     }
 
+    /// Whether it asks for the newest items, without any bound.
+    pub(crate) fn is_first(&self) -> bool {
+        self.max.or(self.since).or(self.min).is_none()
+    }
+
     /// Whether the page is read from its oldest end.
     pub(crate) fn is_upwards(&self) -> bool {
         self.min.is_some()

@@ -133,8 +133,7 @@ impl Branch {
     }
 
     fn query(&self, key: UserId, query: Query) -> Result<QueryResponse, Refusal> {
-        let request =
-            QueryRequest { key, query, scope: Scope::All, readers: Readers::Everybody, high_watermark: self.held() };
+        let request = QueryRequest::new(key, query, Readers::Everybody, self.held());
         request.evaluate(&self.rows)
     }
 

@@ -20,7 +20,6 @@ use gaggle_protocol::model::remote::is_remote_key;
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::tagged;
-use gaggle_protocol::model::users::personal::PersonalQuery;
 
 /// Whether a request counts against its account's quota.
 fn is_counted(body: &RequestBody) -> bool {
@@ -114,11 +113,11 @@ impl Primary {
                 query: Query { user, question },
                 length,
             });
-        } else if let RequestBody::Query(mut query) = body {
-            if let gaggle_protocol::model::requests::query::Query::Personal(PersonalQuery::Inbox(stable)) = &mut query {
-                *stable = self.stability.advance(self.store_state.hlc, &self.progress);
+        } else if let RequestBody::Query(query) = body {
+            let mut request = QueryRequest::new(user, query, readers, high_watermark);
+            if request.query.opens_inbox() {
+                request.stable = self.stability.advance(self.store_state.hlc, &self.progress);
             }
-            let request = QueryRequest { key: user, query, scope: Scope::All, readers, high_watermark };
             out.push(Output::Evaluate { client, number, request, length });
         }
     }

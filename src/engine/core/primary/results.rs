@@ -11,7 +11,6 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::{ClientId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
-use gaggle_protocol::model::requests::query::Scope;
 
 impl Primary {
     /// The store has committed or rejected a request. `before` is what it held until then.
@@ -80,7 +79,7 @@ impl Primary {
             && let Ok(length) = self.reads.add((client, number), share, &query)
         {
             let (readers, high_watermark) = (self.settings.readers, shown.clone());
-            let request = QueryRequest { key: reader, query, scope: Scope::All, readers, high_watermark };
+            let request = QueryRequest::new(reader, query, readers, high_watermark);
             self.rendering.insert((client, number), (written, outcome));
             return out.push(Output::Evaluate { client, number, request, length });
         }

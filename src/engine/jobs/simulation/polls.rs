@@ -24,7 +24,7 @@ use gaggle_protocol::model::posts::poll::{Poll, PollView};
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision};
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id, operator_key};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, Timeline};
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The author has the first key.
@@ -73,8 +73,7 @@ impl Election {
 
     fn query(&self, host: usize, key: UserId, query: Query) -> Option<QueryResponse> {
         let host = &self.world.hosts[host];
-        let request =
-            QueryRequest { key, query, scope: Scope::All, readers: Readers::Everybody, high_watermark: host.held() };
+        let request = QueryRequest::new(key, query, Readers::Everybody, host.held());
         request.evaluate(&host.rows).ok()
     }
 

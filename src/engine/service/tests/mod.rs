@@ -235,13 +235,18 @@ impl Host {
 
     /// Takes all that another host has and this one lacks.
     pub(crate) fn pull(&mut self, other: &Self) {
+        for batch in self.missing_batches(other) {
+            assert_eq!(self.write(batch), WriteOutcome::Done);
+        }
+    }
+
+    /// The writes that would bring it the entries of another host.
+    pub(super) fn missing_batches(&self, other: &Self) -> Vec<Write> {
         let held = self.store_state().vector;
         let after: Vec<_> = other.store_state().vector.iter().map(|(origin, _)| (origin, held.get(origin))).collect();
         let chunk = crate::service::log::read_log(&other.rows, &after, usize::MAX);
         assert_eq!(chunk.cut, []);
-        for batch in chunk.batches {
-            assert_eq!(self.write(Write::Batch(batch)), WriteOutcome::Done);
-        }
+        chunk.batches.into_iter().map(Write::Batch).collect()
     }
 }
 

@@ -1,7 +1,7 @@
 //! Compaction: finds the overwritten writes of records, and removes them with [cutoffs](crate::replica::cutoff).
 //!
 //! A pass scans the table of records in bounded steps. It then scans this host's log, and truncates it after each secret
-//! that was removed. Last, it scans the posts for [lost nodes](lost_nodes) of exclusions. `core::compaction` decides when.
+//! that was removed. Last, it scans the posts for [lost nodes](lost_nodes) of exclusions. The primary decides when.
 //!
 //! A step scans 4,096 rows. A cutoff reads its record's history and removes up to 2,048 writes, or all of them at a
 //! host that gets it in a snapshot. Retention uses a cutoff too, to forget the ids of one millisecond in several steps.

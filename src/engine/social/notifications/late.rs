@@ -147,6 +147,18 @@ impl<'a> Inbox<'a> {
         self.checkpoints.iter().map(|(at, entry, _)| (at.hlc, *entry)).max()
     }
 
+    /// What a gateway must know before it shows the inbox.
+    pub(crate) fn state(&self, stable: Hlc) -> InboxState {
+        let cleared = self.viewer.view.text(self.viewer.user, Collection::NotificationsCleared);
+        build!(InboxState {
+            newest: self.newest(),
+            needs_checkpoint: self.needs_checkpoint(stable),
+            stable,
+            cleared: cleared.parse().map_or(Hlc::ZERO, Hlc),
+            ..InboxState::default()
+        })
+    }
+
     /// Whether showing the inbox needs a checkpoint: it has late items, or items may still arrive below its newest. A
     /// checkpoint that has become stable is replaced too, so that later polls need not search below it.
     pub(crate) fn needs_checkpoint(&self, stable: Hlc) -> bool {
@@ -219,17 +231,4 @@ impl<'a> Inbox<'a> {
         };
         self.late().into_iter().map(notice).collect()
     }
-}
-
-/// What a gateway must know before it shows the viewer's inbox.
-pub(crate) fn state(viewer: &Viewer<'_>, stable: Hlc) -> InboxState {
-    let inbox = Inbox::new(viewer);
-    let cleared = viewer.view.text(viewer.user, Collection::NotificationsCleared).parse().map_or(Hlc::ZERO, Hlc);
-    build!(InboxState {
-        newest: inbox.newest(),
-        needs_checkpoint: inbox.needs_checkpoint(stable),
-        stable,
-        cleared,
-        ..InboxState::default()
-    })
 }

@@ -8,13 +8,12 @@ mod sources;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::keys::Timestamp;
-use crate::replica::rows;
 use crate::social::moderation;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Merged;
-use crate::social::tables::records::{self, RecordRow};
-use crate::social::tables::view::View;
+use crate::social::tables::records;
 use crate::social::tables::{names, posts};
+use crate::social::viewer::event::{Event, Toggle};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
@@ -34,9 +33,13 @@ pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp
 }
 
 /// [`read`] for an app that polls. A [late] item is left out until it has moved, or the app would get it at both positions.
-pub(crate) fn read_for_app(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
-    let late = late::Inbox::new(viewer).late_positions();
-    select(viewer, Verdict::Accept, ReadOnes::Included, before.and_then(Timestamp::first_of), limit, &late)
+pub(crate) fn read_for_app(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32, stable: Hlc) -> QueryResponse {
+    let (inbox, end) = (late::Inbox::new(viewer), before.and_then(Timestamp::first_of));
+    let mut page = select(viewer, Verdict::Accept, ReadOnes::Included, end, limit, &inbox.late_positions());
+    if let QueryResponse::Notifications { inbox: state, .. } = &mut page {
+        *state = before.is_none().then(|| inbox.state(stable));
+    }
+    page
 }
 
 /// The newest notifications that the viewer's policy has filtered.
@@ -64,7 +67,7 @@ fn select(
     let sources = sources::of(viewer);
     let notices = late::Notices::new(viewer, &sources);
     let (mut renderer, interests) = (Renderer::new(view), Interests::new(view, user));
-    let (mut scanned, mut upto, mut writes) = (0, Hlc::ZERO, BTreeMap::new());
+    let (mut scanned, mut upto, mut events) = (0, Hlc::ZERO, BTreeMap::new());
     let found: Vec<Notification> = Merged::new(view, &sources, before)
         .take(limits::ANSWER_EFFECTS_MAX)
         .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
@@ -76,14 +79,11 @@ fn select(
         .filter_map(|(position, item)| {
             let found = if let Some(post) = item.revised_post() {
                 for_edit(viewer, item.timestamp, render(viewer, &mut renderer, &view.post(&post)?)?)
-            } else if item.kind == Kind::Record {
-                // One lookup settles all writes of a record.
-                let toggle = writes.entry((item.user, item.subject.clone())).or_insert_with(|| Toggle::of(view, &item));
-                let record = toggle.as_ref()?.notifying(&item)?;
-                let post = marked_post(viewer, &mut renderer, &item, record);
-                for_item(viewer, (&item, Some(record)), post, renderer.name(item.user))
             } else {
-                for_item(viewer, (&item, None), render(viewer, &mut renderer, &item), renderer.name(item.user))
+                // One lookup settles all writes of a record.
+                let load = || view.memoized(viewer.events, item.key(), |view| Event::of(view, &item));
+                let event = events.entry((item.user, item.kind, item.subject.clone())).or_insert_with(load);
+                for_event(viewer, &mut renderer, &item, event)
             };
             notices.moved(found.filter(|one| policy::verdict(viewer, item.user, one) == wanted)?, position)
         })
@@ -97,13 +97,16 @@ fn render(viewer: &Viewer<'_>, renderer: &mut Renderer<'_>, item: &Item) -> Opti
     viewer.cached(item).unwrap_or_else(|| renderer.render(item))
 }
 
-/// The post that a notifying record is about. All likes of a post share its entry in the cache.
-fn marked_post(viewer: &Viewer<'_>, renderer: &mut Renderer<'_>, item: &Item, record: &Record) -> Option<Rendered> {
-    let RecordKey::Post(post) = &record.key else { return None };
-    if record.collection != Collection::Like || record.value != Value::On {
-        return render(viewer, renderer, item);
-    }
-    Some(render(viewer, renderer, &viewer.view.post(post)?)?.at(item.timestamp, item.entries.seq))
+/// [`for_item`], with the post that the item created or refers to.
+fn for_event(viewer: &Viewer<'_>, renderer: &mut Renderer<'_>, item: &Item, event: &Event) -> Option<Notification> {
+    let by = event.by.as_ref()?;
+    let record = if item.kind == Kind::Record { Some(event.toggle.as_ref()?.notifying(item)?) } else { None };
+    let post = match &event.liked {
+        Some(liked) => render(viewer, renderer, liked).map(|post| post.at(item.timestamp, item.entries.seq)),
+        None if record.is_none_or(|record| matches!(record.key, RecordKey::Post(_))) => render(viewer, renderer, item),
+        None => None,
+    };
+    for_item(viewer, (item, record), post, by.clone())
 }
 
 /// [`for_edit`], if the viewer accepts it.
@@ -114,7 +117,10 @@ pub(crate) fn of_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered)
 
 /// [`for_item`], if the viewer accepts it.
 pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, by: String) -> Option<Notification> {
-    let toggle = (item.kind == Kind::Record).then(|| Toggle::of(viewer.view, item)).flatten();
+    if moderation::is_suspended(viewer.view.rows, item.user) {
+        return None;
+    }
+    let toggle = Toggle::of(viewer.view, item);
     let record = toggle.as_ref().and_then(|toggle| toggle.notifying(item));
     for_item(viewer, (item, record), post, by).filter(|one| policy::verdict(viewer, item.user, one) == Verdict::Accept)
 }
@@ -150,7 +156,7 @@ fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option
 }
 
 /// The notification for an item in the viewer's inbox, with its record if that notifies. `post` is the post that the item
-/// created or refers to, and `by` the name of the item's account.
+/// created or refers to, and `by` the name of the item's account, which is not suspended.
 fn for_item(
     viewer: &Viewer<'_>,
     (item, record): (&Item, Option<&Record>),
@@ -158,9 +164,6 @@ fn for_item(
     by: String,
 ) -> Option<Notification> {
     let view = viewer.view;
-    if moderation::is_suspended(view.rows, item.user) {
-        return None;
-    }
     let post = post.and_then(|post| viewer.reveal(post)).map(|post| viewer.with_marks(post));
     let kind = if item.kind == Kind::Post {
         let post = post.as_ref()?;
@@ -203,34 +206,6 @@ fn for_item(
         .filter(|_| matches!(kind, NotificationKind::Poll | NotificationKind::Update))
         .map_or(by, |post| post.author.clone());
     Some(build!(Notification { post, ..Notification::from_parts(kind, by, item.timestamp) }))
-}
-
-/// The write of an item's record that matters for notifications.
-struct Toggle {
-    record: Record,
-    /// The one write that may notify: the one that turned a toggle on, or the last write of a value.
-    notifying: Timestamp,
-}
-
-impl Toggle {
-    fn of(view: View<'_>, item: &Item) -> Option<Self> {
-        let writes = records::newest_writes(view.rows, item.user, &item.subject, 2);
-        // Most records are written once.
-        if let Ok([(notifying, row)]) = <[_; 1]>::try_from(writes) {
-            return view.sees(notifying, &row.cause.entries).then_some(Self { record: row.record, notifying });
-        }
-        let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
-        let (notifying, row) = match record.value == Value::On {
-            true => view.turned_on(item.user, record.collection, &record.key)?,
-            false => view.record(item.user, record.collection, &record.key)?,
-        };
-        Some(Self { record: row.record, notifying })
-    }
-
-    /// The record, if this item is the write that notifies.
-    fn notifying(&self, item: &Item) -> Option<&Record> {
-        (self.notifying == item.timestamp).then_some(&self.record)
-    }
 }
 
 /// The notification for a warning. As in Mastodon it comes from the warned account, because apps need one.

@@ -11,6 +11,7 @@ use crate::social::tables::{backdated, posts};
 use gaggle_base::id::{EntryId, RequestId, Seq, UserId, VersionVector};
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::key_of;
 
 /// The table and key of an effect's row.
 pub(super) fn locate(&Effect { user, kind, subject, at }: &Effect<'_, Kind>) -> (Table, Vec<u8>) {
@@ -36,7 +37,15 @@ pub struct Item {
     pub subject: Vec<u8>,
 }
 
+/// Identifies an item in a cache: its timestamp, and a hash that tells imported writes of one time apart.
+pub(crate) type ItemKey = (Timestamp, UserId);
+
 impl Item {
+    pub(crate) fn key(&self) -> ItemKey {
+        let hash = || key_of(keys::join([&self.user.0, &self.subject]));
+        (self.timestamp, if self.kind == Kind::Post { self.user } else { hash() })
+    }
+
     /// Decodes a row of Topics or Posts.
     pub(crate) fn parse(table: Table, key: &[u8], value: &[u8]) -> Option<Self> {
         let (timestamp, user) = keys::parse_listed(key)?;

@@ -15,7 +15,8 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::RecordKey;
 
-/// Authors whose newest timestamp is kept. Each takes about 48 bytes.
+/// The memory for an author's newest timestamp, and the number of those that are kept.
+const AUTHOR_BYTES: usize = 48;
 const AUTHORS_MAX: usize = limits::CACHE_BYTES_MAX / 64;
 /// An account with more stored follows and unfollows than this is read without the cache, which skips long histories.
 const WRITES_MAX: usize = 4 * limits::SUBJECTS_MAX;
@@ -77,6 +78,11 @@ impl NewestCache {
         {
             *bound = at.hlc.max(*bound);
         }
+    }
+
+    /// The memory that it takes, approximately.
+    pub(crate) fn bytes(&self) -> usize {
+        self.items.bytes() + self.follows.bytes() + self.bounds.borrow().len() * AUTHOR_BYTES
     }
 
     /// Starts a new query.

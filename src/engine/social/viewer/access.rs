@@ -3,6 +3,7 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
+use super::event::EventCache;
 use super::preferences::Preferences;
 use super::rendered::PostCache;
 use crate::replica::{meta, rows};
@@ -50,8 +51,9 @@ pub struct Viewer<'a> {
     pub user: UserId,
     pub scope: Scope,
     pub preferences: Preferences<'a>,
-    /// A cache that is valid for the view's rows.
+    /// Caches that are valid for the view's rows.
     pub(crate) cache: Option<&'a PostCache>,
+    pub(crate) events: Option<&'a EventCache>,
     /// Whether audiences do not apply.
     is_moderating: bool,
     /// Whether each account that was looked up blocks the viewer; `None` if nobody does.
@@ -74,6 +76,7 @@ impl<'a> Viewer<'a> {
             scope,
             preferences: Preferences::new(view, user),
             cache: None,
+            events: None,
             is_moderating: false,
             blocked_by,
             has_restricted,

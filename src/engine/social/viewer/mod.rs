@@ -10,6 +10,7 @@
 mod access;
 pub(crate) mod consent;
 pub(crate) mod embeds;
+pub(crate) mod event;
 mod interests;
 pub(crate) mod mutes;
 mod opt_outs;

@@ -28,7 +28,7 @@ use gaggle_protocol::model::posts::poll::PollView;
 use gaggle_protocol::model::posts::post::{Audience, Post, PostId, Visibility};
 use gaggle_protocol::model::posts::preview::first_link;
 use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
-use gaggle_protocol::model::record::{RecordKey, key_of};
+use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::{PostDetails, PostView, Quote, shown_text};
 
 /// The levels of quotes that are rendered. Of the second level, a viewer gets only the state and the timestamp.
@@ -38,8 +38,7 @@ impl Viewer<'_> {
     /// [`Renderer::render`] through the viewer's cache, if it has one.
     pub(crate) fn cached(&self, item: &Item) -> Option<Option<Rendered>> {
         let cache = self.cache?;
-        let id = if item.kind == Kind::Post { item.user } else { key_of([&item.user.0[..], &item.subject].concat()) };
-        Some(self.view.memoized(Some(cache), (item.timestamp, id), |view| Renderer::new(view).render(item)))
+        Some(self.view.memoized(Some(cache), item.key(), |view| Renderer::new(view).render(item)))
     }
 
     /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.

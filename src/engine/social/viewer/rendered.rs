@@ -2,15 +2,16 @@
 
 use crate::replica::keys::Timestamp;
 use crate::replica::memo::{Cached, Memo};
+use crate::social::tables::item::ItemKey;
 use crate::social::tables::view::AsOf;
-use gaggle_base::id::{Seq, UserId};
+use gaggle_base::id::Seq;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::posts::post::{Audience, PostId};
 use gaggle_protocol::model::requests::response::{PostDetails, PostView};
 
-/// Rendered posts and boosts by their timestamp, and a hash that tells imported writes of one time apart.
-pub(crate) type PostCache = Memo<(Timestamp, UserId), AsOf<Option<Rendered>>>;
+/// Rendered posts and boosts.
+pub(crate) type PostCache = Memo<ItemKey, AsOf<Option<Rendered>>>;
 
 /// A post that no viewer has been checked for. Only `Viewer::reveal` gives access to its content.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! Golden bytes of version 13: the acts of apps, and the records of late notifications.
 
 use super::{check, host, process, sample};
-use crate::wire::client::{ClientFrame, Request, RequestBody};
+use crate::wire::client::{ClientFrame, Request, RequestBody, Response};
 use crate::wire::health::ProcessReport;
 use crate::wire::peer::PeerMessage;
 use gaggle_base::build;
@@ -12,6 +12,7 @@ use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::act::{ActTerms, Attempt};
 use gaggle_protocol::model::requests::command::{Action, Command};
 use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::inbox::{InboxCheckpoint, InboxState};
 use gaggle_protocol::model::users::personal::PersonalQuery;
 
@@ -64,4 +65,13 @@ fn a_report_with_its_version_and_ipv6_address_has_its_golden_bytes() {
     let (version, ipv6) = (Some("0.1.0+a".to_owned()), "2001:db8::1".parse().ok());
     let report = build!(ProcessReport { version, ipv6, ..ProcessReport::from_parts(process()) });
     check("wire-13-reports.txt", vec![sample("ProcessReports", PeerMessage::ProcessReports(vec![report]))]);
+}
+
+#[test]
+fn the_first_page_of_an_inbox_has_its_golden_bytes() {
+    let mut page = QueryResponse::new_notifications(Vec::new(), Default::default(), None);
+    if let QueryResponse::Notifications { inbox, .. } = &mut page {
+        *inbox = Some(build!(InboxState { newest: Hlc(1), ..InboxState::default() }));
+    }
+    check("wire-13-inbox.txt", vec![sample("Response.InboxPage", Response::Queried(page))]);
 }

@@ -106,6 +106,7 @@ fn compare(cache: &mut Cache, rows: &dyn Rows, who: usize, chance: usize) {
     let notifications = model::Query::new_notifications(model::ReadOnes::Included, None, 20);
     for query in [model::Query::Profiles(NAMES.map(str::to_owned).into()), model::Query::Profile(None), notifications] {
         request.query = query;
+        cache.shrink_to(chance << 10);
         assert_eq!(request.evaluate_cached(rows, cache), request.evaluate(rows));
     }
 }

@@ -501,6 +501,12 @@ impl Query {
         )
     }
 
+    /// Whether its response has the state of an inbox.
+    #[doc(hidden)]
+    pub fn opens_inbox(&self) -> bool {
+        matches!(self, Self::Personal(PersonalQuery::Inbox(_) | PersonalQuery::InboxPage(None, _)))
+    }
+
     /// Whether it reads a single post by its id.
     #[doc(hidden)]
     pub fn is_one_post(&self) -> bool {

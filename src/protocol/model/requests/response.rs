@@ -18,6 +18,7 @@ use crate::model::remote::{FederatedView, RemoteContent};
 use crate::model::text::{NO_TEXT, Part, Syntax};
 use crate::model::users::account::{Device, Profile, Relationship};
 use crate::model::users::admin::Warning;
+use crate::model::users::inbox::InboxState;
 use crate::model::users::personal::Annotations;
 use crate::order::Timestamp;
 use gaggle_base::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
@@ -480,6 +481,10 @@ pub enum QueryResponse {
         /// If the scan reached its limit, the `before` with which to continue.
         #[n(2)]
         next: Option<Hlc>,
+        /// The state of the inbox, with the first page for an app.
+        #[doc(hidden)]
+        #[n(3)]
+        inbox: Option<InboxState>,
     },
     /// The caller's devices.
     #[n(5)]

@@ -267,7 +267,7 @@ pub enum PersonalQuery {
     /// The name of the account whose invite the caller registered with, if any, as a value. Since cluster version 10.
     #[n(230)]
     Inviter,
-    /// The state of the caller's inbox, as a value. The primary fills in its stable timestamp. This query and the next
+    /// The state of the caller's inbox, as a value. The primary ignores the timestamp. This query and the next
     /// four are only for gateways, since cluster version 13.
     #[n(250)]
     Inbox(#[n(0)] Hlc),
@@ -281,6 +281,7 @@ pub enum PersonalQuery {
     #[n(253)]
     IsRevoked(#[n(0)] UserId),
     /// Up to so many of the caller's notifications before a position, without the late ones that have yet to move.
+    /// The first page also has the state.
     #[n(254)]
     InboxPage(#[n(0)] Option<Hlc>, #[n(1)] u32),
 }

@@ -238,7 +238,7 @@ fn an_export_has_a_post_that_two_hosts_accepted_with_different_exclusions() {
     let high_watermark = later.held();
     later.copy_log(&earlier);
     let (key, query) = (operator_id(), Query::Export(cursor, Scope::All));
-    let request = QueryRequest { key, query, scope: Scope::All, readers: Readers::Everybody, high_watermark };
+    let request = QueryRequest::new(key, query, Readers::Everybody, high_watermark);
     let Ok(QueryResponse::Exported { items, cursor, .. }) = request.evaluate(&later.rows) else { panic!() };
     assert_eq!(Vec::from_iter(items.into_iter().map(|item| item.request)), [retried.request]);
     assert!(later.export(&cursor.held).is_empty());

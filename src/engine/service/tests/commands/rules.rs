@@ -7,7 +7,6 @@ use gaggle_base::topology::Readers;
 use gaggle_protocol::model::numbered;
 use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::command::FilterUpdate;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::admin::{Classification, Report};
 use gaggle_protocol::model::users::personal::{FilterAction, FilterContext, FilterSettings};
 use gaggle_protocol::reads;
@@ -45,13 +44,12 @@ fn an_admin_read_needs_a_role() {
     let mut host = upgraded();
     for (id, role, expected) in [("grant", Some(Role::Moderator), None), ("revoke", None, Some(ErrorCode::NotAuthor))] {
         perform(&mut host, operator_key(), id, Action::Write(vec![Role::change(user(ANN), role).1])).unwrap();
-        let request = QueryRequest {
-            key: user(ANN),
-            query: reads::admin::account("bob".into()).query,
-            scope: Scope::All,
-            readers: Readers::Everybody,
-            high_watermark: host.store_state().vector,
-        };
+        let request = QueryRequest::new(
+            user(ANN),
+            reads::admin::account("bob".into()).query,
+            Readers::Everybody,
+            host.store_state().vector,
+        );
         assert_eq!(request.evaluate(&host.rows).err().map(|error| error.code), expected);
     }
 }

@@ -107,7 +107,7 @@ fn snapshot_of(host: &Host) -> Part {
 
 fn respond(host: &Host, key: UserId, query: Query) -> QueryResponse {
     let high_watermark = host.store_state().vector;
-    let request = QueryRequest { key, query, scope: Scope::All, readers: Readers::Everybody, high_watermark };
+    let request = QueryRequest::new(key, query, Readers::Everybody, high_watermark);
     request.evaluate(&host.rows).unwrap()
 }
 

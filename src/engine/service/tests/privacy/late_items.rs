@@ -24,10 +24,15 @@ fn mention(host: &mut Host, id: &str) {
     host.request(BOB, id, Operation::Post(new_post(Visibility::Public, "@ann hello"))).unwrap();
 }
 
-fn checkpoint(host: &mut Host) {
+fn checkpoint_command(host: &mut Host) -> Write {
     let (id, command) = (host.fresh_id().parse().unwrap(), Action::CheckpointInbox(Hlc::ZERO).into());
     let rules = AdmissionRules { source: Source::Door, ..host.rules.clone() };
-    let outcome = host.write(Write::Command(CommandRequest { key: key(ANN), id, command, rules, terms: None }));
+    Write::Command(CommandRequest { key: key(ANN), id, command, rules, terms: None })
+}
+
+fn checkpoint(host: &mut Host) {
+    let command = checkpoint_command(host);
+    let outcome = host.write(command);
     assert!(matches!(outcome, WriteOutcome::Command(Ok(_))), "{outcome:?}");
 }
 
@@ -67,4 +72,36 @@ fn a_moved_post_stays_at_its_notice_when_an_earlier_attempt_arrives() {
     assert_eq!(app_page(&here), ["late", "first"]);
     checkpoint(&mut here);
     assert_eq!(app_page(&here), ["late", "first"]);
+}
+
+#[test]
+fn a_checkpoint_moves_the_late_items_of_its_own_commit() {
+    let [mut here, mut there, _] = hosts();
+    mention(&mut there, "late");
+    mention(&mut here, "first");
+    checkpoint(&mut here);
+    mention(&mut here, "second");
+    let writes = [here.missing_batches(&there), vec![checkpoint_command(&mut here)]].concat();
+    here.commit(writes);
+    assert_eq!(app_page(&here), ["late", "second", "first"]);
+}
+
+#[test]
+fn the_first_page_says_whether_it_needs_a_checkpoint() {
+    let needs_checkpoint = |host: &Host, before, stable| {
+        let query = Query::Personal(PersonalQuery::InboxPage(before, 40));
+        let request = QueryRequest::new(UserId::of(&key(ANN)), query, Readers::Everybody, host.store_state().vector);
+        let page = QueryRequest { stable, ..request }.evaluate(&host.rows);
+        let Ok(QueryResponse::Notifications { inbox, .. }) = page else { panic!("{page:?}") };
+        inbox.map(|state| state.needs_checkpoint)
+    };
+    let ([mut here, mut there, _], end) = (hosts(), Hlc(u64::MAX));
+    mention(&mut there, "late");
+    mention(&mut here, "first");
+    assert_eq!(needs_checkpoint(&here, Some(end), end), None);
+    assert_eq!([Hlc::ZERO, end].map(|stable| needs_checkpoint(&here, None, stable)), [Some(true), Some(false)]);
+    checkpoint(&mut here);
+    assert_eq!(needs_checkpoint(&here, None, Hlc::ZERO), Some(false));
+    here.pull(&there);
+    assert_eq!(needs_checkpoint(&here, None, Hlc::ZERO), Some(true));
 }

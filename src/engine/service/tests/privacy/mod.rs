@@ -150,7 +150,7 @@ impl Host {
 
     pub(crate) fn evaluate(&self, key: UserId, scope: Scope, query: Query) -> Result<QueryResponse, Refusal> {
         let high_watermark = self.store_state().vector;
-        QueryRequest { key, query, scope, readers: Readers::Everybody, high_watermark }.evaluate(&self.rows)
+        QueryRequest { scope, ..QueryRequest::new(key, query, Readers::Everybody, high_watermark) }.evaluate(&self.rows)
     }
 
     #[track_caller]

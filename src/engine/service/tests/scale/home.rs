@@ -1,4 +1,4 @@
-//! The home timeline of an account that follows thousands.
+//! What the cache of a reader saves, above all for the home timeline of an account that follows thousands.
 
 use super::*;
 use gaggle_base::build;
@@ -62,4 +62,16 @@ fn cached_follows_apply_only_once_readers_see_them() {
             assert_eq!(Ok(site.measure(request, cache).0), request.evaluate(&site.host.rows));
         }
     }
+}
+
+#[test]
+fn notifications_are_cached_until_the_cache_exceeds_its_share() {
+    let (mut site, cache) = (Site::new(limits::VERSION_10, 21), &mut Cache::default());
+    let post = site.run(0, Operation::post(text("hello")));
+    site.run_all((1..=20).map(|who| (who, mark(Collection::Like, &post))));
+    let [cold, warm, emptied] = [usize::MAX, 1 << 20, 0].map(|share| {
+        cache.shrink_to(share);
+        site.measure(&site.request(0, Query::notifications(20)), cache).1
+    });
+    assert!(warm < cold / 2 && emptied == cold, "{cold}, {warm} and {emptied} rows");
 }

@@ -214,7 +214,7 @@ impl Site {
 
     fn request(&self, who: u32, query: Query) -> QueryRequest {
         let high_watermark = crate::replica::meta::held(&self.host.rows);
-        QueryRequest { key: user(who), query, scope: Scope::All, readers: Readers::Everybody, high_watermark }
+        QueryRequest::new(user(who), query, Readers::Everybody, high_watermark)
     }
 
     #[track_caller]

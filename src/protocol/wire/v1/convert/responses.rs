@@ -248,9 +248,9 @@ impl From<Answer> for QueryResponse {
             Answer::Names { names, next } => Self::Names { names, next },
             Answer::Posts { posts, more, cursor } => Self::Posts { posts: up(posts), more, cursor },
             Answer::People { people, next } => Self::Profiles { profiles: up(people), next },
-            Answer::Notifications { found, cursor } => Self::Notifications { found: up(found), cursor, next: None },
+            Answer::Notifications { found, cursor } => Self::new_notifications(up(found), cursor, None),
             Answer::FirstNotifications { found, cursor, upto } => {
-                Self::Notifications { found: up(found), cursor, next: Some(upto) }
+                Self::new_notifications(up(found), cursor, Some(upto))
             }
             Answer::Devices(devices) => Self::Devices(devices),
             Answer::Relations(relations) => Self::Relationships(up(relations)),
@@ -276,7 +276,7 @@ impl QueryResponse {
             Self::Profiles { profiles, next } => {
                 Answer::People { people: profiles.into_iter().map(Profile::into_v1).collect(), next }
             }
-            Self::Notifications { found, cursor, next } => {
+            Self::Notifications { found, cursor, next, inbox: _ } => {
                 let found = down(found, Notification::into_v1);
                 match next {
                     Some(upto) => Answer::FirstNotifications { found, cursor, upto },

@@ -109,7 +109,7 @@ fn an_activity_is_not_listed_before_its_post_is_visible() {
     let mut high_watermark = VersionVector::new();
     high_watermark.raise(host.origin, gaggle_base::id::Seq(host.store_state().vector.get(host.origin).0 - 1));
     let (key, query) = (operator_id(), Query::Federation(FederationQuery::Outbox(None)));
-    let request = QueryRequest { key, query, scope: Scope::All, readers: Readers::Everybody, high_watermark };
+    let request = QueryRequest::new(key, query, Readers::Everybody, high_watermark);
     let empty = Page::<(UserId, Outgoing)> { items: Vec::new(), next: None };
     assert_eq!(request.evaluate(&host.rows), Ok(QueryResponse::Value(Value::of(&empty))));
     assert_eq!(host.outbox().len(), 1);

@@ -1,0 +1,82 @@
+//! What an item of an inbox stands for. That takes several lookups and is the same for every viewer, so it is cached.
+
+use crate::replica::keys::Timestamp;
+use crate::replica::memo::{Cached, Memo};
+use crate::replica::rows;
+use crate::social::moderation;
+use crate::social::tables::item::{Item, ItemKey};
+use crate::social::tables::names;
+use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::view::{AsOf, View};
+use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+
+pub(crate) type EventCache = Memo<ItemKey, AsOf<Event>>;
+
+/// A post, or a write of a record.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(crate) struct Event {
+    /// The name of the item's account; `None` while that is suspended.
+    pub(crate) by: Option<String>,
+    pub(crate) toggle: Option<Toggle>,
+    /// The post, if this is a like. All likes of a post share its entry in the cache of posts.
+    pub(crate) liked: Option<Item>,
+}
+
+impl Event {
+    pub(crate) fn of(view: View<'_>, item: &Item) -> Self {
+        if moderation::is_suspended(view.rows, item.user) {
+            return Self::default();
+        }
+        let toggle = Toggle::of(view, item);
+        let liked = match toggle.as_ref().map(|toggle| &toggle.record) {
+            Some(Record { collection: Collection::Like, key: RecordKey::Post(post), value: Value::On, .. }) => {
+                view.post(post)
+            }
+            Some(_) | None => None,
+        };
+        Self { by: Some(names::shown_or_id(view.rows, item.user)), toggle, liked }
+    }
+}
+
+impl Cached for Event {
+    const MEMO_BYTES_MAX: usize = limits::CACHE_BYTES_MAX / 4;
+
+    fn text_bytes(&self) -> usize {
+        self.toggle.as_ref().map_or(0, |toggle| rows::encode(&toggle.record).len())
+    }
+}
+
+/// The write of an item's record that matters for notifications.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Toggle {
+    record: Record,
+    /// The one write that may notify: the one that turned a toggle on, or the last write of a value.
+    notifying: Timestamp,
+}
+
+impl Toggle {
+    pub(crate) fn of(view: View<'_>, item: &Item) -> Option<Self> {
+        if item.kind != Kind::Record {
+            return None;
+        }
+        let writes = records::newest_writes(view.rows, item.user, &item.subject, 2);
+        // Most records are written once.
+        if let Ok([(notifying, row)]) = <[_; 1]>::try_from(writes) {
+            return view.sees(notifying, &row.cause.entries).then_some(Self { record: row.record, notifying });
+        }
+        let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;
+        let (notifying, row) = match record.value == Value::On {
+            true => view.turned_on(item.user, record.collection, &record.key)?,
+            false => view.record(item.user, record.collection, &record.key)?,
+        };
+        Some(Self { record: row.record, notifying })
+    }
+
+    /// The record, if this item is the write that notifies.
+    pub(crate) fn notifying(&self, item: &Item) -> Option<&Record> {
+        (self.notifying == item.timestamp).then_some(&self.record)
+    }
+}
