@@ -13,18 +13,11 @@ pub fn json(body: &impl Serialize) -> ApiResult {
     Ok((JSON, serde_json::to_vec(body).map_err(ApiError::internal)?).into_response())
 }
 
-/// A response with a list of items that are serialized already.
-pub fn json_list(items: &[impl AsRef<[u8]>]) -> Response {
-    let mut body = Vec::with_capacity(items.iter().map(|item| item.as_ref().len() + 1).sum::<usize>() + 2);
-    body.push(b'[');
-    for item in items {
-        if body.len() > 1 {
-            body.push(b',');
-        }
-        body.extend_from_slice(item.as_ref());
-    }
-    body.push(b']');
-    (JSON, body).into_response()
+/// [`json`] for a large body of about so many bytes.
+pub fn json_sized(body: &impl Serialize, bytes: usize) -> ApiResult {
+    let mut text = Vec::with_capacity(bytes);
+    serde_json::to_writer(&mut text, body).map_err(ApiError::internal)?;
+    Ok((JSON, text).into_response())
 }
 
 /// The response `{}`.

@@ -14,7 +14,7 @@ use gaggle_client::v2::{Client, PostRef, PostView, Timeline, Visibility};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
-use gaggle_web::response::{json, json_list};
+use gaggle_web::response::{json, json_sized};
 use gaggle_web::server::caller::Caller;
 
 /// A post older than this is assumed to have reached every host.
@@ -81,7 +81,9 @@ pub(crate) async fn status_response(caller: &Caller, post: &PostView) -> ApiResu
 
 /// Responds with a list of statuses.
 pub(crate) async fn statuses_response(caller: &Caller, posts: &[PostView]) -> ApiResult {
-    Ok(json_list(&caller.statuses(posts).await?))
+    let statuses = caller.statuses(posts).await?;
+    let bytes = statuses.iter().map(|status| status.get().len() + 1).sum::<usize>() + 1;
+    json_sized(&Vec::from_iter(statuses.iter().map(|status| &**status)), bytes)
 }
 
 /// Responds with one page of these lists merged, keeping the posts that the request's filter accepts.

@@ -9,14 +9,17 @@ use crate::common::paging::{PageParams, with_links};
 use crate::common::writes::set_text;
 use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
-use gaggle_client::v2::{Collection, first_of};
-use gaggle_web::entities::notification::{names, notification, ungrouped_key};
+use gaggle_client::v2::{Collection, Notification, first_of};
+use gaggle_web::entities::notification::{listed_post, names, notification, ungrouped_key, with_status};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
-use gaggle_web::response::{empty_object, json};
+use gaggle_web::response::{empty_object, json, json_sized};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::User;
+
+/// The usual size of a notification with a status.
+const ENTITY_BYTES: usize = 3_500;
 
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
@@ -29,9 +32,12 @@ pub(crate) fn routes() -> ApiRoutes {
 
 async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
     let (found, links) = inbox::page(&caller, &page, &filter, ungrouped_key).await?;
-    let accounts = caller.accounts(names(&found)).await?;
-    let entities: Vec<_> = found.iter().filter_map(|one| notification(one, &accounts, &caller.base)).collect();
-    Ok(with_links(json(&entities)?, &caller, &uri, links))
+    let posts = Vec::from_iter(found.iter().filter_map(listed_post));
+    let (statuses, accounts) = caller.statuses_with(&posts, found.iter().map(|one| one.by.clone()).collect()).await?;
+    let mut statuses = statuses.iter().map(Option::as_deref);
+    let entity = |one: &Notification| with_status(one, &accounts, one.post.as_ref().and_then(|_| statuses.next()?));
+    let entities = Vec::from_iter(found.iter().filter_map(entity));
+    Ok(with_links(json_sized(&entities, entities.len() * ENTITY_BYTES)?, &caller, &uri, links))
 }
 
 async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {

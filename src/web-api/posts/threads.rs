@@ -11,7 +11,6 @@ use crate::common::posts::find;
 use gaggle_base::limits;
 use gaggle_client::v2::{PostView, Timeline};
 use gaggle_client::{PageOf, PostId};
-use gaggle_web::entities::status::{names, statuses};
 use gaggle_web::error::ApiResult;
 use gaggle_web::federation::backfill;
 use gaggle_web::response::json;
@@ -36,9 +35,11 @@ async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
         ancestors.extend(earlier.into_iter().filter(|message| !listed.contains(&message.post_id())));
         ancestors.sort_by_key(|message| message.details.created);
     }
-    let accounts = caller.accounts(names(ancestors.iter().chain(&descendants))).await?;
-    let parts = [("ancestors", &ancestors), ("descendants", &descendants)];
-    json(&BTreeMap::from(parts.map(|(name, posts)| (name, statuses(posts, &accounts, &caller.base)))))
+    let count = ancestors.len();
+    ancestors.extend(descendants);
+    let (statuses, _) = caller.statuses_with(&ancestors, BTreeSet::new()).await?;
+    let parts = [("ancestors", &statuses[..count]), ("descendants", &statuses[count..])];
+    json(&BTreeMap::from(parts.map(|(name, part)| (name, Vec::from_iter(part.iter().filter_map(Option::as_deref))))))
 }
 
 /// The parent of a post in its thread, or the nearest ancestor if the parent is deleted or hidden.

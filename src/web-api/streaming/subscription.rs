@@ -169,9 +169,7 @@ async fn event(
             let kind = if matches!(item, StreamEvent::Post(_)) { "update" } else { "status.update" };
             // The cache renders a post once for all streams that get it.
             let status = caller.statuses(std::slice::from_ref(post)).await?.pop();
-            let payload =
-                status.map(|json| String::from_utf8(json.to_vec())).transpose().map_err(ApiError::internal)?;
-            payload.map(|payload| (kind, payload))
+            status.map(|json| (kind, json.get().to_owned()))
         }
         StreamEvent::Deleted { created, .. } | StreamEvent::Gone { created, .. } => {
             Some(("delete", ids::of_timestamp(*created)))

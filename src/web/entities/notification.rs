@@ -15,7 +15,7 @@ use crate::entities::status::{self, Status, original};
 use crate::ids;
 use gaggle_base::id::Origin;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_client::v2::{Notification, NotificationKind};
+use gaggle_client::v2::{Notification, NotificationKind, PostView};
 
 /// The API's names for the kinds of notification that Gaggle has.
 pub const KINDS: [&str; 10] = [
@@ -59,30 +59,39 @@ pub fn names<'a>(found: impl IntoIterator<Item = &'a Notification>) -> BTreeSet<
 
 /// The `Notification` entity.
 #[derive(Serialize)]
-pub struct Entity<'a> {
+pub struct Entity<'a, S> {
     group_key: String,
     id: String,
     r#type: &'static str,
     created_at: String,
     account: &'a RawValue,
     #[serde(skip_serializing_if = "Option::is_none")]
-    status: Option<Status<'a>>,
+    status: Option<S>,
     #[serde(skip_serializing_if = "Option::is_none")]
     moderation_warning: Option<Value>,
 }
 
 /// A notification. Its id is its timestamp.
-pub fn notification<'a>(one: &'a Notification, accounts: &'a Accounts, base: &str) -> Option<Entity<'a>> {
+pub fn notification<'a>(one: &'a Notification, accounts: &'a Accounts, base: &str) -> Option<Entity<'a, Status<'a>>> {
+    with_status(one, accounts, one.post.as_ref().and_then(|post| original(post, accounts, base)))
+}
+
+/// The post of a notification as timelines have it, so that both share its cached status.
+pub fn listed_post(one: &Notification) -> Option<PostView> {
+    let mut post = one.post.clone()?;
+    (post.timestamp.hlc, post.details.boosted_by, post.details.boost_visibility) = (post.details.created, None, None);
+    Some(post)
+}
+
+/// [`notification`], given the status of its post.
+pub fn with_status<'a, S>(one: &Notification, accounts: &'a Accounts, status: Option<S>) -> Option<Entity<'a, S>> {
     Some(Entity {
         group_key: group_key(one),
         id: ids::of_timestamp(one.timestamp.hlc),
         r#type: type_name(one.kind),
         created_at: wall_time(one.created_at()),
         account: &named(accounts, &one.by)?.json,
-        status: match &one.post {
-            Some(post) => Some(original(post, accounts, base)?),
-            None => None,
-        },
+        status: if one.post.is_some() { Some(status?) } else { None },
         moderation_warning: warning(one, accounts),
     })
 }

@@ -229,19 +229,30 @@ impl Caller {
 
     /// The serialized statuses of posts that the cluster has returned to this caller, in order.
     pub async fn statuses(&self, posts: &[PostView]) -> ApiResult<Vec<StatusJson>> {
+        Ok(self.statuses_with(posts, BTreeSet::new()).await?.0.into_iter().flatten().collect())
+    }
+
+    /// The status of each post, unless its author is unknown, and at least the accounts with these names.
+    pub async fn statuses_with(
+        &self,
+        posts: &[PostView],
+        mut names: BTreeSet<String>,
+    ) -> ApiResult<(Vec<Option<StatusJson>>, Accounts)> {
         let (gateway, site, now) = (&self.gateway, self.gateway.site().await, Instant::now());
-        let lookup =
-            || gateway.statuses.get(posts, |account| gateway.accounts.is_current(account, &self.base, &site, now));
-        let cached = lookup();
-        if cached.iter().all(Option::is_some) {
-            return Ok(cached.into_iter().flatten().collect());
-        }
-        let names = status::names(posts.iter().zip(&cached).filter(|(_, json)| json.is_none()).map(|(post, _)| post));
+        let lookup = |post: &PostView| {
+            gateway.statuses.get(post, |account| gateway.accounts.is_current(account, &self.base, &site, now))
+        };
+        let cached = Vec::from_iter(posts.iter().map(lookup));
+        names.append(&mut status::names(
+            posts.iter().zip(&cached).filter(|(_, json)| json.is_none()).map(|(post, _)| post),
+        ));
         let accounts = gateway.accounts.find(&self.client, &self.base, &site, names).await?;
-        // A status is valid again if its accounts had only expired.
-        let cached = cached.into_iter().zip(lookup()).map(|(before, after)| before.or(after));
-        let render = |post| gateway.statuses.render(post, &accounts, &self.base).transpose();
-        posts.iter().zip(cached).filter_map(|(post, json)| json.map(Ok).or_else(|| render(post))).collect()
+        // A status is valid again if its accounts had only expired, or if the page has its post twice.
+        let status = |(post, json): (&PostView, Option<StatusJson>)| match json.or_else(|| lookup(post)) {
+            None => gateway.statuses.render(post, &accounts, &self.base),
+            json => Ok(json),
+        };
+        Ok((posts.iter().zip(cached).map(status).collect::<ApiResult<_>>()?, accounts))
     }
 }
 

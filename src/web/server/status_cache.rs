@@ -8,6 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use serde_json::value::{RawValue, to_raw_value};
+
 use crate::entities::account::Accounts;
 use crate::entities::status;
 use crate::error::{ApiError, ApiResult};
@@ -20,11 +22,9 @@ const BYTES_MAX: usize = 16 << 20;
 /// The memory of an entry apart from its texts, and of each of its accounts.
 const ENTRY_BYTES: usize = 1 << 10;
 const ACCOUNT_BYTES: usize = 512;
-/// The usual size of a status with its account.
-const STATUS_BYTES: usize = 2_400;
 
 /// A serialized `Status` entity.
-pub(crate) type StatusJson = Arc<[u8]>;
+pub(crate) type StatusJson = Arc<RawValue>;
 
 /// Statuses by the timestamp of their post or boost.
 #[derive(Default)]
@@ -48,14 +48,11 @@ impl StatusCache {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The cached status of each post, if it has a valid one.
-    pub(super) fn get(&self, posts: &[PostView], is_current: impl Fn(&AccountRef) -> bool) -> Vec<Option<StatusJson>> {
+    /// The cached status of a post, if it has a valid one.
+    pub(super) fn get(&self, post: &PostView, is_current: impl Fn(&AccountRef) -> bool) -> Option<StatusJson> {
         let entries = self.lock();
-        let get = |post: &PostView| {
-            let entry = entries.all.get(&post.timestamp.hlc)?;
-            (is_same(&entry.post, post) && entry.accounts.iter().all(&is_current)).then(|| Arc::clone(&entry.json))
-        };
-        posts.iter().map(get).collect()
+        let entry = entries.all.get(&post.timestamp.hlc)?;
+        (is_same(&entry.post, post) && entry.accounts.iter().all(is_current)).then(|| Arc::clone(&entry.json))
     }
 
     /// Renders a status, and keeps it if other readers can use it. `None` if its author is not in `accounts`.
@@ -66,12 +63,11 @@ impl StatusCache {
         base: &Arc<str>,
     ) -> ApiResult<Option<StatusJson>> {
         let Some(status) = status::status(post, accounts, base) else { return Ok(None) };
-        let mut json = Vec::with_capacity(STATUS_BYTES);
-        serde_json::to_writer(&mut json, &status).map_err(ApiError::internal)?;
-        let json = StatusJson::from(json);
+        let json = StatusJson::from(to_raw_value(&status).map_err(ApiError::internal)?);
         // A mention of an unknown name becomes a link as soon as somebody registers it.
         let account = |name: String| Some(AccountRef::new(accounts.get(&name.to_lowercase())?.as_ref()?, base));
         if is_reusable(post)
+            && self.lock().would_keep(post.timestamp.hlc)
             && let Some(accounts) = status::names([post]).into_iter().map(account).collect()
         {
             self.lock().insert(Entry { json: Arc::clone(&json), post: post.clone(), accounts });
@@ -81,6 +77,11 @@ impl StatusCache {
 }
 
 impl Entries {
+    /// Whether a status would not be the first to be dropped from a nearly full cache.
+    fn would_keep(&self, at: Hlc) -> bool {
+        self.bytes < BYTES_MAX / 16 * 15 || self.all.first_key_value().is_none_or(|(oldest, _)| *oldest <= at)
+    }
+
     fn insert(&mut self, entry: Entry) {
         self.bytes += entry.bytes();
         self.bytes -= self.all.insert(entry.post.timestamp.hlc, Box::new(entry)).map_or(0, |old| old.bytes());
@@ -94,14 +95,13 @@ impl Entries {
 
 impl Entry {
     fn bytes(&self) -> usize {
-        ENTRY_BYTES + self.json.len() + self.post.content_bytes() + self.accounts.len() * ACCOUNT_BYTES
+        ENTRY_BYTES + self.json.get().len() + self.post.content_bytes() + self.accounts.len() * ACCOUNT_BYTES
     }
 }
 
-/// Whether two posts are equal apart from their cursors, which no status contains.
-fn is_same(PostView { id, author, timestamp, seq, text, cursor: _, details, .. }: &PostView, other: &PostView) -> bool {
-    (id, author, timestamp, seq, text, details)
-        == (&other.id, &other.author, &other.timestamp, &other.seq, &other.text, &other.details)
+/// Whether two posts with one timestamp are equal, apart from their places in the log, which no status contains.
+fn is_same(PostView { id, author, text, details, .. }: &PostView, other: &PostView) -> bool {
+    (id, author, text, details) == (&other.id, &other.author, &other.text, &other.details)
 }
 
 /// Whether a status is worth keeping, and stays the same as time passes. Polls and filters expire. A restricted post has few
@@ -133,14 +133,17 @@ mod tests {
         })
     }
 
-    fn render(cache: &StatusCache, post: &PostView) -> Option<StatusJson> {
+    fn render(cache: &StatusCache, post: &PostView) -> Option<String> {
         let profile = build!(Profile { name: "Ann".to_owned(), ..Profile::default() });
         let ann = Arc::new(Account::new(profile, "http://g", Arc::default()).unwrap());
-        cache.render(post, &Accounts::from([("ann".to_owned(), Some(ann))]), &"http://g".into()).unwrap()
+        cache
+            .render(post, &Accounts::from([("ann".to_owned(), Some(ann))]), &"http://g".into())
+            .unwrap()
+            .map(|json| json.to_string())
     }
 
-    fn get(cache: &StatusCache, post: &PostView) -> Option<StatusJson> {
-        cache.get(std::slice::from_ref(post), |_| true).remove(0)
+    fn get(cache: &StatusCache, post: &PostView) -> Option<String> {
+        cache.get(post, |_| true).map(|json| json.to_string())
     }
 
     #[test]
@@ -155,7 +158,7 @@ mod tests {
         assert_eq!([&post(1, "edited"), &liked, &bookmarked].map(|post| get(&cache, post)), [None, None, None]);
         assert_ne!(render(&cache, &bookmarked), json);
         assert_eq!(get(&cache, &first), json, "one reader's version displaces nothing");
-        assert_eq!(cache.get(&[first], |_| false), [None]);
+        assert!(cache.get(&first, |_| false).is_none());
     }
 
     #[test]
@@ -168,11 +171,14 @@ mod tests {
     #[test]
     fn a_full_cache_drops_the_oldest_posts() {
         let mut entries = Entries::default();
-        let json = StatusJson::from(vec![0; BYTES_MAX / 3]);
+        let json = StatusJson::from(to_raw_value(&"a".repeat(BYTES_MAX / 3)).unwrap());
         for number in [2, 1, 3, 3] {
             entries.insert(Entry { json: Arc::clone(&json), post: post(number, ""), accounts: Vec::new() });
         }
         assert_eq!(entries.bytes, entries.all.values().map(|entry| entry.bytes()).sum::<usize>());
+        assert!(entries.would_keep(Hlc(1)));
+        entries.bytes = BYTES_MAX;
+        assert_eq!([1, 2].map(|at| entries.would_keep(Hlc(at))), [false, true]);
         assert_eq!(entries.all.into_keys().collect::<Vec<_>>(), [Hlc(2), Hlc(3)]);
     }
 }

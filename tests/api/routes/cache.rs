@@ -1,4 +1,4 @@
-//! A gateway caches the statuses of timelines, and no reader can tell.
+//! A gateway caches the statuses of timelines, threads and notifications, and no reader can tell.
 
 use serde_json::{Value, json};
 
@@ -41,5 +41,34 @@ async fn a_timeline_shows_every_change_at_once() {
         listed(&ann);
         change("DELETE", &path, "");
         assert_eq!(ann.get("/api/v1/timelines/public"), json!([]));
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn notifications_and_threads_share_the_statuses_of_timelines() {
+    let (_site, anonymous) = start();
+    tokio::task::block_in_place(|| {
+        let [ann, bob] = ["ann", "bob"].map(|name| App::register(anonymous.gateways.clone(), name));
+        let id = act(&ann, "statuses", "status=first");
+        let reply = act(&bob, "statuses", &format!("status=second&in_reply_to_id={id}"));
+        let acts = [
+            format!("statuses/{id}/reblog"),
+            format!("accounts/{}/follow", ann.id),
+            format!("statuses/{id}/favourite"),
+        ];
+        for (count, path) in (2..).zip(acts) {
+            act(&bob, &path, "");
+            let page = ann.get("/api/v1/notifications");
+            let singly = (0..count).map(|at| ann.get(&format!("/api/v1/notifications/{}", text(&page[at]["id"]))));
+            assert_eq!(page, Value::from_iter(singly));
+            assert_eq!(page, ann.get("/api/v1/notifications?since_id=1"));
+            for reader in [&bob, &anonymous] {
+                let [first, second] = [&id, &reply].map(|id| reader.get(&format!("/api/v1/statuses/{id}")));
+                let context = |id| reader.get(&format!("/api/v1/statuses/{id}/context"));
+                assert_eq!(reader.get("/api/v1/timelines/public"), json!([first]));
+                assert_eq!(context(&id), json!({"ancestors": [], "descendants": [second]}));
+                assert_eq!(context(&reply), json!({"ancestors": [first], "descendants": []}));
+            }
+        }
     });
 }
