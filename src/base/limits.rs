@@ -328,7 +328,7 @@ pub const PLAIN_ROWS: u64 = 2_048;
 pub const SHRINK_BYTES_MIN: u64 = 64 << 20;
 /// Bytes of a primary's last commits that are kept for its cache. If more is written between two timelines, the cache begins anew.
 pub const HISTORY_BYTES_MAX: usize = 1 << 20;
-/// Bytes of the rendered posts that a reader thread keeps, some 20,000. Its other caches together take about as much.
+/// Bytes of rendered posts in one cache, some 20,000. Between queries, a thread also keeps to its share of all caches.
 pub const CACHE_BYTES_MAX: usize = 32 << 20;
 /// Writes in one commit. The rest wait for the next one.
 pub const COMMIT_WRITES_MAX: usize = 4_096;

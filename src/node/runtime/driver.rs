@@ -485,7 +485,7 @@ impl Driver {
             return self.next.push_back(done(epoch, result));
         }
         let readers = self.channels.readers.of(length);
-        if !readers.try_push(move |rows, cache| done(commit::epoch(rows), request.evaluate_cached(rows, cache))) {
+        if !readers.try_push(move |rows, cache| done(commit::epoch(rows), reader::evaluate(&request, rows, cache))) {
             // It goes through the node, which counts the pending queries.
             self.next.push_back(done(Epoch::ZERO, Err(busy())));
         }

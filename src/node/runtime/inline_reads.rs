@@ -1,9 +1,9 @@
 //! The queries that the driver evaluates on its own thread.
 //!
-//! Reader threads have caches and no row limit. But waking one takes longer than a single post or a small home page, so
+//! Reader threads have caches and no row limit. But waking one takes longer than a single post or a small page, so
 //! the driver tries those itself, for as long as they turn out small and it has nothing else to do.
 
-use super::cores;
+use super::{cores, reader};
 use crate::store::Store;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::Epoch;
@@ -17,7 +17,7 @@ use gaggle_protocol::model::users::personal::PersonalQuery;
 
 /// The rows that a query may visit on the driver: a quarter of a millisecond. A timeline of 20 posts needs 150.
 const INLINE_ROWS: usize = 500;
-/// After a home page has exceeded that, so many go straight to the readers. On average, each then wastes at most 8 rows.
+/// After a page has exceeded that, so many go straight to the readers. On average, each then wastes at most 8 rows.
 const PAGES_SKIPPED: usize = 64;
 
 type QueryResult = Result<QueryResponse, Refusal>;
@@ -26,7 +26,7 @@ type QueryResult = Result<QueryResponse, Refusal>;
 #[derive(Debug, Default)]
 pub(super) struct InlineReads {
     cache: Cache,
-    /// The home pages that still go straight to the readers.
+    /// The pages that still go straight to the readers.
     pages_to_skip: usize,
     /// Whether several clients wait for the driver, and other cores could read for them.
     is_contended: bool,
@@ -40,7 +40,7 @@ impl InlineReads {
 
     /// The result of a query with the epoch of its transaction, or `None` if a reader thread must evaluate it.
     pub(super) fn try_evaluate(&mut self, store: &dyn Store, request: &QueryRequest) -> Option<(Epoch, QueryResult)> {
-        let is_page = request.query.is_home_page() && self.takes_page();
+        let is_page = is_first_page(&request.query) && self.takes_page();
         if !is_page && !is_small(&request.query) {
             return None;
         }
@@ -49,7 +49,7 @@ impl InlineReads {
             let few = Limited::new(rows, INLINE_ROWS);
             // A single post has usually just changed.
             let result = if !request.query.is_one_post() {
-                request.evaluate_cached(&few, &mut self.cache)
+                reader::evaluate(request, &few, &mut self.cache)
             } else {
                 request.evaluate(&few)
             };
@@ -69,9 +69,15 @@ impl InlineReads {
     }
 }
 
-/// Whether a query reads one post, the owner of a token, or the state of an inbox.
+/// Whether a query reads the top of a home timeline or of an inbox.
+fn is_first_page(query: &Query) -> bool {
+    query.is_home_page() || matches!(query, Query::Personal(PersonalQuery::InboxPage(None, _)))
+}
+
+/// Whether a query reads one post, its accounts, the owner of a token, or the state of an inbox.
 fn is_small(query: &Query) -> bool {
     query.is_one_post()
+        || matches!(query, Query::Profiles(names) if names.len() <= 2)
         || matches!(query, Query::Posts(PostsQuery { of: Timeline::At(_), .. }))
         || matches!(query, Query::Profile(None) | Query::Personal(PersonalQuery::Inbox(_)))
 }

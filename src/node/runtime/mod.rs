@@ -1,7 +1,7 @@
 //! Runs one process: joins core, store and net, and supervises child processes.
 //!
 //! A process has one async thread, because ten processes may share a machine with few cores, one thread that writes to the store,
-//! and two that read for people. The tasks are:
+//! and a few that [read](reader) for users. The tasks are:
 //!
 //! - the [`driver`], which owns the node and performs its outputs in order;
 //! - one for each peer that this process connects to ([`links`]), and for each that connects to it ([`inbound`]);

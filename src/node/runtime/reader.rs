@@ -1,7 +1,7 @@
 //! Reads for users, on other threads than the driver's, so that heartbeats and writes continue whatever is asked.
 //!
 //! Short reads, long reads and live streams each have their own [`Pool`], so that none delays the others. Short reads may
-//! use every core, and long ones half of them. Every thread has its own cache, so readers share no lock.
+//! use every core, and long ones half of them. Every thread has its own cache, so a query takes no lock.
 //!
 //! A primary evaluates queries on up to eight threads, and searches on up to four more. They start on demand. Its main
 //! thread reads small pages itself, unless clients wait and other cores could.
@@ -21,13 +21,27 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::limits;
 use gaggle_engine::core::io::{Input, Length};
 use gaggle_engine::replica::repair::Finding;
+use gaggle_engine::service::answer::QueryRequest;
 use gaggle_engine::service::cache::Cache;
 use gaggle_engine::service::feed::StreamIndex;
 use gaggle_engine::service::rows::Rows;
 use gaggle_net::tasks::Tracker;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// A read in one short transaction, with the state of its thread. Its result is an input of the node.
 type Read<S> = Box<dyn Fn(&dyn Rows, &mut S) -> Input + Send>;
+
+fn short_threads() -> usize {
+    cores::count().min(limits::READER_THREADS_MAX)
+}
+
+/// Evaluates a query with the cache of a reader thread or of the driver, and keeps that cache within its share.
+pub(super) fn evaluate(request: &QueryRequest, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
+    let result = request.evaluate_cached(rows, cache);
+    let caches = short_threads() + short_threads().div_ceil(2) + 1;
+    cache.shrink_to(limits::READ_CACHES_BYTES_MAX / caches);
+    result
+}
 
 /// All reader threads of a process. They end when this is dropped.
 pub(super) struct ReaderThreads {
@@ -46,7 +60,7 @@ impl ReaderThreads {
         tasks: &Tracker,
     ) -> std::io::Result<Self> {
         let reader = Arc::new(Reader { store: Arc::clone(store), clock, events: events.clone() });
-        let threads = cores::count().min(limits::READER_THREADS_MAX);
+        let threads = short_threads();
         Ok(Self {
             short: ReadQueue::start(&reader, ("reader", threads), run_in, tasks)?,
             long: ReadQueue::start(&reader, ("long-reader", threads / 2), run_in, tasks)?,
