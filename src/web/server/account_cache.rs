@@ -5,7 +5,6 @@
 //! and date of the last post ignore restricted posts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -26,29 +25,15 @@ const QUERY_MAX: usize = 50;
 #[derive(Debug, Default)]
 pub(super) struct AccountCache(Mutex<Known>);
 
+type Key = (String, Arc<str>);
 type Known = BTreeMap<Key, (Instant, Arc<Account>)>;
-
-/// It starts with a hash of the name, so that a lookup compares numbers, and reads only the name that it finds.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Key {
-    hash: u64,
-    name: String,
-    base: Arc<str>,
-}
-
-impl Key {
-    fn new(name: &str, base: &Arc<str>) -> Self {
-        let name = name.to_lowercase();
-        Self { hash: BuildHasherDefault::<DefaultHasher>::new().hash_one(&name), name, base: Arc::clone(base) }
-    }
-}
 
 /// One version of an account. It does not keep that version in memory.
 pub(super) struct AccountRef(Key, Weak<Account>);
 
 impl AccountRef {
     pub(super) fn new(account: &Arc<Account>, base: &Arc<str>) -> Self {
-        Self(Key::new(&account.profile.name, base), Arc::downgrade(account))
+        Self((account.profile.name.to_lowercase(), Arc::clone(base)), Arc::downgrade(account))
     }
 }
 
@@ -75,10 +60,10 @@ impl AccountCache {
         {
             let (known, now) = (self.lock(), Instant::now());
             for name in names {
-                let key = Key::new(&name, base);
+                let key = (name.to_lowercase(), Arc::clone(base));
                 match current(&known, &key, site, now) {
-                    Some(user) => drop(found.insert(key.name, Some(Arc::clone(user)))),
-                    None => unknown.push(key.name),
+                    Some(user) => drop(found.insert(key.0, Some(Arc::clone(user)))),
+                    None => unknown.push(key.0),
                 }
             }
         }
@@ -87,14 +72,14 @@ impl AccountCache {
             let profiles = Box::pin(client.profiles(Query::Profiles(names.to_vec()))).await?;
             found.extend(names.iter().map(|name| (name.clone(), None)));
             for profile in profiles {
-                let key = Key::new(&profile.name, base);
+                let key = (profile.name.to_lowercase(), Arc::clone(base));
                 let expired = self.lock().get(&key).map(|(_, user)| Arc::clone(user));
                 // An account that has not changed keeps its version, so its cached statuses stay valid.
                 let user = match expired.filter(|user| user.profile == profile && Arc::ptr_eq(&user.site, site)) {
                     Some(user) => user,
                     None => Arc::new(Account::new(profile, base, Arc::clone(site))?),
                 };
-                found.insert(key.name, Some(user));
+                found.insert(key.0, Some(user));
             }
             self.remember(base, names, &found);
         }
@@ -104,7 +89,7 @@ impl AccountCache {
     /// Whether [`Self::find`] would return this very version.
     pub(super) fn is_current(&self, account: &AccountRef, base: &str, site: &Arc<SitePictures>, now: Instant) -> bool {
         let AccountRef(key, version) = account;
-        *key.base == *base
+        *key.1 == *base
             && current(&self.lock(), key, site, now).is_some_and(|user| Arc::as_ptr(user) == version.as_ptr())
     }
 
@@ -118,14 +103,14 @@ impl AccountCache {
         }
         for name in names {
             let user = found.get(name).cloned().flatten().map(|user| (Instant::now(), user));
-            known.extend(user.map(|user| (Key::new(name, base), user)));
+            known.extend(user.map(|user| ((name.clone(), Arc::clone(base)), user)));
         }
     }
 
     /// Drops an account whose profile has changed.
     pub(crate) fn forget(&self, name: &str) {
-        let first = Key::new(name, &Arc::default());
-        let end = Key { hash: first.hash, name: format!("{}\0", first.name), base: Arc::default() };
-        self.lock().extract_if(first..end, |_, _| true).for_each(drop);
+        let name = name.to_lowercase();
+        let all_urls = (name.clone(), Arc::default())..(name + "\0", Arc::default());
+        self.lock().extract_if(all_urls, |_, _| true).for_each(drop);
     }
 }
