@@ -76,6 +76,8 @@ enum Step {
     Write,
     /// The query for the acknowledged post, if its primary did not return it.
     Render(Query, Box<Ack>),
+    /// The state of the inbox with its first page, for an app that reloads. That is enough unless a checkpoint is needed.
+    Top,
     Inbox,
     Checkpoint(InboxState),
     /// The notifications up to this position.
@@ -160,11 +162,13 @@ impl World {
             random[2..].copy_from_slice(&request.to_be_bytes());
             uuid::Builder::from_unix_timestamp_millis(self.wall().0 / 1_000, &random).into_uuid().into()
         };
+        // In every other run, half of the polls are reloads.
+        let poll = if self.options.seed % 2 == 1 && act % 2 == 1 { Step::Top } else { Step::Inbox };
         let accepted = HttpRequest {
             gateway,
             act,
             id,
-            step: if known.intent == Intent::Poll { Step::Inbox } else { Step::Write },
+            step: if known.intent == Intent::Poll { poll } else { Step::Write },
             arrived_at: self.clock,
             lease: micros(limits::ACT_LEASE),
             attempt: Attempt::First,
@@ -280,7 +284,7 @@ impl World {
             Step::Checkpoint(state) => {
                 RequestBody::Perform { id, command: Action::CheckpointInbox(state.stable).into(), ack: None }
             }
-            Step::Page(_) => {
+            Step::Top | Step::Page(_) => {
                 RequestBody::Query(Query::Personal(PersonalQuery::InboxPage(None, limits::ANSWER_NOTIFICATIONS_MAX)))
             }
         }
@@ -409,7 +413,22 @@ impl World {
                 if is_needed { Step::Checkpoint(state) } else { Step::Page(state.newest) }
             }
             (step @ Step::Checkpoint(_), Response::Performed(_, outcome), _) => outcome.next.map_or(step, Step::Page),
-            (Step::Page(newest), Response::Queried(QueryResponse::Notifications { mut found, cursor, .. }), _) => {
+            (Step::Top, Response::Queried(QueryResponse::Notifications { inbox: Some(state), .. }), _)
+                if state.needs_checkpoint =>
+            {
+                Step::Inbox
+            }
+            (
+                Step::Top,
+                Response::Queried(QueryResponse::Notifications {
+                    mut found,
+                    cursor,
+                    inbox: Some(InboxState { newest, .. }),
+                    ..
+                }),
+                _,
+            )
+            | (Step::Page(newest), Response::Queried(QueryResponse::Notifications { mut found, cursor, .. }), _) => {
                 found.retain(|one| one.timestamp.hlc <= newest);
                 let page = Page { at, subjects: Vec::new(), cursor, is_degraded };
                 return self.respond(request, HttpResponse::Notifications(found, page));
