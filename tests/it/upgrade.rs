@@ -190,7 +190,7 @@ async fn refuse_the_old(cluster: &Cluster, mut nodes: BTreeMap<&str, Up>, old: &
     assert_eq!(block_in_place(|| started.wait(PATIENCE)), Some(1));
     let log = std::fs::read_to_string(log).unwrap();
     // A release reports the disk format first, if the test wrote enough for packed rows.
-    assert!(log.contains("start a newer program") || log.contains("has disk format 2"), "{log}");
+    assert!(log.contains("start a newer program") || log.contains("has disk format 3"), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
