@@ -14,6 +14,7 @@ pub mod ports;
 pub mod postgres;
 pub mod single;
 pub mod site;
+pub mod slow_disk;
 pub mod status;
 pub mod store;
 pub mod terminal;
