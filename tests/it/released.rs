@@ -426,7 +426,9 @@ async fn a_data_folder_of_version_13_counts_a_repeated_like_once() {
     assert_eq!(app.get(&format!("/api/v1/accounts/{gil}/statuses"))[0]["favourites_count"], 1);
 }
 
-/// Checks what the scenario `version-12-federation` wrote. This cluster does not federate, so the outbox stays.
+const FEDERATING: [&str; 2] = ["host-4bb57866.txt", "host-2a59f548.txt"];
+
+/// Checks what the scenarios with federation wrote. This cluster does not federate, so the outbox stays.
 async fn check_federation(cluster: &Cluster) {
     check_club(cluster).await;
     let home = read(cluster, "timeline --as bob", &["text"]).await;
@@ -438,28 +440,34 @@ async fn check_federation(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_data_folder_of_4bb57866_keeps_its_federation_data() {
-    let mut cluster = unpack_into(Cluster::prepare(Ups::One), "host-4bb57866.txt");
-    cluster.gaggle(&["backup", "verify", "backup", "--json"]).await.json();
-    start(&mut cluster).await;
-    check_federation(&cluster).await;
+async fn a_data_folder_of_a_federating_release_keeps_its_federation_data() {
+    for fixture in FEDERATING {
+        let mut cluster = unpack_into(Cluster::prepare(Ups::One), fixture);
+        cluster.gaggle(&["backup", "verify", "backup", "--json"]).await.json();
+        start(&mut cluster).await;
+        check_federation(&cluster).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_automatic_backup_of_4bb57866_keeps_its_federation_data() {
-    let mut cluster = without_store(unpack("host-4bb57866.txt"));
-    let checked = cluster.gaggle(&["backup", "check", "destination", "--json"]).await.json();
-    let rows = format!("destination/backups/{}/{}.rows", text(&checked["series"]), text(&checked["id"]));
-    cluster.gaggle(&["backup", "restore", &rows, "--host", "lenss4", "--json"]).await.json();
-    start(&mut cluster).await;
-    check_federation(&cluster).await;
+async fn an_automatic_backup_of_a_federating_release_keeps_its_federation_data() {
+    for fixture in FEDERATING {
+        let mut cluster = without_store(unpack(fixture));
+        let checked = cluster.gaggle(&["backup", "check", "destination", "--json"]).await.json();
+        let rows = format!("destination/backups/{}/{}.rows", text(&checked["series"]), text(&checked["id"]));
+        cluster.gaggle(&["backup", "restore", &rows, "--host", "lenss4", "--json"]).await.json();
+        start(&mut cluster).await;
+        check_federation(&cluster).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_export_of_4bb57866_keeps_its_polls_and_lists() {
-    let mut cluster = without_store(unpack("host-4bb57866.txt"));
-    start(&mut cluster).await;
-    once_upgraded(&cluster, &["import", "export.jsonl"]).await;
-    cluster.wait("converged", Status::is_converged).await;
-    check_club(&cluster).await;
+async fn an_export_of_a_federating_release_keeps_its_polls_and_lists() {
+    for fixture in FEDERATING {
+        let mut cluster = without_store(unpack(fixture));
+        start(&mut cluster).await;
+        once_upgraded(&cluster, &["import", "export.jsonl"]).await;
+        cluster.wait("converged", Status::is_converged).await;
+        check_club(&cluster).await;
+    }
 }
