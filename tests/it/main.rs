@@ -43,6 +43,7 @@ mod refusals;
 mod released;
 mod repair;
 mod retention;
+mod s3;
 mod setup;
 mod snapshots;
 mod streams;

@@ -1,14 +1,12 @@
 //! Outside services that fail: the channels for alerts, and a bucket for backups.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use axum::body::Bytes;
-use axum::http::{HeaderMap, Method, StatusCode, Uri};
-use axum::response::{IntoResponse, Response};
+use axum::http::{StatusCode, Uri};
 use tokio::task::JoinSet;
 
 use super::{Machine, assert_fails};
+use gaggle_testkit::http::s3;
 use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::site::eventually;
 
@@ -53,56 +51,15 @@ async fn a_failing_alert_channel_is_an_alarm_until_a_message_arrives() {
     assert!(a.gaggle("status").await.out.contains(env!("GAGGLE_VERSION")));
 }
 
-/// A bucket with object lock, whose first uploads fail.
-#[derive(Default)]
-struct Bucket {
-    objects: BTreeMap<String, Bytes>,
-    uploads: usize,
-}
-
-impl Bucket {
-    fn respond(&mut self, method: &Method, uri: &Uri, headers: &HeaderMap, body: Bytes) -> Response {
-        let key = uri.path().trim_start_matches("/bucket/").to_owned();
-        let meta = [("etag", "\"1\""), ("last-modified", "Thu, 01 Jan 2026 00:00:00 GMT")];
-        if !headers["authorization"].to_str().unwrap().contains("Credential=right/") {
-            return StatusCode::FORBIDDEN.into_response();
-        }
-        self.uploads += usize::from(method == Method::PUT);
-        let prefix = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()).find(|pair| pair.0 == "prefix");
-        match (method.as_str(), prefix) {
-            ("PUT", _) if !headers.contains_key("content-md5") => StatusCode::BAD_REQUEST.into_response(),
-            ("PUT", _) if self.uploads <= 4 => StatusCode::SERVICE_UNAVAILABLE.into_response(),
-            ("PUT", _) => {
-                self.objects.insert(key, body);
-                meta.into_response()
-            }
-            ("DELETE", _) => self.objects.remove(&key).map(drop).ok_or(StatusCode::NOT_FOUND).into_response(),
-            (_, None) => (meta, self.objects.get(&key).cloned().ok_or(StatusCode::NOT_FOUND)).into_response(),
-            (_, Some((_, prefix))) => {
-                let time = "<LastModified>2026-01-01T00:00:00Z</LastModified>";
-                let found = self.objects.iter().filter(|(key, _)| key.starts_with(&*prefix));
-                let rows = found.map(|(key, body)| {
-                    format!("<Contents><Key>{key}</Key><Size>{}</Size>{time}</Contents>", body.len())
-                });
-                format!("<ListBucketResult>{}</ListBucketResult>", String::from_iter(rows)).into_response()
-            }
-        }
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: waits for timers"]
 async fn backup_credentials_are_tried_and_their_correction_starts_a_backup() {
-    let bucket = Arc::new(Mutex::new(Bucket::default()));
-    let respond = move |method: Method, uri: Uri, headers: HeaderMap, body: Bytes| {
-        std::future::ready(bucket.lock().unwrap().respond(&method, &uri, &headers, body))
-    };
-    let (url, server) = serve(axum::Router::new().fallback(respond)).await;
+    let (url, server) = serve(s3::bucket(4)).await;
     let (ports, a) = (Ports::reserve(), Machine::new(1));
     a.found(&ports).await;
     let _up = a.up();
     for key in ["wrong", "right"] {
-        std::fs::write(a.home.path().join(key), format!("AWS_ACCESS_KEY_ID={key}\nAWS_SECRET_ACCESS_KEY=s")).unwrap();
+        std::fs::write(a.home.path().join(key), format!("AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY={key}")).unwrap();
     }
     let set = a.gaggle(&format!("config set backup.to {url}/bucket backup.s3_credentials wrong")).await;
     assert!(set.status == Some(0) && set.err.contains("backups would fail"), "{set:?}");

@@ -8,4 +8,5 @@ pub mod forms;
 pub mod pages;
 pub mod posts;
 pub mod push;
+pub mod s3;
 pub mod uploads;

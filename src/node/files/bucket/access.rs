@@ -12,7 +12,7 @@ use object_store::StaticCredentialProvider;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AwsCredential};
 use url::{Host, Url};
 
-use super::http::{Connector, Patience};
+use super::http::{Connector, Patience, Signer};
 use gaggle_base::convert::text::read_file;
 use gaggle_base::topology::BucketConfig;
 
@@ -113,9 +113,11 @@ pub(super) fn client(config: &BucketConfig, base: &Path, patience: Patience) -> 
     let file = config.credentials.as_ref().map(|path| Variables::read(&base.join(path)));
     let variables = file.transpose()?.unwrap_or_else(Variables::of_environment);
     let (credential, endpoint) = (variables.credential()?, variables.endpoint(config.endpoint.as_deref())?);
+    let signer = Signer { credential: variables.credential()?, region: variables.region()? };
     AmazonS3Builder::new()
         .with_credentials(Arc::new(StaticCredentialProvider::new(credential)))
-        .with_http_connector(Connector::new(&endpoint, patience).map_err(AccessError::Tls)?)
+        .with_skip_signature(true)
+        .with_http_connector(Connector::new(&endpoint, signer, patience).map_err(AccessError::Tls)?)
         .with_endpoint(endpoint.as_str())
         .with_region(variables.region()?)
         .with_bucket_name(&config.name)

@@ -15,6 +15,7 @@ use data_encoding::BASE64;
 use futures_util::stream;
 use http_body_util::{BodyExt, StreamBody};
 use md5::{Digest, Md5};
+use object_store::aws::{AwsAuthorizer, AwsCredential};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody, HttpService,
 };
@@ -65,10 +66,36 @@ impl Patience {
     }
 }
 
+/// Signs requests in place of `object_store`, which cannot add `Content-MD5`. Amazon rejects that header unless it is signed.
+#[derive(Debug)]
+pub(super) struct Signer {
+    pub(super) credential: AwsCredential,
+    pub(super) region: String,
+}
+
+impl Signer {
+    /// Adds the checksum that buckets with object lock demand, and then the signature. Every store knows `Content-MD5`,
+    /// while some reject Amazon's newer checksum headers.
+    async fn sign(&self, request: HttpRequest) -> Result<Request<Bytes>, HttpError> {
+        let (mut head, body) = request.into_parts();
+        let body = body.collect().await?.to_bytes();
+        if head.method == Method::PUT
+            && let Ok(checksum) = HeaderValue::try_from(BASE64.encode(&Md5::digest(&body)))
+        {
+            head.headers.insert("content-md5", checksum);
+        }
+        let mut request = HttpRequest::from_parts(head, body.clone().into());
+        let signed = AwsAuthorizer::new(&self.credential, "s3", &self.region).try_authorize(&mut request, None);
+        signed.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?;
+        Ok(request.map(|_| body))
+    }
+}
+
 /// A pool of connections. They run on the runtime that opens them.
 #[derive(Debug, Clone)]
 pub(super) struct Connector {
     client: http_client::HttpClient,
+    signer: Arc<Signer>,
     patience: Patience,
     /// Until the store has responded once, silence is not retried: the URL may be wrong, or an outage may continue.
     has_responded: Arc<AtomicBool>,
@@ -76,9 +103,9 @@ pub(super) struct Connector {
 
 impl Connector {
     /// Loads the machine's root certificates if the endpoint needs them.
-    pub(super) fn new(endpoint: &Url, patience: Patience) -> io::Result<Self> {
+    pub(super) fn new(endpoint: &Url, signer: Signer, patience: Patience) -> io::Result<Self> {
         let client = HttpClientBuilder::for_urls(&[endpoint], CONNECT_WAIT)?.build()?;
-        Ok(Self { client, patience, has_responded: Arc::default() })
+        Ok(Self { client, signer: Arc::new(signer), patience, has_responded: Arc::default() })
     }
 
     fn retried_as(&self, kind: HttpErrorKind) -> HttpErrorKind {
@@ -96,25 +123,18 @@ fn no_response(kind: HttpErrorKind) -> HttpError {
     HttpError::new(kind, io::Error::other(NO_RESPONSE))
 }
 
-/// Adds the checksum that buckets with object lock demand, and notes in `progress` when the connection takes a chunk.
-/// Every store knows `Content-MD5`, while some reject Amazon's newer checksum headers.
-async fn metered(request: HttpRequest, progress: watch::Sender<Instant>) -> Result<Request<Body>, HttpError> {
-    let (mut head, body) = request.into_parts();
-    let mut rest = body.collect().await?.to_bytes();
-    if head.method == Method::PUT
-        && let Ok(checksum) = HeaderValue::try_from(BASE64.encode(&Md5::digest(&rest)))
-    {
-        head.headers.insert("content-md5", checksum);
-    }
+/// Notes in `progress` when the connection takes a chunk.
+fn metered(request: Request<Bytes>, progress: watch::Sender<Instant>) -> Request<Body> {
+    let (mut head, mut rest) = request.into_parts();
     if rest.is_empty() {
-        return Ok(Request::from_parts(head, Body::empty()));
+        return Request::from_parts(head, Body::empty());
     }
     head.headers.insert(header::CONTENT_LENGTH, rest.len().into());
     let chunks = std::iter::from_fn(move || {
         progress.send_replace(Instant::now());
         (!rest.is_empty()).then(|| io::Result::<Bytes>::Ok(rest.split_to(CHUNK_BYTES.min(rest.len()))))
     });
-    Ok(Request::from_parts(head, Body::from_stream(stream::iter(chunks))))
+    Request::from_parts(head, Body::from_stream(stream::iter(chunks)))
 }
 
 #[async_trait]
@@ -122,9 +142,10 @@ impl HttpService for Connector {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let Patience { wait, stalled, .. } = self.patience;
         let upload_wait = self.patience.wait_for(request.method(), request.body().content_length());
+        let request = self.signer.sign(request).await?;
         let progress = watch::Sender::new(Instant::now());
         let moved_at = || *progress.borrow();
-        let mut sending = pin!(self.client.request(metered(request, progress.clone()).await?));
+        let mut sending = pin!(self.client.request(metered(request, progress.clone())));
         let response = loop {
             match timeout_at(moved_at() + upload_wait, &mut sending).await {
                 Ok(Ok(response)) => break response,
@@ -175,7 +196,10 @@ mod tests {
             }
             stream
         };
-        let connector = Connector::new(&url, Patience { wait: Duration::from_secs(1), ..Patience::MEDIA }).unwrap();
+        let credential = AwsCredential { key_id: "id".into(), secret_key: "secret".into(), token: None };
+        let signer = Signer { credential, region: "here".into() };
+        let connector =
+            Connector::new(&url, signer, Patience { wait: Duration::from_secs(1), ..Patience::MEDIA }).unwrap();
         let (result, _open) =
             tokio::join!(connector.call(Request::put(url.as_str()).body(vec![0; 3_000_000].into()).unwrap()), serve);
         let (head, body) = result?.into_parts();
