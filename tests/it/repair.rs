@@ -130,7 +130,6 @@ async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone_and_hands_
     cluster.wait("named", |status| says(status, "lenss4 was cloned") && !says(status, "packets")).await;
     wait_for_event(&cluster, "handed all of them over").await;
     drop(clone);
-    ports.wait_until_free();
     wait_for_event(&cluster, "lenss4 was cloned").await;
     cluster.wait_converged(&VersionVector::from(vec![(own, Seq(4))])).await;
     assert_everywhere(&cluster, &User::login(&cluster, "bob").await, &["same", "original", "forked", "beyond"]).await;

@@ -122,7 +122,6 @@ async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
         assert!(fs::read(path).unwrap().starts_with(b"age-encryption.org/v1\n"));
     }
     drop(up);
-    ports.wait_until_free();
 
     let (from, old) = (format!("{to} --identity {key}"), files(root, ""));
     new.cannot_restore(&ports, &to, 2, "a key is needed").await;
@@ -173,7 +172,6 @@ async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
     assert_ne!(media(a.path("data/a/media")), 0);
     eventually("b has the picture", has_all).await;
     drop((up_a, up_b));
-    ports.wait_until_free();
 
     // The backups are years old, and their folder is unusable.
     for path in files(&to.join("backups"), "") {
@@ -252,7 +250,6 @@ async fn media_in_a_bucket_are_backed_up_and_restored_under_a_new_prefix() {
     let post = post_picture(&ann, 50);
     let bytes = picture(&ann, &post);
     drop(up);
-    ports.wait_until_free();
     fs::remove_dir_all(a.path("data/a/media/cache")).unwrap();
     let made = a.gaggle("backup now").await.json();
     assert_eq!(made["new_media_files"], garage.keys("media").await.len());
@@ -349,7 +346,6 @@ async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose
     let up = a.up();
     a.wait_for("events", "saved and verified").await;
     drop(up);
-    ports.wait_until_free();
     let (from, stored, gateway) = (to.display().to_string(), files(&to, ""), format!("127.0.0.1:{}", ports.get(8)));
     let has_mail = || {
         let instance = App::at(vec![gateway.clone()], "").get("/api/v2/instance");
@@ -361,7 +357,6 @@ async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose
     assert!(!has_mail());
     assert_fails(&drill.gaggle("backup now").await, 2, "this cluster is a practice restore");
     drop(up);
-    ports.wait_until_free();
     assert_eq!(files(&to, ""), stored);
 
     assert_eq!(flagged.restore(&ports, &format!("{from} --drill")).await.json()["url"], "http://localhost:6080");

@@ -100,7 +100,6 @@ async fn settings_reach_machines_that_are_down_new_or_restored() {
     assert!(!(a.read("../up.log") + &a.read("certs/club.settings")).contains("sesame"));
 
     drop((up_a, up_b));
-    ports.wait_until_free();
     a.gaggle("backup create cluster/backup").await.json();
     new_a.found(&ports).await;
     new_a.gaggle(&format!("backup restore {} --host a", a.path("backup").display())).await.json();

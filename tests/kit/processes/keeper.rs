@@ -3,6 +3,7 @@
 //! The shell waits at the other end of a pipe that this program holds: when the pipe is closed, by us or by the kernel,
 //! it kills `up`, which takes its children along. (A parent-death signal would need unsafe code here.)
 
+use std::cell::RefCell;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -12,16 +13,19 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use super::descendants::Descendants;
+
 /// `$!` is `up`. Its standard output is not the shell's, so that its end is seen there.
 const SCRIPT: &str = r#"trap '' INT TERM HUP
 "$@" & echo $!; exec >&-
 read -r _; kill -9 $! 2>&-; wait $!"#;
 
-/// A running `gaggle up`, or `gaggle node`.
+/// A running `gaggle up`, or `gaggle node`. Dropping it kills it and every process below it, and waits for them.
 #[derive(Debug)]
 pub struct Up {
     keeper: Child,
     pid: Pid,
+    descendants: RefCell<Descendants>,
     lines: Receiver<String>,
     log: PathBuf,
 }
@@ -81,7 +85,7 @@ impl Up {
                 }
             })
             .unwrap();
-        Self { keeper, pid, lines, log }
+        Self { keeper, pid, descendants: RefCell::default(), lines, log }
     }
 
     /// Waits for the line `ready`.
@@ -105,11 +109,13 @@ impl Up {
 
     /// Sends `up` a signal.
     pub fn signal(&self, signal: Signal) {
+        self.note_descendants();
         kill_process(self.pid, signal).unwrap();
     }
 
-    /// Waits for the end of `up` itself; tells its exit status.
+    /// Waits until `up` and its children have ended by themselves, and returns its exit status.
     pub fn wait(mut self, patience: Duration) -> Option<i32> {
+        self.note_descendants();
         loop {
             match self.lines.recv_timeout(patience) {
                 Err(RecvTimeoutError::Disconnected) => break,
@@ -117,7 +123,16 @@ impl Up {
                 other => panic!("up did not end: {other:?}\n{}", self.log_tail()),
             }
         }
-        self.end()
+        let status = self.end();
+        self.descendants.get_mut().wait();
+        status
+    }
+
+    fn note_descendants(&self) {
+        // After `end`, the shell's pid may belong to another process.
+        if self.keeper.stdin.is_some() {
+            self.descendants.borrow_mut().add_below(Pid::from_child(&self.keeper));
+        }
     }
 
     fn end(&mut self) -> Option<i32> {
@@ -135,6 +150,33 @@ impl Up {
 
 impl Drop for Up {
     fn drop(&mut self) {
+        self.note_descendants();
         self.end();
+        self.descendants.get_mut().kill();
+        self.descendants.get_mut().wait();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::processes::PATIENCE;
+
+    #[test]
+    fn no_child_holds_a_file_after_a_drop() {
+        for earlier in [None, Some(Signal::KILL)] {
+            let folder = tempfile::tempdir().unwrap();
+            let up = Up::other(&["sh", "-c", "(sleep 60 & echo $! >pid; wait) & wait"], folder.path());
+            let deadline = tokio::time::Instant::now() + PATIENCE;
+            let pid = || std::fs::read_to_string(folder.path().join("pid")).unwrap_or_default();
+            while pid().is_empty() && tokio::time::Instant::now() < deadline {
+                std::thread::sleep(Duration::from_millis(5));
+            }
+            let file = PathBuf::from(format!("/proc/{}/fd/2", pid().trim()));
+            assert!(file.exists());
+            earlier.into_iter().for_each(|signal| up.signal(signal));
+            drop(up);
+            assert!(!file.exists());
+        }
     }
 }

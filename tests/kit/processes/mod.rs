@@ -4,6 +4,7 @@ pub mod app;
 pub mod cli;
 pub mod clock;
 pub mod cluster;
+mod descendants;
 pub mod garage;
 pub mod history;
 pub mod https;
