@@ -1,4 +1,4 @@
-//! Overwritten records leave the store of every host, on real processes.
+//! Overwritten records and deleted text leave the store of every host, on real processes.
 
 use gaggle_client::Identity;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
@@ -15,6 +15,7 @@ const COUNTED: [Collection; 4] =
     [Collection::HomeRead, Collection::NotificationsRead, Collection::Like, Collection::Totp];
 
 /// Writes a like and both markers five times each, as an app that gives every request an `Idempotency-Key`.
+/// Also cancels a scheduled post that has the secret.
 fn overwrite_through_the_api(app: &App) {
     // A write is kept as long as its key can be retried, which ends only for a key that holds its time.
     let key = || uuid::Uuid::now_v7().to_string();
@@ -22,10 +23,17 @@ fn overwrite_through_the_api(app: &App) {
         let read = json!({"last_read_id": app.post(&format!("post-{number}"))["id"]});
         app.call("POST", "/api/v1/markers", &key(), &json!({"home": read, "notifications": read}));
     }
+    let draft = json!({"status": str::from_utf8(SECRET).unwrap(), "scheduled_at": "2099-01-01T00:00:00Z"});
+    let id = text(&app.call("POST", "/api/v1/statuses", "", &draft)["id"]);
+    app.call("DELETE", &format!("/api/v1/scheduled_statuses/{id}"), "", &json!({}));
     let id = text(&app.post("liked")["id"]);
     for action in ["favourite", "unfavourite"].into_iter().cycle().take(5) {
         app.call("POST", &format!("/api/v1/statuses/{id}/{action}"), &key(), &json!({}));
     }
+}
+
+fn contains_secret(bytes: &[u8]) -> bool {
+    bytes.windows(SECRET.len()).any(|bytes| bytes == SECRET)
 }
 
 /// The number of the stored writes of markers, likes and secrets, and whether any row has the secret.
@@ -37,7 +45,7 @@ fn contents(store: &impl Store) -> (usize, bool) {
                 writes += usize::from(
                     table == Table::Settings && COUNTED.iter().any(|collection| key[16] == *collection as u8),
                 );
-                has_secret |= row.windows(SECRET.len()).any(|bytes| bytes == SECRET);
+                has_secret |= contains_secret(key) || contains_secret(row);
                 Walk::On
             });
         }
@@ -75,4 +83,63 @@ async fn old_markers_and_a_removed_secret_leave_every_host_after_nine_days() {
     clock::set(&file, 9 * 86_400);
     eventually("the last writes alone", async || all_have((2 + 3, false)).await).await;
     cluster.wait("converged", Status::is_converged).await;
+}
+
+/// Writes and edits posts that have the secret, with each kind of key. Returns their paths.
+fn post_secrets(app: &App) -> [String; 3] {
+    let secret = str::from_utf8(SECRET).unwrap();
+    let poll = json!({"options": [secret, "no"], "expires_in": 600});
+    [("", "public"), ("a bot's key", "unlisted"), (&uuid::Uuid::now_v7().to_string(), "direct")].map(|(key, visibility)| {
+        let mut post = json!({"status": format!("#a{secret}"), "spoiler_text": secret, "visibility": visibility, "poll": poll});
+        let path = format!("/api/v1/statuses/{}", text(&app.call("POST", "/api/v1/statuses", key, &post)["id"]));
+        post["status"] = format!("edited #b{secret}").into();
+        app.call("PUT", &path, key, &post);
+        path
+    })
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
+async fn deleted_text_leaves_a_quiet_site_within_eight_days_although_a_host_is_away() {
+    if clock::library().is_none() {
+        return skip("libfaketime is missing");
+    }
+    let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
+    let file = cluster.path("clock");
+    clock::set(&file, 0);
+    HOSTS.into_iter().for_each(|host| cluster.wrap(host, clock::wrapper(&file)));
+    cluster.start_again().await;
+    let ann = App::register(cluster.gateways().into(), "ann");
+    let (kept, early) = (ann.post("kept"), post_secrets(&ann));
+    let stores = HOSTS.map(|host| store::open(&cluster, host));
+    eventually("the text", async || stores.iter().all(|store| contents(store).1).then_some(()).ok_or(())).await;
+    cluster.kill_host("lenss4").await;
+    let late =
+        format!("/api/v1/statuses/{}", text(&ann.post(&format!("{} late", str::from_utf8(SECRET).unwrap()))["id"]));
+    for path in early.iter().chain([&late]) {
+        ann.call("DELETE", path, "", &json!({}));
+    }
+    let has_text = |cluster: &Cluster, path: &str| contains_secret(&std::fs::read(cluster.path(path)).unwrap());
+    let check = async |cluster: &Cluster, hosts: &[usize], hours: i64| {
+        clock::set(&file, hours * 3_600);
+        for &host in hosts {
+            eventually("no row with it", async || (!contents(&stores[host]).1).then_some(()).ok_or(host)).await;
+            cluster.gaggle(&["backup", "create", HOSTS[host], "--host", HOSTS[host], "--json"]).await.json();
+            assert!(!has_text(cluster, HOSTS[host]));
+        }
+        clock::set(&file, (hours + 2) * 3_600);
+        for journal in hosts.iter().map(|&host| format!("data/{}/store/journal", HOSTS[host])) {
+            eventually("no journal with it", async || (!has_text(cluster, &journal)).then_some(()).ok_or(&journal))
+                .await;
+        }
+    };
+    cluster.gaggle(&["backup", "create", "before", "--host", "lenss3", "--json"]).await.json();
+    assert!(has_text(&cluster, "before"));
+    check(&cluster, &[0, 1], 7 * 24).await;
+
+    cluster.start_host("lenss4");
+    cluster.wait("converged", Status::is_converged).await;
+    check(&cluster, &[2], 7 * 24 + 3).await;
+    let posts = App::at(vec![cluster.gateways()[2].clone()], &ann.token).get("/api/v1/timelines/home");
+    assert_eq!(json!([posts[0]["id"], posts[1]]), json!([kept["id"], null]));
 }

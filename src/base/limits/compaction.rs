@@ -16,3 +16,14 @@ pub const COMPACTION_INTERVAL: Duration = Duration::from_hours(24);
 /// How many times its limit an account's collection may hold, with the removed records that await compaction. Reads scan
 /// those too. A further key is rejected.
 pub const UNCOMPACTED_KEYS_FACTOR: usize = 4;
+/// How long the log keeps the text of a deleted post. A host that is away for longer may need a snapshot.
+pub const DELETED_TEXT_KEPT: Duration = Duration::from_hours(6 * 24);
+/// Entries that one step checks for deleted text. Each may cost two lookups on disk, and all writes wait meanwhile.
+pub const PURGE_SCAN_ENTRIES: usize = 128;
+/// The least time between two erasures of the journal. A busy site truncates its log continually.
+pub const JOURNAL_ERASURE_INTERVAL: Duration = Duration::from_hours(1);
+
+// The manual says that deleted text is gone after eight days.
+const _: () = assert!(
+    DELETED_TEXT_KEPT.as_secs() + COMPACTION_INTERVAL.as_secs() + JOURNAL_ERASURE_INTERVAL.as_secs() < 8 * 86_400
+);

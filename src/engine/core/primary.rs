@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::core::io::{Output, Outputs, WriteSequencer};
-use crate::core::replication::compaction::Compaction;
+use crate::core::replication::compaction::{Compaction, Pass};
 use crate::core::replication::repair::Repairs;
 use crate::core::replication::repair::fork_check::ForkChecks;
 use crate::core::replication::replica_progress::{Availability, ReplicaProgress};
@@ -102,6 +102,7 @@ pub(crate) struct Primary {
     /// How far the store was asked to cut the log. It may not have done so yet.
     cut: VersionVector,
     compaction: Compaction,
+    purge: Compaction,
     trimming: Trimming,
     /// What was held when posts were removed last.
     trimmed: VersionVector,
@@ -136,6 +137,7 @@ impl Primary {
             beginning: None,
             cut: VersionVector::new(),
             compaction: Compaction::new(now, place),
+            purge: Compaction::new(now, 0),
             trimming: Trimming::new(now.mono, settings.posts, place, store_state.trim),
             trimmed: VersionVector::new(),
             tidying: None,
@@ -232,6 +234,7 @@ impl Primary {
         for (id, outcome) in &outcomes {
             self.repairs.on_outcome(now.mono, *id, Some(outcome), out);
             self.compaction.on_persisted(now, *id, Some(outcome));
+            self.purge.on_persisted(now, *id, Some(outcome));
             if let Some(request) = self.back_from_store(*id) {
                 self.on_admission(now.mono, request, outcome, &before, out);
             }
@@ -290,10 +293,15 @@ impl Primary {
         }
     }
 
-    /// Persists a step of compaction, if one is due.
+    /// Persists the steps of compaction and of the purge that are due.
     pub(crate) fn compact(&mut self, now: Now, agreement: Agreement, out: &mut Outputs) {
-        if agreement == Agreement::All && self.can_make_room() && self.store_state.version >= capability::COMPACTION {
-            self.compaction.on_tick(now, &self.progress, |step| self.writer.persist(Write::Compact(step), out));
+        if !self.can_make_room() {
+            return;
+        }
+        let mut persist = |step| self.writer.persist(Write::Compact(step), out);
+        self.purge.on_tick(now, Pass::Purge, &self.progress, &mut persist);
+        if agreement == Agreement::All && self.store_state.version >= capability::COMPACTION {
+            self.compaction.on_tick(now, Pass::Records, &self.progress, persist);
         }
     }
 
@@ -382,6 +390,7 @@ impl Primary {
         for id in writes {
             self.repairs.on_outcome(now.mono, *id, None, out);
             self.compaction.on_persisted(now, *id, None);
+            self.purge.on_persisted(now, *id, None);
             if let Some(request) = self.back_from_store(*id) {
                 self.refuse(request.client, request.number, self.disk_full(), out);
             }

@@ -1,8 +1,8 @@
-//! When a primary compacts overwritten records.
+//! When a primary compacts overwritten records, and purges deleted text.
 //!
-//! A pass begins while all hosts are up and agree on the time, so none of them accepts an old request id any more. Its
+//! Compaction begins while all hosts are up and agree on the time, so none of them accepts an old request id any more. Its
 //! first step waits until every host holds what any of them held then. A host that is away therefore suspends compaction,
-//! and its writes merge into whole histories when it returns.
+//! and its writes merge into whole histories when it returns. A purge is local, and waits for nobody.
 
 use std::time::Duration;
 
@@ -12,7 +12,16 @@ use crate::social::compaction::CompactionStep;
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, Wall, micros};
 
-/// The state of a primary's passes.
+/// What a pass removes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pass {
+    /// Overwritten records, at every host. It may advance only while all hosts agree.
+    Records,
+    /// Deleted text, from this host's log.
+    Purge,
+}
+
+/// The state of a primary's passes of one kind.
 #[derive(Debug)]
 pub(crate) enum Compaction {
     /// No pass is running. Ids age by the wall clock, so that measures the pause.
@@ -29,20 +38,25 @@ impl Compaction {
         Self::Idle { since: now.wall, pause: limits::COMPACTION_DELAY * (place + 1) }
     }
 
-    /// Persists the next step if it is due. Call this only while all hosts agree.
+    /// Persists the next step if it is due.
     pub(crate) fn on_tick(
         &mut self,
         now: Now,
+        pass: Pass,
         progress: &ReplicaProgress,
         persist: impl FnOnce(CompactionStep) -> WriteId,
     ) {
         match self {
             Self::Idle { since, pause } if now.wall.0.abs_diff(since.0) >= micros(*pause) => {
-                let step = CompactionStep::first(now.wall, progress.held_by_any());
+                let step = match pass {
+                    Pass::Records => CompactionStep::first(now.wall, progress.held_by_any()),
+                    Pass::Purge => CompactionStep::first_of_purge(now.wall, progress.own().clone()),
+                };
                 *self = Self::Waiting { due: now.mono, step };
             }
             Self::Waiting { due, step } if now.mono >= *due => {
-                if progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable) {
+                if pass == Pass::Purge || (progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable))
+                {
                     *self = Self::Persisting(persist(step.clone()));
                 } else if now.mono.since(*due) >= limits::COMPACTION_DELAY {
                     // Some of the entries may have been lost with a disk.
@@ -81,7 +95,7 @@ mod tests {
         let now = crate::core::testing::at(0);
         let mut compaction = Compaction::Idle { since: now.wall, pause: Duration::ZERO };
         let mut begins = |progress: &ReplicaProgress| {
-            compaction.on_tick(now, progress, |_| WriteId(1));
+            compaction.on_tick(now, Pass::Records, progress, |_| WriteId(1));
             matches!(compaction, Compaction::Persisting(_))
         };
         progress.on_held(b, &entries);

@@ -2,6 +2,7 @@
 //!
 //! A pass scans the table of records in bounded steps. It then scans this host's log, and truncates it after each secret
 //! that was removed. Last, it scans the posts for [lost nodes](lost_nodes) of exclusions. The primary decides when.
+//! The [purge] of deleted text is a separate pass, because it needs no other host.
 //!
 //! A step scans 4,096 rows. A cutoff reads its record's history and removes up to 2,048 writes, or all of them at a
 //! host that gets it in a snapshot. Retention uses a cutoff too, to forget the ids of one millisecond in several steps.
@@ -9,6 +10,7 @@
 pub(crate) mod collections;
 mod lost_nodes;
 mod plan;
+mod purge;
 pub(crate) mod removed;
 mod streamed;
 
@@ -34,7 +36,7 @@ use plan::History;
 pub struct CompactionStep {
     /// When the pass began.
     now: Wall,
-    /// What any host held then. Every host holds it by now.
+    /// What any host held then. Every host holds it by now. For a purge, what this host held.
     pub(crate) stable: VersionVector,
     position: Position,
 }
@@ -45,6 +47,7 @@ enum Position {
     Records(Vec<u8>),
     Log(Vec<u8>),
     Posts(Vec<u8>),
+    Purge(Vec<u8>),
 }
 
 impl CompactionStep {
@@ -53,14 +56,20 @@ impl CompactionStep {
         Self { now, stable, position: Position::Records(Vec::new()) }
     }
 
+    /// The first step of a purge of these entries.
+    pub(crate) fn first_of_purge(now: Wall, held: VersionVector) -> Self {
+        Self { now, stable: held, position: Position::Purge(Vec::new()) }
+    }
+
     /// Performs this step, and returns the next one.
     pub(crate) fn perform(&self, commit: &mut Commit<'_, Payload>) -> Option<Self> {
         let meta = commit.meta();
         // During a snapshot, a record's history may have gaps.
-        if !commit.is_whole() || !meta.vector.covers(&self.stable) || meta.version < capability::COMPACTION {
-            return None;
-        }
+        let can_compact =
+            commit.is_whole() && meta.vector.covers(&self.stable) && meta.version >= capability::COMPACTION;
         let position = match &self.position {
+            Position::Purge(from) => Position::Purge(purge::step(commit, from, &self.stable)?),
+            _ if !can_compact => return None,
             Position::Records(from) => self.compact(commit, from).map_or(Position::Log(Vec::new()), Position::Records),
             Position::Log(from) => match self.erase_from_log(commit, from) {
                 Some(next) => Position::Log(next),

@@ -15,6 +15,7 @@ use gaggle_protocol::model::posts::post::Visibility;
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::ScheduledPost, Id, large::<ScheduledPost>(), Owner(ANY), Private)
         .verb("schedule", "scheduled")
+        .flags(&[Erased])
         .admission(check_record),
     declare(Collection::ScheduledMedia, Id, Media, Owner(ANY), Private).verb("schedule", "scheduled"),
 ];
