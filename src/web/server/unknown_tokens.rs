@@ -22,9 +22,10 @@ const REPORT_WAIT: Duration = Duration::from_secs(2);
 const LOOKUPS: usize = 10;
 const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
 
-/// The error for a token that another host may know.
+/// The error for a token that another host may know. Its reason makes the web UI offer a new login.
 pub(super) fn undecided() -> ApiError {
     ApiError::unavailable("This host does not know the access token, and another host may. Try again later")
+        .with_reason("unknown_token")
 }
 
 /// Whether the host holds the revocation of a token's key. `client` may act with that key.

@@ -86,6 +86,10 @@ async function attempt(count, method, path, body, headers, until) {
   });
   hear();
   if (LATER.has(response.status)) {
+    if (response.status === 503 && (headers["X-Account"] === "" || path === "/login/resume")) {
+      const { error, reason } = await readAnswer(response, hear).catch(() => ({}));
+      if (reason === "unknown_token") throw Object.assign(new Refusal(503, error), { reason });
+    }
     const seconds = Number(response.headers.get("Retry-After"));
     throw Object.assign(new Error(`status ${response.status}`), { wait: seconds * 1_000 });
   }

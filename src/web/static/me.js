@@ -32,6 +32,12 @@ export function setLeaving(state) {
 /** Why this browser was logged out. */
 export const loggedOut = new Signal("");
 
+/** Whether only an unreachable host can know the cookie. The user may log in again meanwhile, and the session may still resume. */
+let isUndecided = false;
+const RECHECK = 3_000;
+/** The number of the latest check of the session. An earlier one may have sent another cookie. */
+let checks = 0;
+
 export function setMe(account) {
   // What was read by somebody else, or by nobody, is not what this person is shown.
   if (account?.id !== me.value?.id) {
@@ -39,7 +45,7 @@ export function setMe(account) {
     forgetLists();
     forgetAllPosts();
     hangUp();
-    setLeaving(null);
+    if (account ? account.id !== leaving.value?.id : !isUndecided) setLeaving(null);
     scrollTo({ top: 0 });
   }
   if (account) localStorage.setItem(KEPT, JSON.stringify(account));
@@ -65,11 +71,20 @@ async function fetchMe() {
 
 /** Asks who it is. The account of last time is shown meanwhile. If it is nobody, that is the reason. */
 export async function findMe(reason = t("You have been logged out.")) {
+  const check = ++checks;
   try {
     const account = await fetchMe();
+    isUndecided = false;
     loggedOut.set("");
     setMe(account);
   } catch (error) {
+    if (check !== checks && error.reason === "unknown_token") return;
+    isUndecided = error.reason === "unknown_token";
+    if (isUndecided) {
+      setTimeout(() => check === checks && findMe(reason), RECHECK);
+      loggedOut.set(t("Your session cannot be checked right now. Wait, or log in again."));
+      return setMe(null);
+    }
     if (me.value && error.status !== 401 && error.status !== 403) return;
     // The browser keeps its token: whoever has no password and was suspended by mistake has nothing else to come back with.
     loggedOut.set(error.status === 401 ? reason : error.message);
@@ -87,6 +102,7 @@ function enter(username, proof) {
 /** `proof` is a password, or a code from another device. */
 export async function logIn(name, proof) {
   await enter(name, proof);
+  setLeaving(null);
   await findMe();
 }
 

@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{PASSWORD, Page, in_browser};
+use super::{Driver, PASSWORD, Page, in_browser};
+use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::http::posts::users;
-use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::{App, Cluster, Status, Ups};
 
 /// Hides the posts and notifications that contain one of the words in `hidden`.
 /// `emit` delivers an event of the user's stream.
@@ -116,4 +117,39 @@ async fn late_posts_and_notifications_appear_once() {
         check_notification(&ann, &bob);
     })
     .await;
+}
+
+/// While a host is down, no gateway can tell a stale cookie from one that the missing host has issued.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
+async fn a_browser_with_an_unknown_cookie_can_log_in_while_a_host_is_down() {
+    let Some(driver) = Driver::start() else { return };
+    let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
+    let [_, gateway, _] = cluster.gateways();
+    let ann = Page::register(&driver, &gateway, "ann", PASSWORD);
+    cluster.wait("converged", Status::is_converged).await;
+    cluster.kill_host("lenss4").await;
+    let open_with = |token: &str, path: &str| {
+        let cookie = json!({"name": "gaggle", "value": token, "url": format!("http://{gateway}"), "httpOnly": true});
+        ann.send("/goog/cdp/execute", &json!({"cmd": "Network.setCookie", "params": cookie}));
+        ann.open(&format!("{gateway}{path}"));
+        ann.wait_until("document.querySelector('.login')?.innerText.includes('cannot be checked')");
+        let (status, error) = App::at(vec![gateway.clone()], token).ask("GET", "/api/v1/timelines/home", "");
+        assert_eq!((status, &error["reason"]), (503, &json!("unknown_token")));
+    };
+    // The browser remembers the account the first time, but not the second.
+    open_with("p.stale", "/");
+    open_with("p.stale", "/login");
+    ann.write(".login [name=username]", "ann");
+    ann.write(".login [name=password]", PASSWORD);
+    ann.click("[data-action=log-in]");
+    ann.post("back again");
+    ann.check(&["back again".into()]);
+
+    // A session resumes by itself once the host learns of it.
+    open_with("p.late", "/");
+    let login = json!({"username": "ann", "password": PASSWORD, "token": "p.late"});
+    Browser::at(&gateway).post("/login", login).ok();
+    ann.check(&["back again".into()]);
+    ann.wait_for(".compose-here textarea");
 }

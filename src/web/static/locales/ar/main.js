@@ -325,6 +325,7 @@ export default {
   "Your profile": "ملفك الشخصي",
   "Your reply": "ردك",
   "Your reply will be visible to more people than the post you are replying to.": "سيرى ردك أشخاص أكثر ممن يرون المنشور الأصلي.",
+  "Your session cannot be checked right now. Wait, or log in again.": "يتعذّر التحقق من جلستك الآن. انتظر أو سجّل الدخول مجددًا.",
   "Your vote": "صوتك",
   "This post is not sent to other servers.": "لا يُرسل هذا المنشور إلى خوادم أخرى.",
   "Local only": "محلي فقط",

@@ -325,6 +325,7 @@ export default {
   "Your profile": "Dein Profil",
   "Your reply": "Deine Antwort",
   "Your reply will be visible to more people than the post you are replying to.": "Deine Antwort sehen mehr Personen als den Beitrag, auf den du antwortest.",
+  "Your session cannot be checked right now. Wait, or log in again.": "Deine Sitzung lässt sich gerade nicht prüfen. Warte oder melde dich erneut an.",
   "Your vote": "Deine Stimme",
   "This post is not sent to other servers.": "Dieser Beitrag wird nicht an andere Server gesendet.",
   "Local only": "Nur lokal",

@@ -325,6 +325,7 @@ export default {
   "Your profile": "Tu perfil",
   "Your reply": "Tu respuesta",
   "Your reply will be visible to more people than the post you are replying to.": "Tu respuesta será visible para más personas que la publicación original.",
+  "Your session cannot be checked right now. Wait, or log in again.": "Ahora no se puede comprobar tu sesión. Espera o vuelve a iniciar sesión.",
   "Your vote": "Tu voto",
   "This post is not sent to other servers.": "Esta publicación no se envía a otros servidores.",
   "Local only": "Solo local",

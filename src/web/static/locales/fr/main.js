@@ -325,6 +325,7 @@ export default {
   "Your profile": "Votre profil",
   "Your reply": "Votre réponse",
   "Your reply will be visible to more people than the post you are replying to.": "Votre réponse sera visible par plus de monde que la publication d’origine.",
+  "Your session cannot be checked right now. Wait, or log in again.": "Votre session ne peut pas être vérifiée pour le moment. Patientez ou reconnectez-vous.",
   "Your vote": "Votre vote",
   "This post is not sent to other servers.": "Cette publication n’est pas envoyée aux autres serveurs.",
   "Local only": "Local uniquement",

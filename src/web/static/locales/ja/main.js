@@ -325,6 +325,7 @@ export default {
   "Your profile": "自分のプロフィール",
   "Your reply": "返信を入力",
   "Your reply will be visible to more people than the post you are replying to.": "この返信は元の投稿より広い範囲に公開されます。",
+  "Your session cannot be checked right now. Wait, or log in again.": "現在セッションを確認できません。しばらく待つか、もう一度ログインしてください。",
   "Your vote": "あなたの投票",
   "This post is not sent to other servers.": "この投稿は他のサーバーに送信されません。",
   "Local only": "ローカル限定",
