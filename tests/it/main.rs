@@ -20,6 +20,7 @@ mod backups;
 mod bench;
 mod browser;
 mod compaction;
+mod conditions;
 mod copies;
 mod crowd;
 mod cut_off;
