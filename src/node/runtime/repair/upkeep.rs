@@ -1,5 +1,5 @@
 //! The routine checks of a host's store, which its writer runs once a second: the scrub, the probe write, the size and the
-//! number of origins. They also advance the packing of older rows.
+//! number of origins. They also advance the packing of older rows, and erase the journal.
 
 use std::io::{self, ErrorKind};
 use std::process::Stdio;
@@ -13,10 +13,12 @@ use super::host::{Repair, held_by, is_writer};
 use crate::runtime::clock::{Clock, sleep_until_beat};
 use crate::runtime::event;
 use crate::store::{LmdbStore, Packing, Scrub, Store};
+use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
-use gaggle_base::time::{DAY, micros};
+use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_engine::core::damage::Upkeep;
 use gaggle_engine::core::io::Input;
+use gaggle_engine::service::commit;
 use gaggle_engine::service::rows::Walk;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_engine::wire::health::Alarm;
@@ -44,6 +46,8 @@ pub(in crate::runtime) struct Checks {
     is_nearly_full: bool,
     /// Whether the last round has left rows to pack.
     is_packing: bool,
+    /// When the journal was last erased, and how far the log was truncated then.
+    erased: (Wall, VersionVector),
     /// The last child that compared all rows with the digest.
     verifier: Option<tokio::process::Child>,
 }
@@ -59,6 +63,7 @@ impl Checks {
             next_pass: 0,
             is_nearly_full: false,
             is_packing: false,
+            erased: (Wall(0), VersionVector::new()),
             verifier: None,
         }
     }
@@ -118,6 +123,7 @@ impl Checks {
         self.check_journal();
         if is_intact {
             self.pack();
+            self.erase_journal();
         }
         if self.round.is_multiple_of(SLOW_ROUNDS) {
             self.check_size();
@@ -162,6 +168,20 @@ impl Checks {
             let done = format!("packed it into {} MB", self.store.taken().unwrap_or(0) / 1_000_000);
             tracing::info!("{found}: {done}");
             LocalStatus::get().record(Event::new(EventKind::Storage, found, done));
+        }
+    }
+
+    /// Entries that have left the log must leave the journal too. The first rounds leave the disk to a failover.
+    fn erase_journal(&mut self) {
+        let (now, mut cut) = (Clock::start().now().wall, VersionVector::new());
+        let (at, erased) = &self.erased;
+        if self.round < SLOW_ROUNDS || at.0.abs_diff(now.0) < micros(limits::JOURNAL_ERASURE_INTERVAL) {
+            return;
+        }
+        if self.store.read(&mut |rows| cut = commit::store_state(rows).cut).is_ok() && !erased.covers(&cut) {
+            let result =
+                self.store.erase_journal().inspect_err(|error| tracing::warn!(%error, "cannot erase the journal"));
+            self.erased = (now, if result.is_ok() { cut } else { erased.clone() });
         }
     }
 

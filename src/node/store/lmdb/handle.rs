@@ -196,6 +196,27 @@ impl LmdbStore {
         self.fill_tables(txn, &last.newer).inspect_err(|error| self.on_failed_write(error))
     }
 
+    /// Removes all earlier commits from the journal's file, where a quiet site would keep deleted text indefinitely.
+    pub(crate) fn erase_journal(&self) -> Result<(), StoreError> {
+        let _in_store = InStore::enter();
+        let lock = || {
+            let txn = self.env.write_txn().map_err(|error| self.classify(error))?;
+            self.check_not_failed()?;
+            self.files.check()?;
+            let last = self.journal.last(txn.id() - 1).map_err(|error| self.journal_error(&error))?;
+            Ok::<_, StoreError>((txn, last))
+        };
+        let (txn, last) = lock()?;
+        if last.is_within(0) {
+            txn.abort();
+        } else {
+            self.history.push(last.version(), last.version_in_tables(), &[]);
+            self.fill_tables(txn, &last.newer).inspect_err(|error| self.on_failed_write(error))?;
+        }
+        let (_txn, last) = lock()?;
+        self.journal.erase_after(&last).map_err(|error| self.classify(error.into()))
+    }
+
     fn check_not_failed(&self) -> Result<(), StoreError> {
         self.failed.get().map_or(Ok(()), |reason| Err(StoreError::Failed(format!("it failed earlier: {reason}"))))
     }

@@ -244,6 +244,12 @@ impl Journal {
         Ok(())
     }
 
+    /// Overwrites the outdated records after the last one, for whoever holds the write lock.
+    pub(super) fn erase_after(&self, last: &Place) -> io::Result<()> {
+        // This needs no sync: the system writes it soon, and the writer erases again after a restart.
+        self.file.write_all_at(&vec![0; to_usize(self.bytes - last.end)], last.end)
+    }
+
     /// Reads on until this place, or the end.
     fn catch_up(&self, known: &mut Place, end: u64) -> io::Result<()> {
         loop {
