@@ -1,6 +1,7 @@
 //! Compaction removes overwritten writes, and changes no result.
 
 mod properties;
+mod purge;
 mod streams;
 
 use uuid::Uuid;

@@ -1,0 +1,53 @@
+//! The purge removes deleted text from the log.
+
+use super::*;
+use crate::replica::rows::Walk;
+
+/// Runs a purge some days later. Returns whether any row still has the text.
+fn has_text_after(host: &mut Host, days: u64) -> bool {
+    host.wall.0 += days * DAY;
+    let mut outcome = WriteOutcome::Compacting(CompactionStep::first_of_purge(host.wall, host.store_state().vector));
+    while let WriteOutcome::Compacting(step) = outcome {
+        let before = host.rows.count(Table::Log);
+        outcome = host.write(Write::Compact(step));
+        assert!(before - host.rows.count(Table::Log) <= limits::CUT_ENTRIES_MAX);
+    }
+    let mut is_found = false;
+    for table in Table::ALL {
+        host.rows.ascend(table, &[], &[], &mut |key, row| {
+            is_found |= memchr::memmem::find(&[key, row].concat(), b"regret").is_some();
+            Walk::On
+        });
+    }
+    is_found
+}
+
+fn regret(host: &mut Host) -> PostId {
+    let request = run(host, ANN, Operation::Post(NewPost::new("regret #regret".parse().unwrap())));
+    PostId { author: user(ANN), request }
+}
+
+#[test]
+fn a_long_log_loses_a_text_six_days_after_its_delete() {
+    let [mut host, ..] = cluster();
+    (0..limits::CUT_ENTRIES_MAX).for_each(|_| drop(run(&mut host, BOB, post())));
+    let id = regret(&mut host);
+    (0..4_200).for_each(|_| drop(run(&mut host, BOB, post())));
+    // The search index gets the words too.
+    (0..20).for_each(|_| drop(host.write(Write::Index)));
+    assert!(has_text_after(&mut host, 30));
+    run(&mut host, ANN, Operation::delete(id));
+    assert!(has_text_after(&mut host, 5) && host.store_state().cut.is_empty());
+    assert!(!has_text_after(&mut host, 2));
+    assert_eq!(host.rows.count(Table::Log), 4_201, "later entries stay");
+}
+
+#[test]
+fn the_log_loses_the_text_of_an_expired_post() {
+    let [mut host, ..] = cluster();
+    regret(&mut host);
+    run(&mut host, BOB, post());
+    host.write(Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 }));
+    assert!(has_text_after(&mut host, 5));
+    assert!(!has_text_after(&mut host, 2));
+}
