@@ -56,3 +56,7 @@ pub const FILTER_UPDATES: u16 = limits::VERSION_13;
 pub const FULL_FEDERATION: u16 = limits::VERSION_13;
 /// Large tables are compressed, in disk format 3.
 pub const PACKED_ROWS: u16 = limits::VERSION_13;
+/// An app's `Idempotency-Key` expires.
+pub const KEY_EXPIRY: u16 = limits::VERSION_14;
+/// The primary checks a late write of an app against its user's later acts.
+pub const ACT_ORDER: u16 = limits::VERSION_14;

@@ -210,6 +210,7 @@ reasons! {
     UnknownOption: BadRequest, "The chosen vote option does not exist";
     SeveralChoices: BadRequest, "You have already voted on this poll in the same request, and it allows only one choice. No vote was stored";
     LeaseExpired: TooOld, "this request waited too long to be ordered among later ones, and this attempt stored nothing";
+    Overtaken: TooOld, "you have changed the same thing since this request was sent, so this attempt stored nothing";
 }
 
 impl Reason {

@@ -44,5 +44,5 @@ macro_rules! positional {
     )*};
 }
 
-positional!(Refusal);
+positional!(Refusal, crate::id::EntryId);
 positional!(HostId, PostText, ProcessId, PublicKey, RequestId, Seq, UserId, UserName, VersionVector, Hlc, Wall);

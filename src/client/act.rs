@@ -1,8 +1,8 @@
 //! The writes that a gateway sends for one HTTP request.
 //!
-//! A client that [carries](crate::v2::Client::acting) an [`Act`] gives each write a lease, and renews it only while the app
-//! still waits. With an `Idempotency-Key`, the ids and random values of the request derive from that key, so a retry at any
-//! gateway makes the same writes.
+//! A client that [carries](crate::v2::Client::acting) an [`Act`] [sends](crate::act_attempts) each write with the time at
+//! which the user acted. With an `Idempotency-Key`, the ids and random values of the request derive from that key, so a retry
+//! at any gateway makes the same writes.
 //!
 //! The ids, also those of new lists, filters, uploads and invites, are a hash of the key, the access token, the method,
 //! the URL and the body. The key of a new post stands alone. No response is stored: the handler runs again. The retry
@@ -18,34 +18,30 @@ use std::time::Duration;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::act_attempts::Timing;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall, micros};
-use gaggle_protocol::model::requests::act::KEYED_PREFIX;
+use gaggle_protocol::model::requests::accepted::Accepted;
+use gaggle_protocol::model::requests::act::{KEYED_PREFIX, Predecessors};
 
 /// What a gateway knows of the app that sent a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Presence {
-    /// It waits for the response.
-    Waiting,
-    /// It has closed the connection.
-    Gone,
-    /// The gateway has had an outage since, so the app may have repeated the request elsewhere.
-    Unknown,
-}
-
-/// The app that sent a request.
 pub trait Sender: Debug + Send + Sync {
-    /// Whether it still waits.
-    fn presence(&self) -> Presence;
+    /// Whether its connection is still open.
+    fn is_waiting(&self) -> bool;
+    /// Reports an acknowledged write of the request.
+    fn on_written(&self, write: &Accepted);
 }
 
 /// One HTTP request that may write.
 #[derive(Debug)]
 pub struct Act {
-    sender: Arc<dyn Sender>,
-    /// When its last byte arrived; `None` if it may have been on its way for long.
-    arrived: Option<Instant>,
+    pub(crate) sender: Arc<dyn Sender>,
+    /// The earliest time at which the user can have acted.
+    pub(crate) acted_at: Instant,
+    timing: Timing,
+    /// The writes of the requests that it has waited for.
+    pub(crate) follows: Option<Predecessors>,
     key: Option<Key>,
     has_written: AtomicBool,
 }
@@ -57,27 +53,32 @@ struct Key {
     seed: Mutex<[u8; 32]>,
     /// The time in the key, in milliseconds. Compaction forgets only ids that have one.
     made_ms: Option<u64>,
+    lifetime: Duration,
     ids: Mutex<Vec<RequestId>>,
     draws: AtomicU32,
 }
 
 impl Act {
     /// An act without a key.
-    pub fn new(sender: Arc<dyn Sender>, arrived: Option<Instant>) -> Self {
-        Self { sender, arrived, key: None, has_written: AtomicBool::new(false) }
+    pub fn new(sender: Arc<dyn Sender>, acted_at: Instant, timing: Timing, follows: Option<Predecessors>) -> Self {
+        Self { sender, acted_at, timing, follows, key: None, has_written: AtomicBool::new(false) }
     }
 
     /// The same act with an `Idempotency-Key`. `request` is a hash of all that identifies the request and its sender.
     #[must_use]
     pub fn with_key(self, key: &[u8], request: &[u8; 32], now: Wall) -> Self {
-        let made = Uuid::try_parse_ascii(key).ok().filter(|key| key.get_version() == Some(uuid::Version::SortRand));
+        let uuid = Uuid::try_parse_ascii(key).ok();
+        // An MD5 hash in hexadecimal also parses as a UUID, but has no hyphens.
+        let is_uuid = uuid.is_some() && key.contains(&b'-');
+        let made = uuid.filter(|key| key.get_version() == Some(uuid::Version::SortRand));
         let made_ms = made.map(|key| key.as_u64_pair().0 >> 16).filter(|ms| {
             // A time from a wrong clock would be rejected, or would hold up compaction.
             let usable = now.0.saturating_sub(micros(limits::REQUEST_MEMORY))..now.0.saturating_add(micros(DAY));
             usable.contains(&ms.saturating_mul(1_000))
         });
+        let lifetime = if is_uuid || made_ms.is_some() { limits::REQUEST_MEMORY } else { limits::PLAIN_KEY_LIFETIME };
         let seed = Mutex::new(*blake3::keyed_hash(request, key).as_bytes());
-        Self { key: Some(Key { seed, made_ms, ids: Mutex::default(), draws: AtomicU32::new(0) }), ..self }
+        Self { key: Some(Key { seed, made_ms, lifetime, ids: Mutex::default(), draws: AtomicU32::new(0) }), ..self }
     }
 
     /// Makes what derives from the key depend on a body that is streamed. Call it before the request writes.
@@ -122,19 +123,34 @@ impl Act {
         self.key.as_ref().is_some_and(|key| key.ids.lock().unwrap_or_else(PoisonError::into_inner).contains(id))
     }
 
-    /// What is left of a lease of this length; `None` if the write must not be sent. An app that has gone gets the lease that
-    /// began with its request. But a request that has written already does not stop halfway for that.
-    pub(crate) fn lease(&self, length: Duration) -> Option<Duration> {
-        let arrived = self.arrived?;
-        match self.sender.presence() {
-            Presence::Waiting => Some(length),
-            Presence::Gone if self.has_written.load(Ordering::Relaxed) => Some(length),
-            Presence::Gone | Presence::Unknown => limits::ACT_LEASE.checked_sub(arrived.elapsed()),
+    /// How long its key counts.
+    pub(crate) fn key_lifetime(&self) -> Option<Duration> {
+        self.key.as_ref().map(|key| key.lifetime)
+    }
+
+    /// The id of its first write, if the key has expired and is used again in this period.
+    pub(crate) fn first_id_in(&self, period: u64) -> Option<RequestId> {
+        let key = self.key.as_ref()?;
+        let seed = Mutex::new(key.derive(b"period", period));
+        Key { seed, ids: Mutex::default(), draws: AtomicU32::new(0), ..*key }.id(0)
+    }
+
+    /// Makes what derives from an expired key depend on the period in which it is used again.
+    pub(crate) fn set_period(&self, period: u64) {
+        if let Some(key) = &self.key {
+            let seed = key.derive(b"period", period);
+            *key.seed.lock().unwrap_or_else(PoisonError::into_inner) = seed;
         }
     }
 
-    pub(crate) fn on_written(&self) {
+    /// The timing of its next write. A request that has written already must not stop halfway.
+    pub(crate) fn timing(&self) -> Timing {
+        if self.has_written.load(Ordering::Relaxed) { Timing::Independent } else { self.timing }
+    }
+
+    pub(crate) fn on_written(&self, write: &Accepted) {
         self.has_written.store(true, Ordering::Relaxed);
+        self.sender.on_written(write);
     }
 }
 
@@ -157,29 +173,23 @@ impl Key {
 mod tests {
     use super::*;
 
-    impl Sender for Presence {
-        fn presence(&self) -> Presence {
-            *self
+    impl Sender for () {
+        fn is_waiting(&self) -> bool {
+            true
         }
-    }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_lease_is_renewed_only_while_the_app_waits() {
-        let (length, act) = (limits::ACT_LEASE * 2, |presence| Act::new(Arc::new(presence), Some(Instant::now())));
-        let [waiting, gone, unknown] = [Presence::Waiting, Presence::Gone, Presence::Unknown].map(act);
-        assert_eq!(gone.lease(length), Some(limits::ACT_LEASE), "a sender need not wait for the response");
-        tokio::time::sleep(length).await;
-        assert_eq!([&waiting, &gone, &unknown].map(|act| act.lease(length)), [Some(length), None, None]);
-        [&gone, &unknown].into_iter().for_each(Act::on_written);
-        assert_eq!([&gone, &unknown].map(|act| act.lease(length)), [Some(length), None]);
-        assert_eq!(Act::new(Arc::new(Presence::Waiting), None).lease(length), None);
+        fn on_written(&self, _: &Accepted) {}
     }
 
     #[test]
     fn ids_follow_from_the_key_and_the_request() {
         let now = Wall(1_800_000_000_000_000);
         let ids = |key: &str, request: u8| {
-            let act = Act::new(Arc::new(Presence::Waiting), None).with_key(key.as_bytes(), &[request; 32], now);
+            let act = Act::new(Arc::new(()), Instant::now(), Timing::Prompt, None).with_key(
+                key.as_bytes(),
+                &[request; 32],
+                now,
+            );
             let ids = [act.next_id().unwrap(), act.next_id().unwrap()];
             assert!(ids[0] != ids[1] && act.first_id().as_ref() == Some(&ids[0]) && act.has_made(&ids[1]));
             (ids, act.draw_number().unwrap())

@@ -16,12 +16,12 @@ use crate::messages::{Command, Shared};
 use crate::options::{ClientOptions, ServerAddr};
 use crate::session::{Ask, CallId};
 use gaggle_base::convert;
-use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_net::tasks::Tracker;
-use gaggle_protocol::wire::client::{ActTerms, Attempt, RequestBody, Response};
+use gaggle_protocol::wire::client::{ActTerms, RequestBody, Response};
 
 /// The limit of concurrent calls; further ones wait. It is below a server's limit per connection, so that the session's own
 /// requests (probes, assignments, retried writes) always fit.
@@ -55,7 +55,9 @@ pub(super) struct Handle {
     timeout: Duration,
     pub(super) cancel: CancellationToken,
     _stop: DropGuard,
-    tasks: Tracker,
+    pub(super) tasks: Tracker,
+    /// One permit for each checkpoint of an inbox that may be in progress.
+    pub(super) checkpoints: Arc<Semaphore>,
 }
 
 impl Client {
@@ -68,7 +70,8 @@ impl Client {
         let (commands, tasks) = driver::start(options, Arc::clone(&shared), cancel.clone())?;
         let (permits, next_id, _stop) =
             (Arc::new(Semaphore::new(CALLS_MAX)), AtomicU64::new(0), cancel.clone().drop_guard());
-        let session = Handle { commands, shared, permits, next_id, timeout, cancel, _stop, tasks };
+        let checkpoints = Arc::new(Semaphore::new(limits::INBOX_CHECKPOINTS_MAX));
+        let session = Handle { commands, shared, permits, next_id, timeout, cancel, _stop, tasks, checkpoints };
         let client = Self { session: Arc::new(session), key: None, is_process: false, act: None };
         client.call(RequestBody::Assign, client.deadline(), |_| Some(())).await?;
         Ok(client)
@@ -168,33 +171,12 @@ impl Client {
         deadline: Instant,
     ) -> Pin<Box<dyn Future<Output = Result<Response, ClientError>> + Send + Sync + '_>> {
         match self.act.as_deref().filter(|_| body.write_id().is_some()) {
-            Some(act) => Box::pin(self.exchange_leased(act, body, deadline)),
+            Some(act) => Box::pin(self.exchange_for_app(act, body, deadline)),
             None => Box::pin(self.exchange(body, None, deadline)),
         }
     }
 
-    /// Sends a write of an act, again with a longer lease whenever one has expired.
-    async fn exchange_leased(&self, act: &Act, body: RequestBody, deadline: Instant) -> Result<Response, ClientError> {
-        let (mut length, mut attempt) = (limits::ACT_LEASE, Attempt::First);
-        loop {
-            // The time is read first, so that a pause between the two cannot extend the lease.
-            let now = self.session.shared.host_time();
-            let Some(lease) = act.lease(length).filter(|_| Instant::now() < deadline) else {
-                let why = "the request waited so long that a later one may have overtaken it. Send it again".to_owned();
-                return Err(ClientError::Unreachable { why });
-            };
-            let mut terms = ActTerms::new(Some(Wall(now.0.saturating_add(micros(lease)))), attempt);
-            terms.is_keyed = body.write_id().is_some_and(|id| act.has_made(id));
-            match self.exchange(body.clone(), Some(terms), deadline).await {
-                Err(ClientError::Refused(error)) if error.reason() == Some(Reason::LeaseExpired) => {}
-                result => return result.inspect(|_| act.on_written()),
-            }
-            // The session may have sent it to another host before.
-            (length, attempt) = ((length * 2).min(limits::ACT_LEASE_MAX), Attempt::Resend);
-        }
-    }
-
-    async fn exchange(
+    pub(super) async fn exchange(
         &self,
         body: RequestBody,
         terms: Option<ActTerms>,

@@ -118,6 +118,7 @@
 //! Items that this documentation hides belong to the server, and may change in any release.
 
 mod act;
+mod act_attempts;
 mod backend;
 mod code;
 mod driver;
@@ -138,7 +139,9 @@ pub mod v2;
 mod write;
 
 #[doc(hidden)]
-pub use act::{Act, Presence, Sender};
+pub use act::{Act, Sender};
+#[doc(hidden)]
+pub use act_attempts::{Attempts, Timing};
 #[doc(hidden)]
 pub use backend::{MemoryBackend, MemoryConnection};
 pub use code::read_code;

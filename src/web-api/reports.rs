@@ -86,7 +86,10 @@ async fn create(
     let value = Value::of(&report);
     let given = headers.get("idempotency-key").filter(|key| !key.is_empty());
     let key = given.map_or_else(|| secret().map(key_of), |key| Ok(key_of(key.as_bytes())))?;
-    let id = format!("report-{key}").parse().map_err(ApiError::internal)?;
+    let key_in = |period: Option<u64>| period.map_or(key, |period| key_of(format!("{key} {period}")));
+    let id_of = |key| format!("report-{key}").parse();
+    let key = key_in(caller.client.key_period(|period| id_of(key_in(period)).ok()).await?);
+    let id = id_of(key).map_err(ApiError::internal)?;
     let is_forwarded = params.forward == Some(true) && target.remote.is_some() && caller.gateway.federation.is_some();
     let mut ops = vec![Operation::set(Collection::Report, RecordKey::Id(key), value)];
     ops.extend(is_forwarded.then(|| Operation::set(Collection::ForwardedReport, RecordKey::Id(key), Value::On)));

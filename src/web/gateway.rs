@@ -25,9 +25,9 @@ use tower::Service;
 use crate::acme::{self, AcmeService};
 use crate::entities::dates;
 use crate::readiness::{Readiness, no_primary};
+use crate::server::act_queue::ActQueues;
 use crate::server::listener::{Port, bind, bind_problem, limited};
 use crate::server::middleware;
-use crate::server::outages::Outages;
 use crate::server::restart::{Connections, close_if_draining};
 use crate::server::samples::Samples;
 use crate::server::state::{Gateway, Routes};
@@ -179,10 +179,10 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
     let (demo, samples) = (DemoFolder::find(&options.topology, options.base()), Samples::default());
-    let outages = Outages::new();
+    let queues = ActQueues::default();
     let build = |topology, settings: &Settings| {
         let mut gateway = Gateway::new(client.clone(), topology, settings, options.file.clone(), files.clone(), addr);
-        (gateway.demo, gateway.samples, gateway.outages) = (demo.clone(), samples.clone(), outages.clone());
+        (gateway.demo, gateway.samples, gateway.act_queues) = (demo.clone(), samples.clone(), queues.clone());
         Arc::new(gateway)
     };
     // What starts here reads no setting that can change without a restart.
@@ -191,7 +191,6 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let host = options.topology.process(options.id).map(|process| process.host);
     let (tasks, readiness, connections) = (&first.tasks, Readiness::new(host), Connections::default());
     tasks.spawn(watch_keys(first.client(), options.clone(), servers));
-    tasks.spawn(outages.clone().watch(options.topology.hosts.len()));
     tasks.spawn(samples.clone().collect(first.client(), files.events().samples_file(options.id)));
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
         tasks.spawn(current.reload_on_change(files));
@@ -214,7 +213,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
             floating::hand_over(&listener, floating, &readiness, async || connections.drained().await).await;
         }
     };
-    let server = |handle| accept(&listener, &options.topology.web, certificate.clone(), &current, &outages, handle);
+    let server = |handle| accept(&listener, &options.topology.web, certificate.clone(), &current, handle);
     let load = || connections.count() + current.open_sockets();
     tokio::select! {
         // The first sets the router before a connection is accepted.
@@ -271,18 +270,14 @@ async fn accept(
     web: &Web,
     certificate: Option<Arc<CurrentCertificate>>,
     current: &CurrentGateway,
-    outages: &Outages,
     handle: Handle<SocketAddr>,
 ) -> std::io::Result<()> {
     let (listener, routers) = (listener.try_clone()?, current.router.subscribe());
     let service = tower::service_fn(move |request| respond(routers.borrow().clone(), request));
     let service = service.into_make_service_with_connect_info::<SocketAddr>();
-    let outages = Some(outages);
     match certificate.map(CurrentCertificate::config) {
-        Some(tls) => {
-            limited(axum_server::from_tcp_rustls(listener, tls)?, web, outages).handle(handle).serve(service).await
-        }
-        None => limited(axum_server::from_tcp(listener)?, web, outages).handle(handle).serve(service).await,
+        Some(tls) => limited(axum_server::from_tcp_rustls(listener, tls)?, web).handle(handle).serve(service).await,
+        None => limited(axum_server::from_tcp(listener)?, web).handle(handle).serve(service).await,
     }
 }
 

@@ -1,5 +1,7 @@
 //! Retries with an `Idempotency-Key`, and resumed streams.
 
+use std::time::Duration;
+
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
@@ -71,6 +73,37 @@ fn a_retry_with_its_key_gets_the_first_response_and_has_no_second_effect() {
     let users = ["ann", "bob"].map(|name| App::register(vec![site.gateway()], name));
     check_retries(&users, || uuid::Uuid::now_v7().to_string());
     check_retries(&users, || format!("key {}", uuid::Uuid::now_v7()));
+}
+
+#[test]
+fn a_key_counts_for_an_hour_a_uuid_for_a_week_and_that_of_a_new_post_for_ever() {
+    let site = Site::start();
+    let [ann, bob] = site.users(["ann", "bob"]);
+    let (hash, uuid) = ("9e107d9d372b46829d81d3542a419d6a", "9e107d9d-372b-4682-9d81-d3542a419d6a");
+    for (key, lifetime) in [(hash, Duration::from_hours(1)), (uuid, Duration::from_hours(7 * 24))] {
+        let (post, margin) = (ann.post(key), Duration::from_secs(120));
+        // Returns whether the edit and the like took effect, and the ids of what was created.
+        let repeat = || {
+            ann.call("PUT", &status(&post, ""), "", &json!({"status": "closed"}));
+            act(&ann, &status(&post, "/unfavourite"));
+            let edited = ann.call("PUT", &status(&post, ""), key, &json!({"status": "open"}));
+            let liked = ann.call("POST", &status(&post, "/favourite"), key, &json!({}));
+            let list = ann.call("POST", "/api/v1/lists", key, &json!({"title": "friends"}));
+            let report = ann.call("POST", "/api/v1/reports", key, &json!({"account_id": bob.id}));
+            let effects = [text(&edited["content"]).contains("open"), liked["favourited"] == true];
+            (effects, [list, report].map(|one| text(&one["id"])))
+        };
+        let mut created = Vec::new();
+        for _ in 0..3 {
+            let (effects, ids) = repeat();
+            assert!(effects == [true; 2] && ids.iter().all(|id| !created.contains(id)), "{key}: {effects:?} {ids:?}");
+            created.extend(ids.clone());
+            site.advance(lifetime - margin);
+            assert_eq!(repeat(), ([false; 2], ids), "{key}");
+            site.advance(2 * margin);
+        }
+        assert_eq!(ann.post(key)["id"], post["id"]);
+    }
 }
 
 #[test]

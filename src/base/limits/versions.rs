@@ -18,3 +18,5 @@ pub const VERSION_11: u16 = 11;
 pub const VERSION_12: u16 = 12;
 /// The wire and cluster version that adds the acts of apps, and notices of late notifications.
 pub const VERSION_13: u16 = 13;
+/// The wire and cluster version that orders an app's writes by when they were sent, and lets their keys expire.
+pub const VERSION_14: u16 = 14;

@@ -10,7 +10,8 @@ use crate::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
-use gaggle_base::time::Instant;
+use gaggle_base::limits;
+use gaggle_base::time::{Instant, micros};
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::Query;
@@ -210,6 +211,13 @@ impl Calls {
             terms.as_mut().filter(|terms| terms.attempt == Attempt::First && call.outcome == Outcome::Unknown)
         {
             terms.attempt = Attempt::Resend;
+        }
+        // An older primary does not look for later acts, so it must reject an abandoned request by its age.
+        if let Some(terms) = terms.as_mut().filter(|terms| terms.attempt == Attempt::Recovery)
+            && let Some((end, acted_at)) = terms.not_after.as_mut().zip(terms.acted_at)
+            && !cx.connections.knows(id, capability::ACT_ORDER)
+        {
+            end.0 = acted_at.0.saturating_add(micros(limits::ACT_DISPLACEMENT_MAX));
         }
         let Some(body) = (if cx.connections.knows(id, body.since()) { Some(body) } else { body.into_v1() }) else {
             let result = without_version_2(&call.ask.body, targets.token);

@@ -1,8 +1,16 @@
 //! The calls with which a gateway extends the guarantees to apps. Before cluster version 13 they find nothing.
 
+use std::sync::Arc;
+
+use tokio::time::{sleep, timeout};
+
 use super::handle::Client;
 use super::{Timestamp, if_upgraded};
 use crate::error::ClientError;
+use gaggle_base::id::RequestId;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_protocol::model::requests::act::KeyPeriods;
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::{Query, ReadOnes};
 use gaggle_protocol::model::requests::response::{Notification, PostView, QueryResponse};
@@ -23,6 +31,37 @@ impl Client {
         }
     }
 
+    /// Makes an HTTP request whose key has expired create new things, such as a list with another id. Call it before the
+    /// request writes. The primary renews the ids of all other writes by itself.
+    #[doc(hidden)]
+    pub async fn renew_expired_key(&self) -> Result<(), ClientError> {
+        // The ids of a UUIDv7 expire by their own time.
+        let Some(act) = self.act().filter(|act| act.first_id().is_some_and(|id| id.uuid().is_none())) else {
+            return Ok(());
+        };
+        let id_in = |period: Option<u64>| period.map_or_else(|| act.first_id(), |period| act.first_id_in(period));
+        self.key_period(id_in).await?.into_iter().for_each(|period| act.set_period(period));
+        Ok(())
+    }
+
+    /// The [period](KeyPeriods) of this HTTP request, or `None` unless its key's first use has expired. `id_in` gives the
+    /// request's id for each such result.
+    #[doc(hidden)]
+    pub async fn key_period(
+        &self,
+        id_in: impl Fn(Option<u64>) -> Option<RequestId>,
+    ) -> Result<Option<u64>, ClientError> {
+        let Some((lifetime, first)) = self.act().and_then(|act| act.key_lifetime()).zip(id_in(None)) else {
+            return Ok(None);
+        };
+        let first_use = self.read(reads::records::request_date(first)).await?;
+        let periods = KeyPeriods { now: self.cluster_time(), lifetime };
+        match first_use.filter(|at| periods.has_expired(*at)).and_then(|_| id_in(Some(periods.previous()))) {
+            Some(previous) => Ok(Some(periods.choose(self.read(reads::records::request_date(previous)).await?))),
+            None => Ok(None),
+        }
+    }
+
     /// The post that an earlier attempt of this HTTP request has deleted.
     #[doc(hidden)]
     pub async fn deleted_by_earlier_attempt(&self) -> Result<Option<PostView>, ClientError> {
@@ -36,23 +75,49 @@ impl Client {
     pub async fn open_inbox(&self) -> Result<Option<InboxState>, ClientError> {
         let state = self.read(reads::notifications::inbox()).await?;
         let Some(mut state) = state.filter(|state| state.needs_checkpoint) else { return Ok(state) };
-        let client = self.clone().acting(None);
+        let (client, stable) = (self.clone().acting(None), state.stable);
+        let checkpoint = async {
+            let permit = Arc::clone(&self.session.checkpoints).acquire_owned().await;
+            // The task continues when the read stops waiting.
+            let task = self.session.tasks.spawn(async move {
+                let _permit = permit;
+                client.store_checkpoint(stable).await
+            });
+            task.await.map_err(|_| ClientError::Closed)?
+        };
+        tokio::select! {
+            upto = checkpoint => state.newest = upto?.unwrap_or(state.newest),
+            _ = timeout(limits::INBOX_CHECKPOINT_WAIT, Box::pin(self.until_alone())) => {}
+        }
+        Ok(Some(state))
+    }
+
+    /// Returns once no other host is up. No late item can then reach the store before a checkpoint that is queued already, so
+    /// a page need not wait for that.
+    async fn until_alone(&self) {
+        loop {
+            sleep(limits::ACK_WAIT).await;
+            let status = self.as_itself().status().await;
+            if status.is_ok_and(|status| status.hosts.iter().filter(|host| host.up).count() <= 1) {
+                return;
+            }
+        }
+    }
+
+    /// Moves the late items of the caller's inbox, and returns the position up to which it may be shown.
+    async fn store_checkpoint(&self, stable: Hlc) -> Result<Option<Hlc>, ClientError> {
         for _ in 0..CHECKPOINTS_MAX {
-            match client.perform(Action::CheckpointInbox(state.stable)).await.map(|outcome| outcome.next) {
-                Ok(Some(upto)) => {
-                    state.newest = upto;
-                    break;
-                }
+            match self.perform(Action::CheckpointInbox(stable)).await.map(|outcome| outcome.next) {
                 Ok(None) => {}
                 // A host with a full disk still serves reads.
                 Err(ClientError::Refused(error)) => {
                     tracing::debug!(%error, "cannot store the checkpoint of an inbox");
                     break;
                 }
-                Err(error) => return Err(error),
+                result => return result,
             }
         }
-        Ok(Some(state))
+        Ok(None)
     }
 
     /// [`Self::open_inbox`] and the first [`Self::inbox_page`] in one query. `None` if that is not enough, as when the inbox

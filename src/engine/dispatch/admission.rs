@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use super::act_order;
 use crate::hosts::enrolment;
 use crate::replica::payload::Payload as _;
 use crate::replica::requests::RequestRow;
@@ -22,7 +23,7 @@ use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::{dated, graph, imported_ids, record_admission, scheduled, withdrawal};
 use gaggle_base::capability;
-use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
@@ -93,10 +94,11 @@ pub(crate) enum Admitted {
     Known(Accepted),
 }
 
-/// Turns a request into an entry, or finds the earlier one.
+/// Turns a request into an entry, or finds the earlier one. The timestamp is as close to `stamp` as the log allows.
 pub(crate) fn admit(
     rows: &dyn Rows,
     host: &AdmissionContext<'_>,
+    stamp: Wall,
     request: &OperationRequest,
 ) -> Result<Admitted, Refusal> {
     let is_import = request.rules.source == Source::Import;
@@ -127,25 +129,26 @@ pub(crate) fn admit(
     if let Some(row) = RequestRow::get(rows, owner, &entry_id).filter(|row| row.first_in(host.held).is_some()) {
         let cx = Context { user: caller, ..cx };
         return match (earlier(cx, owner, &row, op), op) {
-            (Err(_), Operation::Record(record)) if is_keyed => keyed_retry(cx, host, &request, record, &row),
+            (Err(_), Operation::Record(record)) if is_keyed => keyed_retry(cx, host, stamp, &request, record, &row),
             (found, _) => found.map(Admitted::Known),
         };
     }
     if !is_import {
-        check_age(host, id, *terms)?;
+        check_age(host, id)?;
     }
     if let Some(id) = removed::check_id(cx, op)?.or_else(|| removed::erasable_id(cx, op).filter(|_| is_keyed)) {
-        return admit(rows, host, &OperationRequest { id, ..request.as_ref().clone() });
+        return admit(rows, host, stamp, &OperationRequest { id, ..request.as_ref().clone() });
     }
     if needs_account(op, rules.source) {
         register::check_writer(cx, caller)?;
     }
-    let hlc = host.hlc.tick_at(host.wall, host.next.origin);
+    let hlc = host.hlc.tick_at(stamp, host.next.origin);
     let next = NextEntry { hlc, origin: host.next.origin, trim: host.trim };
     let mut payload =
         dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
     let backdated =
         dated.map_or_else(|| withdrawal::place(cx, next, &payload), |dated| dated::place(cx, dated, next, &payload));
+    terms.iter().try_for_each(|terms| act_order::check(cx, terms, owner, hlc, &payload))?;
     check_debt(cx, caller, op)?;
     let mut implied = implied::records(cx, host.next, op, &payload);
     implied.extend(implied::exclusions(cx, &mut payload));
@@ -297,6 +300,7 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
 fn keyed_retry(
     cx: Context<'_>,
     host: &AdmissionContext<'_>,
+    stamp: Wall,
     request: &OperationRequest,
     record: &Record<String>,
     row: &RequestRow<Payload>,
@@ -306,17 +310,17 @@ fn keyed_retry(
         Some(first) => {
             Ok(Admitted::Known(Accepted { entry: first.id(), hlc: first.hlc, user: cx.user, name: cx.id.to_string() }))
         }
-        None => {
-            admit(cx.rows, host, &OperationRequest { id: credentials::step_id(cx.id, &subject), ..request.clone() })
-        }
+        None => admit(
+            cx.rows,
+            host,
+            stamp,
+            &OperationRequest { id: credentials::step_id(cx.id, &subject), ..request.clone() },
+        ),
     }
 }
 
-/// Rejects an act whose lease has ended, and an id that may have been forgotten.
-fn check_age(host: &AdmissionContext<'_>, id: &RequestId, terms: Option<ActTerms>) -> Result<(), Refusal> {
-    if terms.and_then(|terms| terms.not_after).is_some_and(|end| host.wall > end) {
-        return Err(Reason::LeaseExpired.into());
-    }
+/// Rejects an id that may have been forgotten.
+fn check_age(host: &AdmissionContext<'_>, id: &RequestId) -> Result<(), Refusal> {
     let is_old = |made: Wall| made.0.saturating_add(micros(limits::REQUEST_MEMORY)) < host.wall.0;
     if !request_age::made_at(id).is_some_and(is_old) && !request_age::forgotten(id, host.trim) {
         return Ok(());

@@ -54,6 +54,8 @@ pub(crate) struct Commit<'a, P> {
     pub(crate) wall: Wall,
     /// New timestamps are above this one, which stands for `wall` while timestamps are ahead of the clock.
     pub(crate) floor: Hlc,
+    /// The time from which new timestamps are made. It is earlier than `wall` for a write that has waited for this commit.
+    pub(crate) stamp: Wall,
     before: Meta,
     meta: Meta,
     proved: BTreeMap<Origin, VersionVector>,
@@ -90,6 +92,7 @@ impl<'a, P: Payload> Commit<'a, P> {
             rows,
             wall,
             floor: Hlc::ZERO,
+            stamp: wall,
             before,
             meta,
             proved: BTreeMap::new(),
@@ -202,7 +205,7 @@ impl<'a, P: Payload> Commit<'a, P> {
         backdated: Option<Hlc>,
     ) -> Result<(), EntryError> {
         if let Some(id) = self.next_id() {
-            let hlc = self.meta.hlc.max(self.floor).tick_at(self.wall, id.origin);
+            let hlc = self.meta.hlc.max(self.floor).tick_at(self.stamp, id.origin);
             let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated };
             self.create(entry)?;
         }

@@ -3,6 +3,7 @@
 mod command;
 mod dates;
 mod inbox;
+mod key_expiry;
 mod remote_expiry;
 mod restoration;
 
@@ -10,6 +11,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::time::Duration;
 
+use crate::dispatch::act_order;
 use crate::dispatch::admission::{self, Accepted, AdmissionContext, Admitted, OperationRequest};
 use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::replica::commit::{Commit, Fenced, Finished};
@@ -24,8 +26,8 @@ use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::federation::{accounts, settle};
 use crate::social::implied::Implied;
-use crate::social::tables::derived;
 use crate::social::tables::search_state::SearchState;
+use crate::social::tables::{calendar, derived};
 use crate::social::{repair_notices, revealed_posts};
 use crate::wire::v1::write::WriteOp;
 use crate::wire::v1_entry::Entry;
@@ -34,7 +36,9 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Epoch, Origin, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::cluster::calendar::Calendar;
 use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::query::Scope;
 
 /// A write on its way to the store, numbered by the process that made it.
@@ -160,10 +164,11 @@ pub fn commit_in_blocks(
     writes: &[(WriteId, Write)],
     block: u64,
 ) -> Result<Committed, Fenced> {
-    let mut writer =
-        Writer { commit: Commit::begin(rows, epoch, wall, block)?, block, wasted: BTreeMap::new(), lookups: 0 };
-    writer.follow_calendar();
-    let outcomes = writes.iter().map(|(id, write)| (*id, writer.write(write))).collect();
+    let commit = Commit::begin(rows, epoch, wall, block)?;
+    let calendar = calendar::load(&commit.rows);
+    let mut writer = Writer { commit, calendar, block, wasted: BTreeMap::new(), lookups: 0 };
+    let stamps = act_order::stamps(wall, writes.iter().map(|(_, write)| gateway_terms(write)));
+    let outcomes = writes.iter().zip(stamps).map(|((id, write), stamp)| (*id, writer.write(write, stamp))).collect();
     let changed = writer.commit.rows.take_touched();
     if !changed.is_empty() {
         SearchState::update(&mut writer.commit.rows, |index, rows| index.on_changed(rows, &changed));
@@ -172,9 +177,20 @@ pub fn commit_in_blocks(
     Ok(Committed { outcomes, store_state: state, proved, made })
 }
 
+/// The terms of a write that a gateway has sent. No other client may choose its timestamps.
+fn gateway_terms(write: &Write) -> Option<ActTerms> {
+    let (Write::Operation(OperationRequest { terms, rules, .. }) | Write::Command(CommandRequest { terms, rules, .. })) =
+        write
+    else {
+        return None;
+    };
+    terms.filter(|_| rules.source == Source::Door)
+}
+
 /// Performs the writes of one commit.
 struct Writer<'a> {
     commit: Commit<'a, Payload>,
+    calendar: Calendar,
     block: u64,
     /// The lookups of rejected requests, by account. Keys without an account count as one.
     wasted: BTreeMap<Option<UserId>, usize>,
@@ -187,11 +203,12 @@ fn refused(error: impl Display) -> WriteOutcome {
 }
 
 impl Writer<'_> {
-    fn write(&mut self, write: &Write) -> WriteOutcome {
+    fn write(&mut self, write: &Write, stamp: Wall) -> WriteOutcome {
+        self.stamp_with(stamp);
         let commit = &mut self.commit;
         let result = match write {
             Write::Request(request) => return WriteOutcome::Request(self.request(&request.clone().into())),
-            Write::Operation(request) => return WriteOutcome::Request(self.request(request)),
+            Write::Operation(request) => return WriteOutcome::Request(self.request(&self.with_current_id(request))),
             Write::Command(request) => return WriteOutcome::Command(self.command(request)),
             Write::Batch(batch) => {
                 return self.receive(|commit, gained| {
@@ -284,7 +301,7 @@ impl Writer<'_> {
         let is_limited = !self.wasted.is_empty() && self.wasted.get(&account()) > Some(&limits::REFUSED_ROWS_MAX);
         let lookups = if is_limited { limits::QUICK_ADMISSION_ROWS } else { usize::MAX };
         let rows = Limited::new(&commit.rows, lookups);
-        let admitted = admission::admit(&rows, &host, request);
+        let admitted = admission::admit(&rows, &host, commit.stamp, request);
         if rows.is_spent() {
             return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
         }
@@ -299,7 +316,7 @@ impl Writer<'_> {
                 for Implied { owner, request, payload } in implied {
                     self.commit.create_own(owner, request, payload)?;
                     entry.id.seq.0 += 1;
-                    entry.hlc = self.commit.meta().hlc.tick_at(self.commit.wall, entry.id.origin);
+                    entry.hlc = self.commit.meta().hlc.tick_at(self.commit.stamp, entry.id.origin);
                 }
                 let entry = self.commit.create(*entry)?;
                 Ok(admission::accepted(&self.commit.rows, &entry, caller))
@@ -338,7 +355,7 @@ pub enum Admission {
 
 /// Turns a version 1 request into an entry, or finds the earlier one.
 pub fn admit(rows: &dyn Rows, context: &AdmissionContext<'_>, request: &WriteRequest) -> Result<Admission, Refusal> {
-    match admission::admit(rows, context, &request.clone().into())? {
+    match admission::admit(rows, context, context.wall, &request.clone().into())? {
         Admitted::New(entry, ..) => entry.into_v1().map(Admission::New).ok_or_else(admission::needs_upgrade),
         Admitted::Known(accepted) => Ok(Admission::Known(accepted)),
     }

@@ -6,11 +6,11 @@ use crate::social::auth::{devices, issuers};
 use crate::social::posts::deleted;
 use crate::social::tables::names;
 use crate::social::viewer::{Viewer, mutes};
-use crate::social::{accounts, domain_blocks, notifications};
+use crate::social::{accounts, dates, domain_blocks, notifications};
 use gaggle_base::capability;
 use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
@@ -58,11 +58,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery, stable: Hlc) -> R
         PersonalQuery::InboxPage(before, limit) => {
             return Ok(notifications::read_for_app(viewer, *before, *limit, stable));
         }
-        PersonalQuery::HasRequest(id) => {
-            let is_stored =
-                |owner| RequestRow::<Payload>::get(view.rows, owner, id).and_then(|row| row.first_in(view.upto));
-            Value::of(&[viewer.user, operator_id()].into_iter().find_map(is_stored).is_some())
-        }
+        PersonalQuery::HasRequest(id) => Value::of(&stored_at(viewer, id).is_some()),
+        PersonalQuery::RequestDate(id) => Value::of(&stored_at(viewer, id).map(|at| dates::of(view.rows, at))),
         PersonalQuery::DeletedBy(id) => {
             let posts = Vec::from_iter(deleted::by_request(viewer, id));
             return Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
@@ -84,4 +81,10 @@ fn account_options(viewer: &Viewer<'_>, account: UserId) -> AccountOptions {
         note: value(Collection::AccountNote).get().unwrap_or_default(),
         featured: value(Collection::FeaturedAccount) == Value::On,
     }
+}
+
+/// The timestamp of a request of the viewer or the operators.
+fn stored_at(Viewer { view, user, .. }: &Viewer<'_>, id: &RequestId) -> Option<Hlc> {
+    let find = |owner| RequestRow::<Payload>::get(view.rows, owner, id)?.first_in(view.upto);
+    [*user, operator_id()].into_iter().find_map(find).map(|at| at.hlc)
 }

@@ -6,7 +6,7 @@ use crate::model::record::{Item, RecordKey, Value};
 use crate::model::requests::query::Query;
 use crate::model::users::personal::PersonalQuery;
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 
 /// The value of one of the caller's records.
 pub fn value(of: Collection, key: RecordKey<String>) -> Read<Value> {
@@ -34,6 +34,11 @@ pub fn of_cluster(of: Collection, after: Option<UserId>) -> Read<(Vec<ClusterIte
 /// Whether a request with this id is stored for the caller or the operators. Only for gateways.
 pub fn has_request(id: RequestId) -> Read<bool> {
     Read::tagged(Query::Personal(PersonalQuery::HasRequest(id))).or_empty()
+}
+
+/// When a request of the caller or the operators was stored.
+pub fn request_date(id: RequestId) -> Read<Option<Wall>> {
+    Read::tagged(Query::Personal(PersonalQuery::RequestDate(id))).or_empty()
 }
 
 /// The key of one of the cluster's records, the timestamp of its last write, and its value.

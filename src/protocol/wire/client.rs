@@ -21,6 +21,7 @@ use crate::model::requests::operation::Operation;
 use crate::model::requests::query::{Query, Scope, StreamKind};
 use crate::model::requests::response::{QueryResponse, StreamEvent};
 use crate::model::tagged;
+use crate::model::users::personal::PersonalQuery;
 use crate::wire::frame::{self, FrameError};
 use crate::wire::health::ClusterHealth;
 use crate::wire::heartbeat::{Duty, Life};
@@ -219,6 +220,7 @@ impl RequestBody {
                 capability::FILTER_UPDATES
             }
             Self::Perform { .. } => capability::COMMANDS,
+            Self::Query(Query::Personal(PersonalQuery::RequestDate(_))) => capability::KEY_EXPIRY,
             Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
             Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,
             Self::Write { .. } | Self::Ask(_) | Self::Import { .. } => 0,

@@ -57,7 +57,7 @@ pub(super) async fn serve(routes: Router, addr: SocketAddr, topology: Topology, 
         let served = async {
             let server = axum_server::from_tcp(bind(addr, if is_shared { Port::Shared } else { Port::Exclusive })?)?;
             LocalStatus::get().set_alarms("acme_port", Vec::new());
-            limited(server, &topology.web, None).serve(routes.clone().into_make_service()).await
+            limited(server, &topology.web).serve(routes.clone().into_make_service()).await
         };
         if let Err(error) = served.await {
             let Alarm { code, problem, next_step, .. } = bind_problem(addr, &error);

@@ -74,6 +74,7 @@ pub async fn read<T: DeserializeOwned, const N: usize>(
     let form = form_urlencoded::Serializer::new(String::new()).extend_pairs(text).finish();
     if let Some(act) = caller.client.act() {
         act.add_body(content.update(form.as_bytes()).finalize().as_bytes());
+        caller.client.renew_expired_key().await?;
     }
     head.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/x-www-form-urlencoded"));
     Ok((Params::<T>::from_request(Request::from_parts(head, form.into()), &()).await?.0, files))

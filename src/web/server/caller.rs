@@ -133,12 +133,11 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         };
         // Until the cluster has identified the user, the lookup counts against the address.
         let lookup = gateway.rate_limits.in_flight(anonymous)?;
+        let exchange = parts.extensions.get::<Arc<Exchange>>();
+        exchange.iter().for_each(|exchange| exchange.join_queue(gateway, &token));
         let caller = Self::authenticate(Arc::clone(gateway), base, token, addr).await;
         drop(lookup);
         let mut caller = caller?;
-        if let Some((exchange, token)) = parts.extensions.get::<Arc<Exchange>>().zip(caller.token.as_ref()) {
-            caller.client = exchange.client_for(gateway, token, caller.client);
-        }
         let place = gateway.rate_limits.begin(caller.principal)?;
         if let Some(login) = parts.extensions.get::<LoginMark>() {
             login.set();
@@ -147,6 +146,9 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         let shown = parts.headers.get(ACCOUNT).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty());
         if shown.is_some_and(|id| caller.me.as_ref().is_none_or(|me| ids::of_user(me.user) != id)) {
             return Err(ApiError::new(StatusCode::CONFLICT, "Another user has logged in with this browser"));
+        }
+        if let Some((exchange, token)) = exchange.zip(caller.token.as_ref()) {
+            caller.client = exchange.client_for(caller.me()?.user, token, caller.client.clone()).await?;
         }
         Ok(caller.with_permits(place, &parts.method).await)
     }
@@ -175,7 +177,7 @@ impl Caller {
         Self { _permits: Some(Arc::new(Permits { _in_flight, _read })), ..self }
     }
 
-    /// Releases the request's permits and its lease, for work that outlives the request and has its own limits, such as a
+    /// Releases the request's permits and its act, for work that outlives the request and has its own limits, such as a
     /// stream or an import.
     pub fn detached(self) -> Self {
         Self { _permits: None, client: self.client.acting(None), ..self }

@@ -1,7 +1,6 @@
 //! A client's TCP connection, which the requests on it can inspect while the HTTP server reads and writes it.
 
 use std::io::{self, IoSlice};
-use std::net::Shutdown;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll};
@@ -9,7 +8,6 @@ use std::time::Duration;
 
 use nix::sys::socket::getsockopt;
 use nix::{getsockopt_impl, libc, sockopt_impl};
-use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -23,9 +21,8 @@ sockopt_impl!(
     libc::TCP_INFO,
     [u32; 14]
 );
-/// The words with `tcpi_state` in its first byte, `tcpi_unacked` and `tcpi_last_data_recv`.
+/// The words with `tcpi_state` in its first byte, and with `tcpi_last_data_recv`.
 const STATE: usize = 0;
-const UNACKED: usize = 6;
 const LAST_DATA_RECEIVED_MS: usize = 13;
 const ESTABLISHED: u8 = 1;
 
@@ -38,26 +35,8 @@ pub(crate) struct SharedStream(Arc<Mutex<TcpStream>>);
 pub(crate) struct Connection {
     /// `None` if the caller is in this process.
     stream: Option<Weak<Mutex<TcpStream>>>,
-    /// Whether it crosses a network, and so may retransmit.
-    pub(super) is_remote: bool,
-    activity: Mutex<Activity>,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct Activity {
     /// When the connection was accepted, or its last response began. The next request was sent after that.
-    last: Instant,
-    /// Whether it waits for a further request.
-    is_idle: bool,
-}
-
-/// What a connection does after a response has begun.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Next {
-    /// It waits for a further request.
-    Idle,
-    /// It carries a stream, or its first request is still to come.
-    Busy,
+    idle_since: Mutex<Instant>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -66,31 +45,23 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Connection {
     pub(super) fn new(stream: TcpStream) -> (Self, SharedStream) {
-        let ends = stream.peer_addr().ok().zip(stream.local_addr().ok());
-        let is_remote =
-            ends.is_some_and(|(peer, own)| peer.ip() != own.ip() && !peer.ip().to_canonical().is_loopback());
-        let (stream, activity) = (Arc::new(Mutex::new(stream)), Activity { last: Instant::now(), is_idle: false });
-        (
-            Self { stream: Some(Arc::downgrade(&stream)), is_remote, activity: Mutex::new(activity) },
-            SharedStream(stream),
-        )
+        let stream = Arc::new(Mutex::new(stream));
+        (Self { stream: Some(Arc::downgrade(&stream)), ..Self::direct() }, SharedStream(stream))
     }
 
     /// For one request that calls the router directly. Its caller always waits for the response.
     pub(crate) fn direct() -> Self {
-        Self { stream: None, is_remote: false, activity: Mutex::new(Activity { last: Instant::now(), is_idle: false }) }
+        Self { stream: None, idle_since: Mutex::new(Instant::now()) }
     }
 
-    /// A request has arrived. Returns the time after which it was sent.
-    pub(super) fn begin_request(&self) -> Instant {
-        let mut activity = lock(&self.activity);
-        activity.is_idle = false;
-        activity.last
+    /// The time after which the current request was sent.
+    pub(super) fn idle_since(&self) -> Instant {
+        *lock(&self.idle_since)
     }
 
-    /// Its response begins.
-    pub(super) fn end_request(&self, then: Next) {
-        *lock(&self.activity) = Activity { last: Instant::now(), is_idle: then == Next::Idle };
+    /// Notes that a response begins.
+    pub(super) fn on_response(&self) {
+        *lock(&self.idle_since) = Instant::now();
     }
 
     fn socket(&self) -> Option<Arc<Mutex<TcpStream>>> {
@@ -109,16 +80,6 @@ impl Connection {
     /// How long ago the kernel received its last byte. A stopped process reads that much later.
     pub(super) fn received_ago(&self) -> Option<Duration> {
         self.info().map(|info| Duration::from_millis(info[LAST_DATA_RECEIVED_MS].into()))
-    }
-
-    /// Closes it if it has sent all of its last response, and has waited so long for the next request.
-    pub(super) fn close_if_idle(&self, span: Duration) {
-        let Activity { last, is_idle } = *lock(&self.activity);
-        let is_quiet = || self.received_ago() >= Some(span) && self.info().is_some_and(|info| info[UNACKED] == 0);
-        if let Some(stream) = self.socket().filter(|_| is_idle && last.elapsed() >= span && is_quiet()) {
-            // It fails only if the connection has ended already.
-            let _ = SockRef::from(&*lock(&stream)).shutdown(Shutdown::Both);
-        }
     }
 }
 
@@ -169,23 +130,9 @@ mod tests {
         tokio::time::sleep(Duration::from_millis(100)).await;
         let (connection, mut stream) = Connection::new(listener.accept().await.unwrap().0);
         assert!(connection.received_ago() >= Some(Duration::from_millis(50)), "they waited before the accept");
-        connection.close_if_idle(Duration::ZERO);
-        assert!(connection.is_open() && !connection.is_remote, "its first request is still to come");
+        assert!(connection.is_open());
         drop(client);
         assert_eq!(stream.read_to_end(&mut Vec::new()).await.unwrap(), 1);
         assert!(!connection.is_open());
-    }
-
-    #[tokio::test]
-    async fn only_an_idle_connection_is_closed() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-        let (connection, _stream) = Connection::new(listener.accept().await.unwrap().0);
-        connection.end_request(Next::Busy);
-        connection.close_if_idle(Duration::ZERO);
-        assert!(connection.is_open(), "it carries a stream");
-        connection.end_request(Next::Idle);
-        connection.close_if_idle(Duration::ZERO);
-        assert_eq!(client.read(&mut [0]).await.unwrap(), 0);
     }
 }

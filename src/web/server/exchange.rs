@@ -1,29 +1,33 @@
-//! One HTTP request as an [`Act`]: when it arrived, and what its `Idempotency-Key` identifies.
+//! One HTTP request as an [`Act`]: when its user can have sent it, and what its `Idempotency-Key` identifies.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
-use axum::body::{Body, HttpBody};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use futures_util::StreamExt as _;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
-use super::connection::{Connection, Next};
-use super::outages::{Outages, Requester};
+use super::act_queue::{self, Position, Ticket};
+use super::connection::Connection;
 use super::state::Gateway;
 use super::unknown_tokens;
+use crate::error::ApiResult;
 use crate::response::empty_object;
 use crate::token::Token;
-use gaggle_base::id::PublicKey;
-use gaggle_client::Act;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::limits;
 use gaggle_client::v2::Client;
+use gaggle_client::{Act, Sender, Timing};
+use gaggle_protocol::model::requests::accepted::Accepted;
+
+/// The precision of the kernel's times of arrival, at its slowest tick rate.
+const KERNEL_TICK: Duration = Duration::from_millis(10);
 
 /// What the middleware and the extractors share about a request.
 #[derive(Debug)]
 pub(super) struct Exchange {
-    connection: Arc<Connection>,
-    sent_after: Instant,
+    app: Arc<App>,
     /// Set once the request is read, if it may write.
     received: OnceLock<Received>,
     /// The token's key and the client that acts with it, once the user is authenticated.
@@ -32,55 +36,112 @@ pub(super) struct Exchange {
     is_removal: bool,
 }
 
+/// The sender of a request.
+#[derive(Debug)]
+struct App {
+    connection: Arc<Connection>,
+    ticket: OnceLock<Ticket>,
+}
+
+impl Sender for App {
+    fn is_waiting(&self) -> bool {
+        self.connection.is_open()
+    }
+
+    fn on_written(&self, write: &Accepted) {
+        self.ticket.get().into_iter().for_each(|ticket| ticket.on_written(write));
+    }
+}
+
 #[derive(Debug)]
 struct Received {
-    /// When the kernel had its last byte.
-    at: Instant,
-    may_be_retransmitted: bool,
+    position: Position,
+    /// How long it lay in the socket before the gateway read it.
+    unread: Duration,
+    /// The thing that it changes, unless it only creates one.
+    subject: Option<String>,
+    /// Whether its body is still arriving. Other requests must not queue behind that.
+    is_streamed: bool,
     /// Its `Idempotency-Key`, and a hash of the rest. An app that reuses a key for another request gets both effects.
     key: Option<(Vec<u8>, blake3::Hash)>,
 }
 
 impl Exchange {
     /// The head of a request has arrived.
-    pub(super) fn begin(parts: &Parts, outages: &Outages) -> Option<Arc<Self>> {
+    pub(super) fn begin(parts: &Parts) -> Option<Arc<Self>> {
         let connection = Arc::clone(parts.extensions.get::<Arc<Connection>>()?);
-        let sent_after = connection.begin_request();
-        outages.on_request(&connection, sent_after);
+        let app = Arc::new(App { connection, ticket: OnceLock::new() });
         let is_removal = parts.method == Method::DELETE || parts.uri.path().ends_with("/dismiss");
-        Some(Arc::new(Self { connection, sent_after, received: OnceLock::new(), user: OnceLock::new(), is_removal }))
+        Some(Arc::new(Self { app, received: OnceLock::new(), user: OnceLock::new(), is_removal }))
     }
 
-    /// The request is read. The body of an upload is still to come: its reader adds it to the key.
-    pub(super) fn on_received(parts: &Parts, outages: &Outages, body: &[u8]) {
+    /// The request is read. An upload has no `body` yet: its reader adds that to the key.
+    pub(super) fn on_received(parts: &Parts, body: Option<&[u8]>) {
         let Some(exchange) = parts.extensions.get::<Arc<Self>>().filter(|_| !parts.method.is_safe()) else { return };
         let hash = || {
             let head = format!("{} {}\n", parts.method, parts.uri.path_and_query().map_or("", |path| path.as_str()));
-            blake3::Hasher::new().update(head.as_bytes()).update(&without_boundary(parts, body)).finalize()
+            let body = without_boundary(parts, body.unwrap_or_default());
+            blake3::Hasher::new().update(head.as_bytes()).update(&body).finalize()
         };
         let key = parts.headers.get("idempotency-key").filter(|key| !key.is_empty());
-        let (now, Self { connection, sent_after, .. }) = (Instant::now(), &**exchange);
+        let connection = &exchange.app.connection;
+        // This errs towards a later arrival, so that a request never seems older than the response before it.
+        let (unread, now) = (connection.received_ago().unwrap_or_default().saturating_sub(KERNEL_TICK), Instant::now());
         exchange.received.get_or_init(|| Received {
-            at: connection.received_ago().and_then(|ago| now.checked_sub(ago)).unwrap_or(now),
-            may_be_retransmitted: outages.on_request(connection, *sent_after),
+            position: Position { is_abandoned: !connection.is_open(), arrived: now.checked_sub(unread).unwrap_or(now) },
+            unread,
+            subject: act_queue::subject(parts.uri.path()),
+            is_streamed: body.is_none(),
             key: key.map(|key| (key.as_bytes().to_vec(), hash())),
         });
     }
 
-    /// The client with which a user's request writes.
-    pub(super) fn client_for(&self, gateway: &Gateway, token: &Token, client: Client) -> Client {
-        let act = self.received.get().map(|Received { at, may_be_retransmitted, key }| {
-            let (connection, outages) = (Arc::clone(&self.connection), gateway.outages.clone());
-            let act = Act::new(
-                Arc::new(Requester { connection, outages, arrived: *at }),
-                Some(*at).filter(|_| !may_be_retransmitted),
-            );
-            let Some((key, request)) = key else { return Arc::new(act) };
-            // With the token in it, nobody else can predict what derives from the key, such as an invite's code.
-            let secret = blake3::keyed_hash(request.as_bytes(), token.text().as_bytes());
-            Arc::new(act.with_key(key, secret.as_bytes(), client.cluster_time()))
-        });
-        self.user.get_or_init(|| (token.key(), client.acting(act))).1.clone()
+    /// Takes a place among the requests that change the same thing. This precedes authentication, which may reorder them.
+    pub(super) fn join_queue(&self, gateway: &Gateway, token: &Token) {
+        if let Some(Received { subject: Some(subject), is_streamed: false, position, .. }) = self.received.get() {
+            self.app.ticket.get_or_init(|| gateway.act_queues.join(subject, token.key(), *position));
+        }
+    }
+
+    /// Lets the next request on the same thing run, once the handler has finished.
+    pub(super) fn leave_queue(&self) {
+        self.app.ticket.get().into_iter().for_each(Ticket::leave);
+    }
+
+    /// The client with which a user's request writes. It waits for the user's earlier requests on the same thing.
+    pub(super) async fn client_for(&self, user: UserId, token: &Token, mut client: Client) -> ApiResult<Client> {
+        if let Some(received) = self.received.get().filter(|_| self.user.get().is_none()) {
+            let mut act = Box::pin(self.await_turn(user, received)).await;
+            if let Some((key, request)) = &received.key {
+                // With the token in it, nobody else can predict what derives from the key, such as an invite's code.
+                let secret = blake3::keyed_hash(request.as_bytes(), token.text().as_bytes());
+                act = act.with_key(key, secret.as_bytes(), client.cluster_time());
+            }
+            client = client.acting(Some(Arc::new(act)));
+            if received.subject.is_some() && received.key.is_some() {
+                Box::pin(client.renew_expired_key()).await?;
+            }
+        }
+        Ok(self.user.get_or_init(|| (token.key(), client)).1.clone())
+    }
+
+    async fn await_turn(&self, user: UserId, Received { position, unread, subject, .. }: &Received) -> Act {
+        let mut follows = None;
+        if let Some(ticket) = self.app.ticket.get() {
+            if !unread.is_zero() {
+                // After a pause, sockets are read in any order. Earlier requests must get the chance to join.
+                sleep((*unread).min(5 * KERNEL_TICK)).await;
+            }
+            follows = ticket.await_turn(user).await;
+        }
+        let (timing, acted_at) = match subject {
+            None => (Timing::Independent, position.arrived),
+            // TCP may have retransmitted it for a long time.
+            Some(_) if position.is_abandoned => (Timing::Late, position.arrived.min(self.app.connection.idle_since())),
+            Some(_) if *unread > limits::ACT_UNREAD_MAX => (Timing::Late, position.arrived),
+            Some(_) => (Timing::Prompt, position.arrived),
+        };
+        Act::new(Arc::clone(&self.app) as Arc<dyn Sender>, acted_at, timing, follows)
     }
 
     /// Corrects the errors that only a retry or a failover has caused.
@@ -101,28 +162,8 @@ impl Exchange {
                 _ => {}
             }
         }
-        self.watch_body(response)
-    }
-
-    /// Marks the connection as idle when the response has been sent.
-    fn watch_body(&self, response: Response) -> Response {
-        let is_socket = response.status() == StatusCode::SWITCHING_PROTOCOLS;
-        let is_streamed = response.body().size_hint().exact().is_none();
-        self.connection.end_request(if is_socket || is_streamed { Next::Busy } else { Next::Idle });
-        if is_socket || !is_streamed {
-            return response;
-        }
-        let guard = IdleOnDrop(Arc::clone(&self.connection));
-        response.map(|body| Body::from_stream(body.into_data_stream().inspect(move |_| _ = &guard)))
-    }
-}
-
-/// Lives as long as a streamed body.
-struct IdleOnDrop(Arc<Connection>);
-
-impl Drop for IdleOnDrop {
-    fn drop(&mut self) {
-        self.0.end_request(Next::Idle);
+        self.app.connection.on_response();
+        response
     }
 }
 

@@ -16,7 +16,6 @@ use tokio::net::TcpStream;
 use tower::Layer;
 
 use super::connection::{Connection, SharedStream};
-use super::outages::Outages;
 use gaggle_base::topology::Web;
 use gaggle_base::{convert, limits};
 use gaggle_client::{Alarm, Place, Places};
@@ -87,14 +86,9 @@ pub(crate) fn bind_problem(addr: SocketAddr, error: &io::Error) -> Alarm {
     }
 }
 
-/// Applies the limits on connections, idle time and header size. `outages` learns of each connection.
-pub(crate) fn limited<A>(
-    server: Server<SocketAddr, A>,
-    web: &Web,
-    outages: Option<&Outages>,
-) -> Server<SocketAddr, Connections<A>> {
-    let mut server =
-        server.map(|inner| Connections::new(inner, web, outages.cloned())).first_request_timeout(FIRST_REQUEST);
+/// Applies the limits on connections, idle time and header size.
+pub(crate) fn limited<A>(server: Server<SocketAddr, A>, web: &Web) -> Server<SocketAddr, Connections<A>> {
+    let mut server = server.map(|inner| Connections::new(inner, web)).first_request_timeout(FIRST_REQUEST);
     server.http_builder().http1().max_buf_size(HEADERS_MAX).header_read_timeout(IDLE_MAX);
     // One HTTP/2 connection could have hundreds of requests in flight. Disabling HTTP/2 would disable WebSockets too, so
     // it is allowed no streams, and times out like any connection without a request.
@@ -107,14 +101,13 @@ pub(crate) fn limited<A>(
 pub(crate) struct Connections<A> {
     inner: A,
     places: Arc<Places<IpAddr>>,
-    outages: Option<Outages>,
 }
 
 impl<A> Connections<A> {
     /// Behind a proxy all connections share one address, so only the total is limited.
-    fn new(inner: A, web: &Web, outages: Option<Outages>) -> Self {
+    fn new(inner: A, web: &Web) -> Self {
         let each = if web.behind_proxy { CONNECTIONS_MAX } else { limits::ADDRESS_CLIENTS_MAX };
-        Self { inner, places: Places::new(CONNECTIONS_MAX, each), outages }
+        Self { inner, places: Places::new(CONNECTIONS_MAX, each) }
     }
 }
 
@@ -135,7 +128,6 @@ impl<S, A: Accept<SharedStream, Placed<S>>> Accept<TcpStream, S> for Connections
         };
         let (connection, stream) = Connection::new(stream);
         let connection = Arc::new(connection);
-        self.outages.iter().for_each(|outages| outages.on_accepted(&connection));
         Either::Right(self.inner.accept(stream, Extension(Arc::new(place)).layer(Extension(connection).layer(service))))
     }
 }
@@ -153,7 +145,7 @@ mod tests {
     async fn an_idle_connection_is_closed() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let addr = listener.local_addr().unwrap();
-        let server = limited(axum_server::from_tcp(listener).unwrap(), &Web::default(), None);
+        let server = limited(axum_server::from_tcp(listener).unwrap(), &Web::default());
         let tasks = Tracker::new();
         tasks.spawn(server.serve(Router::new().into_make_service()));
         let mut client = TcpStream::connect(addr).await.unwrap();
@@ -176,11 +168,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_counts_until_it_closes() {
-        let gateway = Connections {
-            inner: axum_server::accept::DefaultAcceptor::new(),
-            places: Places::new(2, 1),
-            outages: None,
-        };
+        let gateway = Connections { inner: axum_server::accept::DefaultAcceptor::new(), places: Places::new(2, 1) };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let addr = listener.local_addr().unwrap();
         let mut clients = Vec::new();

@@ -11,7 +11,7 @@ use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 use tower::Layer;
@@ -89,7 +89,7 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
     let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
     let (login, (mut parts, body)) = (LoginMark::default(), request.into_parts());
     parts.extensions.insert(login.clone());
-    let exchange = Exchange::begin(&parts, &gateway.outages);
+    let exchange = Exchange::begin(&parts);
     exchange.iter().for_each(|exchange| drop(parts.extensions.insert(Arc::clone(exchange))));
     let mut response = buffer_body(&gateway, addr, (parts, body), next).await.into_response();
     if let Some(exchange) = exchange {
@@ -133,7 +133,7 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts,
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
     let is_upload = is_multipart(&parts.headers) && UPLOAD_PATHS.iter().any(|path| parts.uri.path().starts_with(path));
     if is_upload || parts.uri.path() == IMPORT_PATH {
-        Exchange::on_received(&parts, &gateway.outages, &[]);
+        Exchange::on_received(&parts, None);
         return Box::pin(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving)).await;
     }
     let max =
@@ -153,7 +153,7 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts,
     drop(arriving);
     if length <= max {
         bearer::note_form_token(&mut parts, &kept);
-        Exchange::on_received(&parts, &gateway.outages, &kept);
+        Exchange::on_received(&parts, Some(&kept));
         return run_to_completion(&gateway.tasks, Request::from_parts(parts, Body::from(kept)), next).await;
     }
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {max} bytes")))
@@ -189,9 +189,12 @@ async fn stream_body(tasks: &Tracker, request: Request, next: Next, permit: Opti
 }
 
 /// Finishes a request even if the client disconnects. Its queries keep running in the cluster and must keep counting
-/// against the limits, and an operation with several writes must not stop halfway. Its first write has only its lease.
+/// against the limits, and an operation with several writes must not stop halfway.
 async fn run_to_completion(tasks: &Tracker, request: Request, next: Next) -> ApiResult {
-    tasks.spawn(rate_headers::track(next.run(request))).await.map_err(ApiError::internal)
+    let exchange = request.extensions().get::<Arc<Exchange>>().cloned();
+    let handler =
+        rate_headers::track(next.run(request)).inspect(move |_| exchange.iter().for_each(|one| one.leave_queue()));
+    tasks.spawn(handler).await.map_err(ApiError::internal)
 }
 
 /// Limits the memory that clients can hold by not reading large responses.
@@ -260,7 +263,6 @@ pub(crate) fn with_security_headers(path: &str, mut response: Response) -> Respo
 #[cfg(test)]
 mod tests {
     use axum::routing::get;
-    use futures_util::FutureExt;
     use tokio::sync::Notify;
     use tower::ServiceExt;
 

@@ -1,6 +1,7 @@
 //! What all routes share: the gateway's state, authentication, middleware, TLS and rate limits.
 
 mod account_cache;
+pub(crate) mod act_queue;
 pub mod api_routes;
 pub(crate) mod app_slots;
 pub mod app_tokens;
@@ -14,7 +15,6 @@ pub(crate) mod file_cache;
 pub(crate) mod listener;
 mod local_gateways;
 pub(crate) mod middleware;
-pub(crate) mod outages;
 pub mod passwords;
 mod rate_headers;
 pub(crate) mod rate_limits;

@@ -15,10 +15,10 @@ use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;
 use crate::push::KeyCache;
 use crate::server::account_cache::AccountCache;
+use crate::server::act_queue::ActQueues;
 use crate::server::federation::Federation;
 use crate::server::file_cache::{FileCache, SharedLookups};
 use crate::server::local_gateways::LocalGateways;
-use crate::server::outages::Outages;
 use crate::server::passwords::PasswordHasher;
 use crate::server::rate_limits::{Principal, RateLimits};
 use crate::server::samples::Samples;
@@ -60,7 +60,7 @@ pub struct Gateway {
     /// Whether it fetches the previews of links.
     pub(crate) has_link_previews: bool,
     push_key: KeyCache,
-    pub(crate) outages: Outages,
+    pub(crate) act_queues: ActQueues,
     /// The base URLs under which this gateway may be addressed.
     names: Vec<Arc<str>>,
     pub local_gateways: LocalGateways,
@@ -112,7 +112,7 @@ impl Gateway {
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
             federation: settings.federation.clone().filter(|_| !settings.is_drill).map(Federation::new).map(Arc::new),
             push_key: KeyCache::default(),
-            outages: Outages::new(),
+            act_queues: ActQueues::default(),
             names,
             accounts: AccountCache::default(),
             statuses: StatusCache::default(),

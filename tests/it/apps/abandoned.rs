@@ -1,88 +1,85 @@
-//! Requests that an app has given up, and that reach their gateway much later.
+//! Requests that an app has given up, and that reach their gateway much later. The guard against them spares other requests.
 
-use std::net::SocketAddr;
 use std::process::Command;
 use std::time::Duration;
 
 use rustix::process::Signal;
-use serde_json::json;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpSocket, TcpStream};
-use tokio::time::{sleep, timeout};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep, sleep_until};
 
+use super::connection::{Connection, LOCAL};
 use super::{at, cluster, converged};
 use gaggle_testkit::http::actions::{account, act, relationship, status};
-use gaggle_testkit::processes::site::Site;
-use gaggle_testkit::processes::{App, PATIENCE, skip};
+use gaggle_testkit::processes::site::{Site, eventually};
+use gaggle_testkit::processes::{App, skip};
 
 const ALL: [&str; 3] = ["A", "B", "C"];
-/// Longer than any app waits, as far as a gateway is concerned.
-const OUTAGE: Duration = Duration::from_secs(5);
+/// The shortest lengths of the outages. Each also lasts until the user has acted at another host.
+const OUTAGES_MS: [u64; 5] = [300, 1_000, 2_500, 5_000, 10_000];
 /// Set in the network namespace of a test.
 const INSIDE: &str = "GAGGLE_IT_NAMESPACE";
-/// An address of that namespace from which a connection counts as crossing a network.
+/// An address of that namespace, from which an app connects.
 const PHONE: &str = "192.0.2.9";
 
-async fn send(connection: &mut TcpStream, user: &App, method: &str, path: &str) {
-    let (host, token) = (&user.gateways[0], &user.token);
-    let request = format!(
-        "{method} {path} HTTP/1.1\r\nhost: {host}\r\nauthorization: Bearer {token}\r\ncontent-length: 0\r\n\r\n"
-    );
-    connection.write_all(request.as_bytes()).await.unwrap();
+/// A cluster in which Ann has blocked her follower Bob.
+async fn with_block() -> (Site, [App; 2]) {
+    let (site, [ann, bob]) = cluster(&ALL, ["ann", "bob"]).await;
+    act(&bob, &account(&ann, "follow"));
+    act(&ann, &account(&bob, "block"));
+    (site, [ann, bob])
 }
 
-/// The start of the next response; empty if the connection has ended.
-async fn response(connection: &mut TcpStream) -> String {
-    let mut bytes = vec![0; 1 << 16];
-    let length = timeout(PATIENCE, connection.read(&mut bytes)).await.unwrap().unwrap_or(0);
-    String::from_utf8_lossy(&bytes[..length.min(12)]).into_owned()
-}
-
-/// A connection that has had a request already.
-async fn kept_alive(from: &str, user: &App) -> TcpStream {
-    let socket = TcpSocket::new_v4().unwrap();
-    socket.bind(SocketAddr::new(from.parse().unwrap(), 0)).unwrap();
-    let mut connection = socket.connect(user.gateways[0].parse().unwrap()).await.unwrap();
-    send(&mut connection, user, "GET", "/api/v1/lists").await;
-    assert_eq!(response(&mut connection).await, "HTTP/1.1 200");
-    connection
-}
-
-/// Repeats the unblock at B, blocks again and posts to followers. Once `returns` has brought A back, the block must hold.
-async fn check_later_block_wins(site: &Site, [ann, bob]: &[App; 2], returns: impl AsyncFnOnce()) {
+/// Repeats the unblock at B, blocks again, and returns a new post for followers.
+fn block_again_elsewhere(site: &Site, [ann, bob]: &[App; 2]) -> Value {
     let elsewhere = at(site, "B", ann);
     act(&elsewhere, &account(bob, "unblock"));
     act(&elsewhere, &account(bob, "block"));
-    let post = elsewhere.call("POST", "/api/v1/statuses", "", &json!({"status": "secret", "visibility": "private"}));
-    sleep(OUTAGE).await;
-    returns().await;
+    elsewhere.call("POST", "/api/v1/statuses", "", &json!({"status": "secret", "visibility": "private"}))
+}
+
+/// Sends an unblock and a note, and closes their connections. The note conflicts with nothing and queues behind the unblock,
+/// so its effect shows that the gateway has decided that.
+async fn abandon(connections: [Connection; 2], bob: &App, outage: u64) {
+    for (mut connection, action) in connections.into_iter().zip(["unblock", &format!("note?comment={outage}")]) {
+        connection.post(&account(bob, action)).await;
+        sleep(Duration::from_millis(30)).await;
+    }
+}
+
+async fn check_block_holds(site: &Site, [ann, bob]: &[App; 2], post: &Value, outage: u64) {
+    let note = outage.to_string();
+    let has_note = async || (relationship(ann, bob)["note"] == note).then_some(()).ok_or(outage);
+    eventually("the abandoned request without a conflict", has_note).await;
     converged(site).await;
     for id in ALL {
-        assert_eq!(relationship(&at(site, id, ann), bob)["blocking"], true, "at {id}");
-        assert_eq!(at(site, id, bob).ask("GET", &status(&post, ""), "").0, 404, "at {id}");
+        assert_eq!(relationship(&at(site, id, ann), bob)["blocking"], true, "at {id} after {outage} ms");
+        assert_eq!(at(site, id, bob).ask("GET", &status(post, ""), "").0, 404, "at {id} after {outage} ms");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for timers"]
 async fn a_request_that_waited_at_a_frozen_machine_does_not_overtake_later_acts() {
-    let (site, users) = cluster(&ALL, ["ann", "bob"]).await;
+    let (site, users) = with_block().await;
     let [ann, bob] = &users;
-    act(bob, &account(ann, "follow"));
-    act(ann, &account(bob, "block"));
-    let mut old = kept_alive("127.0.0.1", ann).await;
-    site.running["A"].signal(Signal::STOP);
-    let connect = async || TcpStream::connect(site.gateway("A")).await.unwrap();
-    let (mut new, mut closed) = (connect().await, connect().await);
-    for connection in [&mut old, &mut new, &mut closed] {
-        send(connection, ann, "POST", &account(bob, "unblock")).await;
-    }
-    drop(closed);
-    check_later_block_wins(&site, &users, async || {
+    for outage in OUTAGES_MS {
+        let mut old = Connection::kept_alive(LOCAL, ann).await;
+        site.running["A"].signal(Signal::STOP);
+        let connect = || Connection::open(LOCAL, ann);
+        // The signal takes a moment to stop every thread.
+        sleep(Duration::from_millis(50)).await;
+        let mut new = connect().await;
+        for connection in [&mut old, &mut new] {
+            connection.post(&account(bob, "unblock")).await;
+        }
+        let end = Instant::now() + Duration::from_millis(outage);
+        abandon([connect().await, connect().await], bob, outage).await;
+        let post = block_again_elsewhere(&site, &users);
+        sleep_until(end).await;
         site.running["A"].signal(Signal::CONT);
-        assert_eq!([response(&mut old).await, response(&mut new).await], ["HTTP/1.1 503"; 2]);
-    })
-    .await;
+        assert_eq!([old.status().await, new.status().await], [503; 2], "after {outage} ms");
+        check_block_holds(&site, &users, &post, outage).await;
+    }
 }
 
 fn shell(command: &str) -> Command {
@@ -121,11 +118,8 @@ async fn a_request_that_is_retransmitted_to_an_unplugged_machine_does_not_overta
     if !enter_namespace() {
         return;
     }
-    let (site, users) = cluster(&ALL, ["ann", "bob"]).await;
+    let (site, users) = with_block().await;
     let [ann, bob] = &users;
-    act(bob, &account(ann, "follow"));
-    act(ann, &account(bob, "block"));
-    let mut phone = kept_alive(PHONE, ann).await;
     // A's gateway still reaches its own process, from a port that no other process has.
     let [a, b, c] = ALL.map(|id| site.address(id).port());
     let rules = [
@@ -136,13 +130,42 @@ async fn a_request_that_is_retransmitted_to_an_unplugged_machine_does_not_overta
     ];
     let rules = rules.map(|rule| format!("add rule inet plug cut {rule} drop")).join("; ");
     let nft = |commands: &str| assert!(shell(&format!("nft '{commands}'")).status().unwrap().success());
-    nft(&format!("add chain inet plug cut {{ type filter hook input priority 0; }}; {rules}"));
-    send(&mut phone, ann, "POST", &account(bob, "unblock")).await;
-    site.wait("A", "its isolation", |status| (1..3).all(|host| status["hosts"][host]["up"] == false)).await;
-    check_later_block_wins(&site, &users, async || {
+    for outage in OUTAGES_MS {
+        let connections = [Connection::kept_alive(PHONE, ann).await, Connection::kept_alive(PHONE, ann).await];
+        nft(&format!("add chain inet plug cut {{ type filter hook input priority 0; }}; {rules}"));
+        let end = Instant::now() + Duration::from_millis(outage);
+        abandon(connections, bob, outage).await;
+        let post = block_again_elsewhere(&site, &users);
+        // This advances A's log, so that an early timestamp cannot save the block.
+        bob.post(&format!("during {outage} ms"));
+        sleep_until(end).await;
         nft("flush table inet plug");
-        let response = response(&mut phone).await;
-        assert!(["", "HTTP/1.1 503"].contains(&response.as_str()), "{response}");
-    })
-    .await;
+        check_block_holds(&site, &users, &post, outage).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs nft and a network namespace"]
+async fn old_connections_and_slow_bodies_succeed_after_a_pause_and_at_a_lone_host() {
+    if !enter_namespace() {
+        return;
+    }
+    let (mut site, [ann, bob]) = cluster(&["A", "B"], ["ann", "bob"]).await;
+    let (mut old, mut idle) = (Connection::kept_alive(PHONE, &ann).await, Connection::kept_alive(PHONE, &ann).await);
+    site.running["A"].signal(Signal::STOP);
+    sleep(Duration::from_millis(2_500)).await;
+    site.running["A"].signal(Signal::CONT);
+    converged(&site).await;
+    old.post("/api/v1/statuses?status=paused").await;
+    assert_eq!(old.status().await, 200);
+
+    site.kill("B");
+    old.send_head("POST", "/api/v1/statuses", "status=slow".len()).await;
+    sleep(Duration::from_millis(3_500)).await;
+    old.send("status=slow").await;
+    assert_eq!(old.status().await, 200);
+    // The user has acted on the same thing since this connection's last response, but it is still open.
+    act(&ann, &account(&bob, "block"));
+    idle.post(&account(&bob, "unblock")).await;
+    assert_eq!((idle.status().await, &relationship(&ann, &bob)["blocking"]), (200, &json!(false)));
 }

@@ -1,9 +1,11 @@
 //! The guarantees for apps, which time out, retry at any gateway and poll by id.
 //!
-//! A partition is made by running its sides one after the other, so that neither hears the other.
+//! A partition is made by running its sides one after the other, so that they never exchange a message.
 
 mod abandoned;
 mod acts;
+mod connection;
+mod delays;
 mod late;
 mod post_ids;
 
@@ -12,13 +14,24 @@ use std::net::Ipv4Addr;
 use serde_json::Value;
 
 use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::site::{self, Site};
 
 /// Hosts with one process and one gateway each, and their users, whose apps use the first host.
 async fn cluster<const N: usize>(hosts: &[&'static str], names: [&str; N]) -> (Site, [App; N]) {
+    cluster_under(Vec::new(), hosts, names).await
+}
+
+/// [`cluster`] with these words before each process's command line.
+async fn cluster_under<const N: usize>(
+    wrapper: Vec<String>,
+    hosts: &[&'static str],
+    names: [&str; N],
+) -> (Site, [App; N]) {
     let processes = Vec::from_iter(hosts.iter().map(|id| (*id, Some(Ipv4Addr::LOCALHOST))));
     let mut site = Site::new(&processes, "[people]\nregistration = \"open\"");
-    start(&mut site, hosts).await;
+    site.start_with(&[wrapper, vec![binary().to_owned()]].concat(), hosts).await;
+    await_gateways(&site, hosts).await;
     converged(&site).await;
     let users = names.map(|name| App::register(vec![site.gateway(hosts[0]).to_string()], name));
     converged(&site).await;
@@ -28,6 +41,10 @@ async fn cluster<const N: usize>(hosts: &[&'static str], names: [&str; N]) -> (S
 /// Starts hosts, and waits until their gateways are ready.
 async fn start(site: &mut Site, hosts: &[&'static str]) {
     site.start(hosts).await;
+    await_gateways(site, hosts).await;
+}
+
+async fn await_gateways(site: &Site, hosts: &[&str]) {
     for id in hosts {
         let probe = App::at(Vec::new(), "");
         let readyz =

@@ -95,7 +95,7 @@ pub enum Mutant {
 }
 
 impl Mutant {
-    pub const ALL: [Self; 43] = [
+    pub const ALL: [Self; 44] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -139,6 +139,7 @@ impl Mutant {
         Self::App(AppBug::IgnoresKeys),
         Self::App(AppBug::NoCheckpoint),
         Self::App(AppBug::UnmarkedResend),
+        Self::App(AppBug::NoQueue),
     ];
 
     pub fn name(self) -> &'static str {

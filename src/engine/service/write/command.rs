@@ -9,7 +9,6 @@
 
 use super::Writer;
 use crate::dispatch::admission::Accepted;
-use crate::dispatch::commands;
 use crate::dispatch::commands::inbox::{self, Sender};
 use crate::dispatch::commands::plan::Plan;
 use crate::dispatch::commands::stored::{CommandRequest, Performed, StoredFacts};
@@ -42,7 +41,7 @@ impl Writer<'_> {
         } else if let Action::CheckpointInbox(stable) = *request.command.0 {
             return self.checkpoint_inbox(user, stable);
         } else {
-            commands::plan(&mut self.facts(user), &request.id, &request.command.0)?
+            self.plan_with_current_id(user, request)?
         };
         if plan.steps.len() > 1 && self.wasted.get(&Some(user)) > Some(&limits::REFUSED_ROWS_MAX) {
             return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
@@ -105,7 +104,7 @@ impl Writer<'_> {
         }
     }
 
-    fn facts(&self, user: UserId) -> StoredFacts<'_> {
+    pub(super) fn facts(&self, user: UserId) -> StoredFacts<'_> {
         StoredFacts { view: View::new(&self.commit.rows, &self.commit.meta().vector), user, now: self.commit.wall }
     }
 }

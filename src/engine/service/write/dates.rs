@@ -14,9 +14,9 @@ use gaggle_protocol::model::posts::post::{Change, PostId};
 use gaggle_protocol::model::record::operator_id;
 
 impl Writer<'_> {
-    /// Makes the timestamps of further entries encode the time of this commit.
-    pub(super) fn follow_calendar(&mut self) {
-        self.commit.floor = calendar::load(&self.commit.rows).floor(self.commit.wall);
+    /// Makes the timestamps of further entries encode this time.
+    pub(super) fn stamp_with(&mut self, time: Wall) {
+        (self.commit.stamp, self.commit.floor) = (time, self.calendar.floor(time));
     }
 
     pub(super) fn correct_clock(&mut self, now: Wall) -> WriteOutcome {
@@ -28,7 +28,7 @@ impl Writer<'_> {
         if let Err(error) = self.commit.create_own(operator_id(), request, Payload::Record(record)) {
             return refused(error);
         }
-        self.follow_calendar();
+        self.calendar = calendar::load(&self.commit.rows);
         WriteOutcome::ClockCorrected(lead)
     }
 

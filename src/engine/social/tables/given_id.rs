@@ -40,8 +40,8 @@ pub(crate) fn among(rows: &dyn Rows, post: &PostId, entries: &[Carrier]) -> Opti
     // An app that retries with its key has had no response, and no gateway knows that it is a retry.
     let keyed_since = is_keyed(post).then(|| keyed_since(rows, post.author)).flatten();
     let rank = |entry: &Carrier| match attempt(entry) {
-        // A stalled host may commit the abandoned attempt later, but only within its lease.
-        Attempt::Resend => Some(Wall(entry.hlc.wall().0.saturating_add(micros(limits::ACT_LEASE_MAX)))),
+        // A stalled host may give the abandoned attempt a slightly later timestamp.
+        Attempt::Resend => Some(Wall(entry.hlc.wall().0.saturating_add(micros(limits::POST_RESEND_LEAD)))),
         Attempt::First => keyed_since.filter(|since| *since <= entry.hlc).map(|_| entry.hlc.wall()),
         Attempt::Recovery => None,
         _ => unknown_variant(),

@@ -12,6 +12,7 @@ mod v11;
 mod v12;
 mod v13;
 mod v13_federation;
+mod v14;
 mod v5;
 mod v6;
 mod v7;

@@ -284,14 +284,18 @@ pub enum PersonalQuery {
     /// The first page also has the state.
     #[n(254)]
     InboxPage(#[n(0)] Option<Hlc>, #[n(1)] u32),
+    /// When the request with this id was stored for the caller or the operators, as a value. Only for gateways, since wire
+    /// version 14.
+    #[n(255)]
+    RequestDate(#[n(0)] RequestId),
 }
 
 impl PersonalQuery {
     /// Whether it serves the guarantees for apps. Only gateways send those, and they need cluster version 13.
     #[doc(hidden)]
     pub fn is_for_apps(&self) -> bool {
-        use PersonalQuery::{DeletedBy, HasRequest, Inbox, InboxPage, IsRevoked};
-        matches!(self, Inbox(_) | HasRequest(_) | DeletedBy(_) | IsRevoked(_) | InboxPage(..))
+        use PersonalQuery::{DeletedBy, HasRequest, Inbox, InboxPage, IsRevoked, RequestDate};
+        matches!(self, Inbox(_) | HasRequest(_) | DeletedBy(_) | IsRevoked(_) | InboxPage(..) | RequestDate(_))
     }
 }
 

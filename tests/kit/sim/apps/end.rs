@@ -14,7 +14,7 @@ use super::super::{LOOK_EVERY, WHOLE_WITHIN, settle};
 use super::{APPS, key, name};
 
 impl World {
-    /// Checks what apps were told against the converged cluster.
+    /// Checks the responses to apps against the converged cluster.
     pub(crate) fn check_apps(&mut self) {
         if self.apps.apps.is_empty() || self.rollbacks.is_forked {
             return;

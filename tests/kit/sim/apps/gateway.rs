@@ -1,24 +1,27 @@
 //! Gateways: each turns an app's HTTP request into calls to a primary, by the rules of the real one.
 //!
-//! A gateway prefers its own host, and fails over to those that it can reach. It gives each write a lease, renews it only
-//! while the app waits, and marks a write that it sends again. Before it reads notifications, it stores a checkpoint if the
+//! A gateway prefers its own host, and fails over to those that it can reach. It runs a user's requests on one toggle in
+//! order, and lets the real [`Attempts`] decide about each write. Before it reads notifications, it stores a checkpoint if the
 //! primary asks for one. Some calls are delayed for seconds on their way, so they run after their app has given up.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
 use gaggle_base::error::{Advice, ErrorCode, Reason, Refusal};
 use gaggle_base::id::{ClientId, EntryId, PublicKey, RequestId, Seq, SessionToken};
 use gaggle_base::limits;
-use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::{
     Action, Collection, InboxState, KEYED_PREFIX, NewPost, Operation, PersonalQuery, PostId, PostRef, Query,
     QueryResponse, Scope, Value, Visibility,
 };
+use gaggle_client::{Attempts, Timing};
 use gaggle_engine::core::io::{Input, Rank};
 use gaggle_engine::service::commit::{Write, WriteId};
 use gaggle_engine::wire::client::{ActTerms, Attempt, Command, Request, RequestBody, Response, ServerFrame};
 use gaggle_engine::wire::heartbeat::Duty;
+use gaggle_protocol::model::requests::act::Predecessors;
 
 use super::super::Mutant;
 use super::super::history::apps::{Ack, Intent, Page, Sent, Toggle};
@@ -36,7 +39,7 @@ const INTERRUPTED: u64 = 60;
 /// A known bug in what gateways and primaries do for apps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppBug {
-    /// A write has no lease, so an abandoned one can overtake later acts.
+    /// A write is stamped when it commits, so an abandoned one can overtake later acts.
     NoLease,
     /// An act that changes nothing on its host is acknowledged and not stored.
     SkipsRepeats,
@@ -46,6 +49,8 @@ pub enum AppBug {
     NoCheckpoint,
     /// A post that is sent again is not marked, so its first attempt decides its id.
     UnmarkedResend,
+    /// A user's overlapping requests on one toggle run at the same time.
+    NoQueue,
 }
 
 impl AppBug {
@@ -56,6 +61,7 @@ impl AppBug {
             Self::IgnoresKeys => "ignores-keys",
             Self::NoCheckpoint => "no-checkpoint",
             Self::UnmarkedResend => "unmarked-resend",
+            Self::NoQueue => "no-queue",
         }
     }
 }
@@ -93,9 +99,11 @@ pub(super) struct HttpRequest {
     id: RequestId,
     step: Step,
     arrived_at: u64,
-    /// The length of the next lease.
-    lease: u64,
-    attempt: Attempt,
+    attempts: Attempts,
+    /// See [`World::act_terms`].
+    terms: Option<(ActTerms, u64)>,
+    /// The writes of the requests that it has waited for.
+    follows: Option<Predecessors>,
     /// The host and the number of the last call.
     host: usize,
     number: u64,
@@ -104,6 +112,15 @@ pub(super) struct HttpRequest {
     is_abandoned: bool,
     /// See [`Page::is_degraded`].
     is_degraded: bool,
+}
+
+impl HttpRequest {
+    /// Notes that a host may have stored the write.
+    fn mark_resend(&mut self) {
+        if let Some((terms, _)) = self.terms.as_mut().filter(|(terms, _)| terms.attempt == Attempt::First) {
+            terms.attempt = Attempt::Resend;
+        }
+    }
 }
 
 /// The write that an intent asks for.
@@ -164,14 +181,16 @@ impl World {
         };
         // In every other run, half of the polls are reloads.
         let poll = if self.options.seed % 2 == 1 && act % 2 == 1 { Step::Top } else { Step::Inbox };
+        let timing = if matches!(known.intent, Intent::Set(..)) { Timing::Prompt } else { Timing::Independent };
         let accepted = HttpRequest {
             gateway,
             act,
             id,
             step: if known.intent == Intent::Poll { poll } else { Step::Write },
             arrived_at: self.clock,
-            lease: micros(limits::ACT_LEASE),
-            attempt: Attempt::First,
+            attempts: Attempts::new(timing),
+            terms: None,
+            follows: None,
             host: gateway,
             number: 0,
             is_pending: false,
@@ -197,7 +216,7 @@ impl World {
     pub(super) fn on_gateway_retry(&mut self, request: u64, number: u64) {
         let Some(found) = self.apps.requests.get_mut(&request).filter(|found| found.number == number) else { return };
         if found.is_pending {
-            found.attempt = Attempt::Resend;
+            found.mark_resend();
             self.draw_host(request);
         }
         self.call_primary(request);
@@ -221,13 +240,14 @@ impl World {
 
     /// Sends the request's step to a process that takes itself for the primary of the request's host.
     fn call_primary(&mut self, request: u64) {
-        let HttpRequest { gateway, act, host, arrived_at, lease, is_abandoned, .. } = *self.http_request(request);
+        let HttpRequest { gateway, act, host, is_abandoned, .. } = *self.http_request(request);
         let step = self.http_request(request).step.clone();
-        // A write whose app has gone has only the lease that began with its request.
-        let lease_end = if is_abandoned { arrived_at + micros(limits::ACT_LEASE) } else { self.clock + lease };
-        if is_abandoned && (lease_end <= self.clock || !matches!(step, Step::Write)) {
+        if is_abandoned && !matches!(step, Step::Write) {
             self.apps.requests.remove(&request);
             return;
+        }
+        if self.queued_with(request).iter().any(|other| *other < request) {
+            return self.call_later(request);
         }
         let serves = |proc: &usize| {
             let proc = &self.procs[*proc];
@@ -246,12 +266,13 @@ impl World {
         let call = Request { number, token, key: Some(key(app)), body };
         let mut delay = self.apps.dice.between(100, 1_000) + if host == gateway { 0 } else { self.faults.distance };
         let input = if matches!(step, Step::Write) {
-            let sent = Sent { number, id, host, request, sent_at: self.clock, lease_end };
+            let (terms, not_after) = self.act_terms(request);
+            let sent = Sent { number, id, host, request, sent_at: self.clock, not_after, is_abandoned };
             self.history.apps.acts[act].attempts.push(sent);
             if self.faults.active && self.apps.dice.chance(DELAYED) {
                 delay += self.apps.dice.between(DELAY.0, DELAY.1);
             }
-            Input::Act { client, request: call, terms: self.act_terms(request, lease_end - self.clock) }
+            Input::Act { client, request: call, terms }
         } else {
             if !matches!(step, Step::Render(..)) {
                 self.history.apps.inboxes.entry(app).or_default().hosts.insert(host);
@@ -290,15 +311,32 @@ impl World {
         }
     }
 
-    fn act_terms(&self, request: u64, lease: u64) -> ActTerms {
-        let HttpRequest { gateway, id, attempt, .. } = &self.apps.requests[&request];
-        let now =
-            self.clocks[*gateway].wall(self.clock).0.saturating_add_signed(self.apps.gateways[*gateway].host_ahead);
-        let not_after = Some(Wall(now + lease)).filter(|_| !self.has_bug(AppBug::NoLease));
-        let attempt = if self.has_bug(AppBug::UnmarkedResend) { Attempt::First } else { *attempt };
-        let mut terms = ActTerms::new(not_after, attempt);
-        terms.is_keyed = id.as_str().starts_with(KEYED_PREFIX);
-        terms
+    /// The terms of a request's write, and the true time of their `not_after`. A session keeps them when it fails over.
+    fn act_terms(&mut self, request: u64) -> (ActTerms, u64) {
+        let found = &self.apps.requests[&request];
+        let machine = self.clocks[found.gateway].wall(self.clock).0;
+        let now = machine.saturating_add_signed(self.apps.gateways[found.gateway].host_ahead.max(0));
+        let age = Duration::from_micros(self.clock - found.arrived_at);
+        let mut new = found.attempts.terms(Wall(now), age, || !found.is_abandoned);
+        (new.is_keyed, new.follows) = (found.id.as_str().starts_with(KEYED_PREFIX), found.follows);
+        let end = self.clock + (new.not_after.unwrap().0 - now);
+        let (mut terms, end) = *self.http_request(request).terms.get_or_insert((new, end));
+        terms.not_after.take_if(|_| self.has_bug(AppBug::NoLease));
+        if self.has_bug(AppBug::UnmarkedResend) {
+            terms.attempt = Attempt::First;
+        }
+        (terms, end)
+    }
+
+    /// The other requests of the same user on the same toggle at the same gateway.
+    fn queued_with(&self, request: u64) -> Vec<u64> {
+        let subject = |found: &HttpRequest| {
+            let act = &self.history.apps.acts[found.act];
+            if let Intent::Set(toggle, _) = &act.intent { Some((found.gateway, act.user, toggle)) } else { None }
+        };
+        let own = subject(&self.apps.requests[&request]).filter(|_| !self.has_bug(AppBug::NoQueue));
+        let same = self.apps.requests.iter().filter(|(_, other)| own.is_some() && subject(other) == own);
+        same.map(|(other, _)| *other).filter(|other| *other != request).collect()
     }
 
     /// The gateway that has this connection.
@@ -315,7 +353,9 @@ impl World {
 
     pub(super) fn on_gateway_frame(&mut self, gateway: usize, host: usize, frame: ServerFrame) {
         let ServerFrame::Response { number, token, result } = frame else { return };
-        let is_expired = result.as_ref().is_err_and(|error| error.reason() == Some(Reason::LeaseExpired));
+        let is_expired = result
+            .as_ref()
+            .is_err_and(|error| matches!(error.reason(), Some(Reason::LeaseExpired | Reason::Overtaken)));
         self.history.apps.tally.expired += u64::from(is_expired);
         if !self.reaches(gateway, host) {
             return;
@@ -343,7 +383,7 @@ impl World {
         }
     }
 
-    /// The session goes on without the entries of an origin from this one on, because no host in reach has them.
+    /// The session continues without the entries of an origin from this one on, because no host in reach has them.
     fn forget_entries(&mut self, gateway: usize, first: EntryId) {
         let vector = &mut self.apps.gateways[gateway].token.vector;
         vector.set(first.origin, vector.get(first.origin).min(Seq(first.seq.0 - 1)));
@@ -363,16 +403,20 @@ impl World {
         let is_all_full = (0..self.disks.len()).all(|host| self.disks[host].full || !self.reaches(gateway, host));
         // A primary that steps down also rejects the writes that it has begun.
         if error.code == ErrorCode::NotServing {
-            self.http_request(request).attempt = Attempt::Resend;
+            self.http_request(request).mark_resend();
         } else {
             self.withdraw_attempt(request);
         }
         // A host that has lost rows may not recognise a retry until it is repaired.
         let is_unrepaired = error.code == ErrorCode::IdReused && self.rollbacks.is_forked;
-        let found = self.http_request(request);
+        let (clock, found) = (self.clock, self.http_request(request));
         match (error.code.advice(), &found.step) {
-            _ if error.reason() == Some(Reason::LeaseExpired) => {
-                (found.lease, found.attempt) = ((found.lease * 2).min(micros(limits::ACT_LEASE_MAX)), Attempt::Resend);
+            _ if let Some(reason @ (Reason::LeaseExpired | Reason::Overtaken)) = error.reason() => {
+                found.terms = None;
+                let took = Duration::from_micros(clock - found.arrived_at);
+                if !found.attempts.on_returned(reason, took, || !found.is_abandoned) {
+                    return self.respond(request, HttpResponse::Rejected);
+                }
             }
             (_, Step::Checkpoint(state)) if error.code == ErrorCode::DiskFull && is_all_full => {
                 (found.step, found.is_degraded) = (Step::Page(state.newest), true);
@@ -393,6 +437,12 @@ impl World {
     }
 
     fn on_call_response(&mut self, request: u64, response: Response) {
+        if let Some(written) = response.written() {
+            for later in self.queued_with(request) {
+                let follows = &mut self.http_request(later).follows;
+                *follows = Some(Predecessors::extended(*follows, &written.accepted));
+            }
+        }
         let HttpRequest { act, number, is_degraded, .. } = *self.http_request(request);
         let (known, at) = (&self.history.apps.acts[act], self.clock);
         let ack = known.attempts.iter().find(|sent| sent.number == number).map(|sent| {

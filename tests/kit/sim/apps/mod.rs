@@ -1,8 +1,8 @@
 //! Apps: users who reach the cluster through [gateways](gateway), and whom [`super::history::apps`] checks.
 //!
 //! An app has no session token. It times out, and then retries at another gateway or gives up, while the request may still
-//! run. It flips toggles, posts for the other apps' users, and polls its notifications with `since_id`. Apps deal only with
-//! each other, so the other checkers need no model of their entries.
+//! run. It flips toggles, at times with overlapping requests, posts for the other apps' users, and polls its notifications
+//! with `since_id`. Apps deal only with each other, so the other checkers need no model of their entries.
 
 mod end;
 mod gateway;
@@ -28,12 +28,17 @@ const DICE: u64 = 1 << 45;
 /// The bounds of an app's timeout, and of the pause between two acts, in microseconds.
 const TIMEOUT: (u64, u64) = (200_000, 2_000_000);
 const PAUSE: (u64, u64) = (10_000, 250_000);
+/// Of 1,000 toggles, so many are undone after so many microseconds, unless they have their response by then.
+const OVERLAPPED: u64 = 400;
+const OVERLAP_AFTER: (u64, u64) = (100, 20_000);
 
 /// An event of an app or a gateway.
 #[derive(Debug)]
 pub(crate) enum AppEvent {
     /// An app begins its next act.
     Begin { app: usize },
+    /// A user undoes this act while its request is still open.
+    Undo { act: usize },
     /// An app stops waiting for a request.
     Timeout { request: u64 },
     /// A gateway sends a request's step again, unless it has got further than the attempt with this number.
@@ -56,7 +61,7 @@ struct App {
     gateway: usize,
     /// How many of 1,000 acts it begins at another gateway.
     roaming: u64,
-    /// The act under way, as an index into the history.
+    /// The act after which it begins the next, as an index into the history.
     act: Option<usize>,
     is_registered: bool,
     /// The toggle that it flips for now, and the value that it last asked for.
@@ -149,11 +154,17 @@ impl World {
     pub(crate) fn on_app_event(&mut self, event: AppEvent) {
         self.record_clocks();
         match event {
-            AppEvent::Begin { .. } if self.clock >= self.calls_until || self.apps.is_ending => {}
+            AppEvent::Begin { .. } | AppEvent::Undo { .. } if self.clock >= self.calls_until || self.apps.is_ending => {
+            }
             AppEvent::Begin { app } => {
                 let unique = self.fresh_id();
                 let intent = self.apps.draw_intent(app, unique);
                 self.begin_act(app, intent);
+            }
+            AppEvent::Undo { act } => {
+                if let Act { user, intent: Intent::Set(toggle, value), ack: None, .. } = &self.history.apps.acts[act] {
+                    self.send_act(*user, Intent::Set(toggle.clone(), !value));
+                }
             }
             AppEvent::Timeout { request } => self.on_app_timeout(request),
             AppEvent::Retry { request, number } => self.on_gateway_retry(request, number),
@@ -172,16 +183,28 @@ impl World {
         if dice.chance(apps[app].roaming) {
             apps[app].gateway = dice.index(gateways.len());
         }
-        let has_key = matches!(intent, Intent::Post { .. } | Intent::Set(..)) && dice.chance(500);
         apps[app].act = Some(self.history.apps.acts.len());
-        let act = Act { user: app, intent, has_key, begun_at: self.clock, attempts: Vec::new(), ack: None };
-        self.history.apps.acts.push(act);
-        self.send_request(app);
+        self.send_act(app, intent);
     }
 
-    /// Sends the HTTP request of an app's act.
-    fn send_request(&mut self, app: usize) {
-        let App { gateway, act: Some(act), .. } = self.apps.apps[app] else { return };
+    /// Sends an act to the app's gateway. Its user may undo a toggle without waiting for the response.
+    fn send_act(&mut self, app: usize, intent: Intent) {
+        let act = self.history.apps.acts.len();
+        if matches!(intent, Intent::Set(..)) && self.apps.dice.chance(OVERLAPPED) {
+            let after = self.apps.dice.between(OVERLAP_AFTER.0, OVERLAP_AFTER.1);
+            self.after(after, Event::App(AppEvent::Undo { act }));
+        }
+        let has_key = matches!(intent, Intent::Post { .. } | Intent::Set(..)) && self.apps.dice.chance(500);
+        let (begun_at, gateways, attempts) = (self.clock, Vec::new(), Vec::new());
+        self.history.apps.acts.push(Act { user: app, intent, has_key, begun_at, gateways, attempts, ack: None });
+        self.send_request(act);
+    }
+
+    /// Sends the HTTP request of an act.
+    fn send_request(&mut self, act: usize) {
+        let app = self.history.apps.acts[act].user;
+        let gateway = self.apps.apps[app].gateway;
+        self.history.apps.acts[act].gateways.push(gateway);
         let (request, intent) = (self.fresh_id(), self.history.apps.acts[act].intent.clone());
         self.note(|| format!("app{app} sends request {request} to gateway {gateway}: {intent:?}"));
         let timeout = self.apps.dice.between(TIMEOUT.0, TIMEOUT.1);
@@ -198,7 +221,7 @@ impl World {
         if apps[app].roaming > 0 {
             apps[app].gateway = dice.index(gateways.len());
         }
-        if *is_ending || dice.chance(600) { self.send_request(app) } else { self.end_act(app) }
+        if *is_ending || dice.chance(600) { self.send_request(act) } else { self.end_act(app, act) }
     }
 
     fn on_http_response(&mut self, act: usize, response: HttpResponse) {
@@ -216,7 +239,7 @@ impl World {
             HttpResponse::Notifications(found, page) => self.on_notifications(app, &found, page),
             HttpResponse::Rejected => {}
         }
-        self.end_act(app);
+        self.end_act(app, act);
     }
 
     fn on_notifications(&mut self, app: usize, found: &[Notification], mut page: Page) {
@@ -243,8 +266,10 @@ impl World {
         self.judge(verdict);
     }
 
-    fn end_act(&mut self, app: usize) {
-        self.apps.apps[app].act = None;
+    fn end_act(&mut self, app: usize, act: usize) {
+        if self.apps.apps[app].act.take_if(|awaited| *awaited == act).is_none() {
+            return;
+        }
         let after = self.apps.dice.between(PAUSE.0, PAUSE.1);
         self.after(after, Event::App(AppEvent::Begin { app }));
     }

@@ -1,9 +1,10 @@
-//! The acts of apps: leases, repeats and keys.
+//! The acts of apps: order, repeats and keys.
 
 use super::{ANN, BOB, club, empty, perform, post, value};
 use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::service::tests::{Host, key, user};
 use crate::service::write::{Write, WriteOutcome};
+use crate::social::context::Source;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::given_id;
 use crate::social::tables::view::View;
@@ -14,7 +15,7 @@ use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, Value};
-use gaggle_protocol::model::requests::act::ActTerms;
+use gaggle_protocol::model::requests::act::{ActTerms, Predecessors};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::access::Totp;
@@ -106,4 +107,73 @@ fn a_post_that_two_hosts_accepted_before_the_upgrade_keeps_its_id() {
     let given = |id: &str| given_id::of(&first.rows, &PostId { author: user(ANN), request: id.parse().unwrap() });
     let is_from_retry = |id, retried_at: u64| given(id).unwrap().wall() > Wall(retried_at - 50_000);
     assert_eq!([is_from_retry("app-old", 12_200_000), is_from_retry("app-new", 13_200_000)], [false, true]);
+}
+
+const SECOND: u64 = 1_000_000;
+
+/// The terms of a write that a user made, and its gateway sent, at this second.
+fn sent_at(second: u64) -> ActTerms {
+    let (at, end) = (Some(Wall(second * SECOND)), Some(Wall(second * SECOND + SECOND / 2)));
+    build!(ActTerms { sent_at: at, acted_at: at, not_after: end, ..ActTerms::default() })
+}
+
+fn follows_bob(host: &Host) -> bool {
+    value(host, ANN, Collection::Follow, &RecordKey::Account(user(BOB))) == Value::On
+}
+
+#[test]
+fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_host() {
+    let (mut slow, mut other) = (upgraded(), empty("b", 2 * SECOND));
+    other.write(Write::RaiseVersion(limits::VERSION_13));
+    other.pull(&slow);
+    act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
+    slow.wall = Wall(5 * SECOND);
+    // Another client's write waits for the same commit.
+    let queued =
+        [(BOB, post("first"), None), (ANN, Operation::follow("bob"), Some(sent_at(1)))].map(|(who, op, terms)| {
+            let (command, rules) = (Action::Write(vec![op]).into(), slow.rules.clone());
+            Write::Command(CommandRequest { key: key(who), id: "queued".parse().unwrap(), command, rules, terms })
+        });
+    slow.commit(queued.into());
+    assert!(follows_bob(&slow));
+    slow.pull(&other);
+    assert!(!follows_bob(&slow));
+}
+
+#[test]
+fn a_late_write_is_rejected_only_if_it_may_undo_a_later_act() {
+    let mut host = upgraded();
+    host.wall = Wall(3 * SECOND);
+    let later = act(&mut host, "later", sent_at(2), Operation::follow("bob")).unwrap().accepted.unwrap();
+    let repeat = act(&mut host, "repeat", sent_at(2), Operation::follow("bob")).unwrap().accepted.unwrap();
+    let mut reason = |id, terms, op| act(&mut host, id, terms, op).err().map(|error| error.reason().unwrap());
+    let late = build!(ActTerms { acted_at: Some(Wall(SECOND)), ..sent_at(3) });
+    assert_eq!(reason("a", late, Operation::unfollow("bob")), Some(Reason::Overtaken));
+    assert_eq!(reason("b", sent_at(1), Operation::follow("cat")), Some(Reason::LeaseExpired));
+    assert_eq!(reason("c", late, Operation::follow("cat")), None, "it changes another thing");
+    assert_eq!(reason("d", late, Operation::follow("cat")), None, "it agrees with the later act");
+    let after = |from| build!(ActTerms { follows: Some(Predecessors { from, upto: repeat.entry }), ..late });
+    assert_eq!(reason("e", after(repeat.hlc), Operation::unfollow("bob")), Some(Reason::Overtaken));
+    assert_eq!(reason("f", after(later.hlc), Operation::unfollow("bob")), None);
+}
+
+#[test]
+fn a_write_is_not_dated_by_a_clock_that_has_jumped_or_by_a_client() {
+    let mut host = upgraded();
+    host.wall = Wall(20 * SECOND);
+    assert_eq!(act(&mut host, "a", sent_at(9), post("text")).unwrap_err().reason(), Some(Reason::LeaseExpired));
+    assert_eq!(act(&mut host, "a", sent_at(10), post("text")).unwrap().accepted.unwrap().hlc.wall(), Wall(10 * SECOND));
+    host.rules.source = Source::Person;
+    assert_eq!(act(&mut host, "b", sent_at(15), post("text")).unwrap_err().reason(), Some(Reason::LeaseExpired));
+}
+
+#[test]
+fn each_use_of_a_key_counts_for_its_lifetime_even_across_periods() {
+    let key_lifetime = Some(std::time::Duration::from_secs(100));
+    let (mut host, terms) = (upgraded(), build!(ActTerms { is_keyed: true, key_lifetime, ..ActTerms::default() }));
+    let created = [10, 109, 190, 199, 289, 291, 299, 5_000].map(|second| {
+        host.wall = Wall(second * SECOND);
+        act(&mut host, "key", terms, Operation::follow("bob")).unwrap().created
+    });
+    assert_eq!(created, [1, 0, 1, 0, 0, 1, 0, 1]);
 }

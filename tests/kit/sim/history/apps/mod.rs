@@ -1,20 +1,23 @@
-//! The checker for what apps are told (P11).
+//! The checker for the responses that apps get (P11).
 //!
-//! - Of a user's acts on one toggle, the last acknowledged one wins. An earlier one may win only if it could still be
-//!   committed when that act began: within its lease, give or take the difference of the hosts' clocks.
+//! - Of a user's acts on one toggle, the last acknowledged one wins. An earlier one may win only if it could still get a
+//!   timestamp after that act began, give or take the difference of the hosts' clocks. Acts that overlap at one gateway keep
+//!   their order.
 //! - An acknowledged post exists, only once if it has a key, and keeps the id that its author was given.
 //! - An app that polls gets every notification. While one host serves all its polls, it gets each post once.
 //!
-//! A post's id may change if a retry also went to another host than the acknowledging one, or the first attempt's lease
-//! overlaps the app's retry. A notification may be missed if all reachable disks were full, or the gateway failed over
+//! A post's id may change if a retry also went to another host than the acknowledging one, or if a gateway was still
+//! sending the first request when the app retried.
+//!
+//! A notification may be missed if all reachable disks were full, or the gateway failed over
 //! within a poll to a host that lacked its checkpoint. Writes and checkpoints whose only copy was lost with a disk are
 //! exempt. The summary counts the cases of each rule and the exceptions for ids and notifications.
 //!
-//! The mutants are `no-lease` and `skips-repeats` for toggles, `ignores-keys` and `unmarked-resend` for posts, and
+//! The mutants are `no-lease`, `no-queue` and `skips-repeats` for toggles, `ignores-keys` and `unmarked-resend` for posts, and
 //! `no-checkpoint` for polling.
 //!
-//! Runs with apps have no retention, no upgrade and no checks of P12. The model omits a gateway's detection of its own
-//! outages, its recovery of writes that had one copy, streams and conversations.
+//! Runs with apps have no retention, no upgrade and no checks of P12. The model omits requests that reach their
+//! gateway late, its recovery of writes that had one copy, streams and conversations.
 
 #[cfg(test)]
 mod tests;
@@ -59,6 +62,8 @@ pub(crate) struct Act {
     pub(crate) intent: Intent,
     pub(crate) has_key: bool,
     pub(crate) begun_at: u64,
+    /// The gateway of each of its requests.
+    pub(crate) gateways: Vec<usize>,
     /// The writes that gateways have sent for it, except those that a primary has rejected without storing them.
     pub(crate) attempts: Vec<Sent>,
     /// The response that reached the app.
@@ -74,7 +79,10 @@ pub(crate) struct Sent {
     /// Which of the app's requests it belongs to.
     pub(crate) request: u64,
     pub(crate) sent_at: u64,
-    pub(crate) lease_end: u64,
+    /// The latest time that its timestamp can have.
+    pub(crate) not_after: u64,
+    /// Whether the app had closed its connection by then.
+    pub(crate) is_abandoned: bool,
 }
 
 /// An acknowledgement.
@@ -141,7 +149,7 @@ pub(crate) struct FinalState {
 pub struct AppTally {
     /// Requests that an app gave up waiting for.
     pub timeouts: u64,
-    /// Writes that reached a primary after their lease.
+    /// Writes that a primary returned because they might have overtaken a later act.
     pub expired: u64,
     /// Posts that exist although their app got no acknowledgement.
     pub abandoned: u64,
@@ -173,10 +181,10 @@ impl AddAssign for AppTally {
     }
 }
 
-/// What the apps of a run did, and were told.
+/// What the apps of a run did, and the responses that they got.
 #[derive(Debug, Default)]
 pub(crate) struct AppHistory {
-    /// In the order in which they began. A user does one at a time.
+    /// In the order in which they began.
     pub(crate) acts: Vec<Act>,
     pub(crate) inboxes: BTreeMap<usize, Inbox>,
     /// How far any clock has been behind the true time, and ahead of it.
@@ -190,11 +198,20 @@ impl Act {
         self.ack.as_ref().filter(|ack| ack.entry.is_none_or(|entry| !state.lost.contains(&entry)))
     }
 
+    /// Whether one gateway got this act and then `later`, each in one request, and one host stored both.
+    fn is_queued_before(&self, later: &Self, state: &FinalState) -> bool {
+        let is_at_one_host = |ack: &Ack| later.attempts.iter().all(|sent| sent.host == ack.attempt.host);
+        self.begun_at < later.begun_at
+            && self.gateways.len() == 1
+            && self.gateways == later.gateways
+            && self.durable_ack(state).is_some_and(is_at_one_host)
+    }
+
     /// The latest time at which it can take effect. Attempts with one id count at the earliest of them.
     fn open_until(&self, state: &FinalState) -> Option<u64> {
         let ack = self.durable_ack(state).filter(|ack| ack.entry.is_some());
         let others = self.attempts.iter().filter(|sent| ack.is_none_or(|ack| ack.attempt.id != sent.id));
-        others.map(|sent| sent.lease_end).chain(ack.map(|ack| ack.at)).max()
+        others.map(|sent| sent.not_after).chain(ack.map(|ack| ack.at)).max()
     }
 }
 
@@ -205,7 +222,7 @@ impl AppHistory {
         self.clock_errors = (behind.max(truth.saturating_sub(shown)), ahead.max(shown.saturating_sub(truth)));
     }
 
-    /// By how much clocks can reorder two writes: once through the lease, and once through the timestamps.
+    /// By how much clocks can reorder two writes: once through `not_after`, and once through the timestamps.
     fn margin(&self) -> u64 {
         2 * (self.clock_errors.0 + self.clock_errors.1)
     }
@@ -262,7 +279,10 @@ impl AppHistory {
     ) -> Verdict {
         let last = acts.iter().rfind(|(act, _)| act.durable_ack(state).is_some());
         let (since, expected) = last.map_or((0, false), |(act, value)| (act.begun_at, *value));
-        let may_overtake = |act: &Act| act.open_until(state).is_some_and(|until| until + self.margin() >= since);
+        let may_overtake = |act: &Act| {
+            act.open_until(state).is_some_and(|until| until + self.margin() >= since)
+                && last.is_none_or(|(last, _)| !act.is_queued_before(last, state))
+        };
         let is_open = acts.iter().any(|(act, value)| *value != expected && may_overtake(act));
         tally.toggles += u64::from(!is_open && acts.iter().any(|(_, value)| *value != expected));
         never(!is_open && state.on.contains(key) != expected, Guarantee::P11, || {
@@ -292,10 +312,10 @@ impl AppHistory {
     fn is_id_open(&self, act: &Act, acknowledged: &Sent) -> bool {
         let mut attempts = act.attempts.iter().filter(|sent| sent.id == acknowledged.id);
         let Some(first) = attempts.next().filter(|first| first.number != acknowledged.number) else { return false };
-        // A gateway marks its own second attempt, which then outranks the first for the length of the longest lease.
-        let lead = if first.request == acknowledged.request { micros(limits::ACT_LEASE_MAX) } else { 0 };
-        first.lease_end + self.margin() >= acknowledged.sent_at + lead
-            || attempts.any(|retry| retry.host != acknowledged.host)
+        // A gateway marks its own second attempt, which then outranks the first for a while.
+        let lead = if first.request == acknowledged.request { micros(limits::POST_RESEND_LEAD) } else { 0 };
+        first.not_after + self.margin() >= acknowledged.sent_at + lead
+            || attempts.any(|retry| retry.host != acknowledged.host || retry.is_abandoned)
     }
 
     /// The user must have been notified of an act, unless it preceded a page that no surviving checkpoint covers.

@@ -13,14 +13,22 @@ fn entry(seq: u64) -> EntryId {
 /// The only attempt of a request at this second.
 fn sent(id: &str, second: u64, host: usize) -> Sent {
     let (id, sent_at) = (id.parse().unwrap(), second * SECOND);
-    Sent { number: second, id, host, request: second, sent_at, lease_end: sent_at + SECOND / 2 }
+    Sent { number: second, id, host, request: second, sent_at, not_after: sent_at + SECOND / 2, is_abandoned: false }
 }
 
 /// An act of user 0 whose last attempt is acknowledged.
 fn acknowledged(intent: Intent, attempts: Vec<Sent>) -> Act {
     let attempt = attempts.last().unwrap().clone();
     let ack = Ack { at: attempt.sent_at + 1, entry: Some(entry(attempt.number)), given_id: Some(Hlc(2)), attempt };
-    Act { user: 0, intent, has_key: true, begun_at: attempts[0].sent_at, attempts, ack: Some(ack) }
+    Act {
+        user: 0,
+        intent,
+        has_key: true,
+        begun_at: attempts[0].sent_at,
+        gateways: Vec::new(),
+        attempts,
+        ack: Some(ack),
+    }
 }
 
 fn post_id(id: &str) -> PostId {
@@ -43,7 +51,7 @@ fn page(posts: &[&str]) -> Page {
 }
 
 #[test]
-fn an_earlier_act_wins_only_within_its_lease_or_by_a_wrong_clock_or_a_lost_disk() {
+fn an_earlier_act_wins_only_by_a_displaced_timestamp_a_wrong_clock_or_a_lost_disk() {
     let toggle = Toggle::Bookmark(post_id("p"));
     let passes = |change: fn(&mut AppHistory, &mut FinalState)| {
         let abandoned = Act { ack: None, ..acknowledged(Intent::Set(toggle.clone(), true), vec![sent("on", 1, 0)]) };
@@ -55,7 +63,7 @@ fn an_earlier_act_wins_only_within_its_lease_or_by_a_wrong_clock_or_a_lost_disk(
     };
     assert!(!passes(|_, _| {}));
     assert!(passes(|_, state| state.on.clear()));
-    assert!(passes(|history, _| history.acts[0].attempts[0].lease_end = 3 * SECOND));
+    assert!(passes(|history, _| history.acts[0].attempts[0].not_after = 3 * SECOND));
     assert!(passes(|history, _| history.on_clock(SECOND, 0)));
     assert!(!passes(|history, _| history.on_clock(SECOND / 10, 0)));
     assert!(passes(|_, state| state.lost = [entry(2)].into()));

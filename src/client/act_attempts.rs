@@ -1,0 +1,187 @@
+//! Sends an app's write so that it cannot undo what its user did later.
+//!
+//! The primary decides from its data whether a write may have been overtaken. The gateway adds what only it knows: when the
+//! user can have acted, and whether the app still waits.
+//!
+//! | the request | before its first attempt | if the primary returns it |
+//! |---|---|---|
+//! | can undo nothing | | it is sent again |
+//! | was read promptly, and its app waits | | it is sent again, and is then the last to be acknowledged |
+//! | was read late, and its app waits | the host catches up | it fails if a later act conflicts |
+//! | was abandoned | the host catches up | it is dropped |
+//!
+//! [`Attempts`] makes these decisions without I/O, for the gateway and for the simulator.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::act::Act;
+use crate::error::ClientError;
+use crate::handle::Client;
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::id::VersionVector;
+use gaggle_base::limits;
+use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::wire::client::{ActTerms, Attempt, RequestBody, Response};
+
+/// A host that still counts as up after this time has reported what it held before.
+const REPORT_WAIT: Duration = Duration::from_secs(1);
+/// The pause between two checks of whether the host has caught up.
+const STATUS_PAUSE: Duration = Duration::from_millis(100);
+
+/// How a request relates to its user's other acts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Timing {
+    /// It can undo none of them, as with a new post or an upload.
+    Independent,
+    /// The gateway read it when it arrived, on an open connection.
+    Prompt,
+    /// It lay unread, or arrived on a closed connection, so later acts may exist.
+    Late,
+}
+
+/// The attempts of one write.
+#[derive(Debug, Clone, Copy)]
+pub struct Attempts {
+    timing: Timing,
+    attempt: Attempt,
+    /// Whether a later act on the same thing rejects the next attempt.
+    is_conditional: bool,
+    /// How far the next attempt may be displaced.
+    tolerance: Duration,
+}
+
+impl Attempts {
+    /// The state before the first attempt.
+    pub fn new(timing: Timing) -> Self {
+        let is_conditional = timing != Timing::Independent;
+        Self { timing, attempt: Attempt::First, is_conditional, tolerance: limits::ACT_DISPLACEMENT_MAX }
+    }
+
+    /// How long a request of this age waits for its host to receive the acts of other hosts. Links recover from a short
+    /// outage quickly, so a young request waits less.
+    pub fn catch_up_wait(&self, age: Duration, is_waiting: impl FnOnce() -> bool) -> Duration {
+        match (self.timing, is_waiting()) {
+            (Timing::Independent, _) | (Timing::Prompt, true) => Duration::ZERO,
+            (Timing::Late, true) => age.min(limits::LATE_ACT_WAIT),
+            // Its retry may be queued behind it.
+            (Timing::Prompt, false) => age.min(REPORT_WAIT),
+            (Timing::Late, false) => (age * 4).min(limits::ABANDONED_ACT_WAIT),
+        }
+    }
+
+    /// The terms of the next attempt of a request of this age.
+    pub fn terms(&self, now: Wall, age: Duration, is_waiting: impl FnOnce() -> bool) -> ActTerms {
+        let attempt = if is_waiting() { self.attempt } else { Attempt::Recovery };
+        let mut terms = ActTerms::new(Some(Wall(now.0.saturating_add(micros(self.tolerance)))), attempt);
+        terms.sent_at = Some(now);
+        terms.acted_at = self.is_conditional.then(|| Wall(now.0.saturating_sub(micros(age))));
+        terms
+    }
+
+    /// The primary has returned an attempt after the time `took`. Returns whether to make another.
+    pub fn on_returned(&mut self, reason: Reason, took: Duration, is_waiting: impl FnOnce() -> bool) -> bool {
+        let is_overtaken = reason == Reason::Overtaken;
+        // The session may have sent it to another host before.
+        self.attempt = Attempt::Resend;
+        self.is_conditional &= !is_overtaken;
+        self.tolerance = self.tolerance.max(took).saturating_mul(2);
+        match self.timing {
+            Timing::Independent => true,
+            // Clocks differ, so the other act may well be the earlier one.
+            Timing::Prompt => is_waiting(),
+            Timing::Late => !is_overtaken && is_waiting(),
+        }
+    }
+}
+
+impl Client {
+    /// Sends a write of an app's request.
+    pub(super) async fn exchange_for_app(
+        &self,
+        act: &Act,
+        body: RequestBody,
+        deadline: Instant,
+    ) -> Result<Response, ClientError> {
+        let (mut attempts, is_waiting) = (Attempts::new(act.timing()), || act.sender.is_waiting());
+        let wait = attempts.catch_up_wait(act.acted_at.elapsed(), is_waiting);
+        if !wait.is_zero() {
+            // A host may be away for weeks. The primary then decides by the entries that it has.
+            let _ = timeout(wait, Box::pin(self.catch_up())).await;
+        }
+        loop {
+            let sent = Instant::now();
+            let mut terms = attempts.terms(self.time(), act.acted_at.elapsed(), is_waiting);
+            (terms.follows, terms.is_keyed) = (act.follows, body.write_id().is_some_and(|id| act.has_made(id)));
+            terms.key_lifetime = act.key_lifetime().filter(|_| terms.is_keyed);
+            let result = self.exchange(body.clone(), Some(terms), deadline).await;
+            if let Err(ClientError::Refused(error)) = &result
+                && let Some(reason @ (Reason::LeaseExpired | Reason::Overtaken)) = error.reason()
+            {
+                if attempts.on_returned(reason, sent.elapsed(), is_waiting) && Instant::now() < deadline {
+                    continue;
+                }
+                return Err(Refusal::new(ErrorCode::Busy, &error.message).into());
+            }
+            result.iter().filter_map(Response::written).for_each(|written| act.on_written(&written.accepted));
+            return result;
+        }
+    }
+
+    /// Waits until every host is up, and the serving host holds what any of them held at the start.
+    async fn catch_up(&self) -> Result<(), ClientError> {
+        let (process, mut goal) = (self.as_itself(), None);
+        if process.status().await?.hosts.len() == 1 {
+            return Ok(());
+        }
+        sleep(REPORT_WAIT).await;
+        loop {
+            let (hosts, serving) = (process.status().await?.hosts, self.served_by().map(|(host, _)| host));
+            if goal.is_none() && hosts.iter().all(|host| host.up && host.serving.is_some()) {
+                let all = goal.insert(VersionVector::new());
+                hosts.iter().for_each(|host| all.merge(&host.vector));
+            }
+            let held = hosts.iter().find(|host| Some(host.name) == serving).map(|host| &host.vector);
+            if held.zip(goal.as_ref()).is_some_and(|(held, goal)| held.covers(goal)) {
+                return Ok(());
+            }
+            sleep(STATUS_PAUSE).await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    #[test]
+    fn a_waiting_app_gets_an_error_only_for_a_late_request_that_conflicts() {
+        for (timing, is_waiting, expected) in [
+            (Timing::Independent, true, [true, true]),
+            (Timing::Independent, false, [true, true]),
+            (Timing::Prompt, true, [true, true]),
+            (Timing::Prompt, false, [false, false]),
+            (Timing::Late, true, [true, false]),
+            (Timing::Late, false, [false, false]),
+        ] {
+            let is_sent_again = |reason| Attempts::new(timing).on_returned(reason, SECOND, || is_waiting);
+            assert_eq!(
+                [Reason::LeaseExpired, Reason::Overtaken].map(is_sent_again),
+                expected,
+                "{timing:?} {is_waiting}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_second_attempt_allows_for_the_delay_of_the_first() {
+        let mut attempts = Attempts::new(Timing::Prompt);
+        assert_eq!(attempts.catch_up_wait(SECOND, || true), Duration::ZERO);
+        attempts.on_returned(Reason::Overtaken, 3 * SECOND, || true);
+        let terms = attempts.terms(Wall(0), SECOND, || true);
+        assert_eq!((terms.not_after, terms.acted_at, terms.attempt), (Some(Wall(6_000_000)), None, Attempt::Resend));
+    }
+}

@@ -1,0 +1,83 @@
+//! Keeps an app's late write from overtaking what its user did afterwards.
+//!
+//! The latest timestamp wins a merge, so a write that was stamped at its commit would win by being slow. Three rules prevent
+//! that, and none of them rejects a write for waiting on a disk:
+//!
+//! 1. A write is [stamped](stamps) with the time at which it was sent. It then loses to later acts that this host lacks.
+//! 2. Timestamps rise within a log, so rule 1 fails if later entries got there first. If one of them is the same user's act on
+//!    the same thing, the write is [`Reason::Overtaken`].
+//! 3. Otherwise such an act may still exist at another host. A write that is displaced beyond its `not_after` therefore
+//!    returns to its gateway with [`Reason::LeaseExpired`]. Only the gateway knows whether the app still waits.
+
+use crate::social::context::Context;
+use crate::social::dates;
+use crate::social::tables::{posts, records};
+use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::requests::act::{ActTerms, Attempt};
+
+/// The time with which each write of a commit at `wall` is stamped, given the terms of those that gateways have sent.
+///
+/// A write without a time of its own was queued before the next act, and takes that act's time. The time of the commit would
+/// displace every act behind it.
+pub(crate) fn stamps(wall: Wall, writes: impl DoubleEndedIterator<Item = Option<ActTerms>>) -> Vec<Wall> {
+    let mut next = wall;
+    let mut stamps = Vec::from_iter(writes.rev().map(|terms| {
+        let Some(ActTerms { sent_at: Some(sent_at), not_after: Some(end), acted_at, follows, attempt, .. }) = terms
+        else {
+            return next;
+        };
+        if wall.0.saturating_sub(end.0) > micros(limits::ACT_BACKDATING_MAX) {
+            return wall;
+        }
+        let sent_at = sent_at.min(wall);
+        // After a failover, an act is older than the writes before it.
+        next = if attempt == Attempt::First { sent_at } else { next };
+        // The act that it follows may have been stamped after this one began.
+        acted_at.filter(|_| follows.is_none()).map_or(sent_at, |at| at.min(sent_at))
+    }));
+    stamps.reverse();
+    stamps
+}
+
+/// Rejects an entry of `owner` with the timestamp `hlc` if it may overtake a later act.
+pub(super) fn check(
+    cx: Context<'_>,
+    terms: &ActTerms,
+    owner: UserId,
+    hlc: Hlc,
+    payload: &Payload,
+) -> Result<(), Refusal> {
+    let Some(end) = terms.not_after else { return Ok(()) };
+    if is_overtaken(cx, terms, owner, payload) {
+        return Err(Reason::Overtaken.into());
+    }
+    // Another host's fast clock advances all timestamps, which does not make a write late.
+    let is_displaced = cx.wall > end && dates::of(cx.rows, hlc) > end;
+    if is_displaced { Err(Reason::LeaseExpired.into()) } else { Ok(()) }
+}
+
+/// Whether a payload would undo a write that was made after its own act. New posts and deletes undo nothing.
+fn is_overtaken(cx: Context<'_>, terms: &ActTerms, owner: UserId, payload: &Payload) -> bool {
+    let Some(acted_at) = terms.acted_at else { return false };
+    let earlier: VersionVector = terms.follows.iter().map(|acts| (acts.upto.origin, acts.upto.seq)).collect();
+    let from = terms.follows.map_or(Hlc::ZERO, |acts| acts.from);
+    let is_later = |hlc| dates::of(cx.rows, hlc) > acted_at;
+    if let Payload::Record(record) = payload {
+        // The previous act may have repeated a later one, so the last write alone does not decide.
+        let writes =
+            records::newest_writes(cx.rows, owner, &record.key.subject(record.collection), limits::ACT_REPEATS_MAX);
+        let last = writes.iter().find(|(at, row)| at.hlc < from || !row.cause.entries.any_in(&earlier, at.origin));
+        last.is_some_and(|(at, row)| row.record.value != record.value && is_later(at.hlc))
+    } else if let Payload::Revision(revision) = payload
+        && !revision.change.is_delete()
+    {
+        let edits = posts::request(cx.rows, &revision.post).map(|row| row.revisions).unwrap_or_default();
+        edits.iter().any(|edit| (edit.entry.hlc < from || !earlier.holds(edit.entry.id())) && is_later(edit.entry.hlc))
+    } else {
+        false
+    }
+}
