@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use crate::context::Target;
 use crate::failure::{Failure, Kind};
 use crate::output::Output;
+use gaggle_net::nat;
 
 /// A cluster that runs has answered by then.
 const FIRST_WAIT: Duration = Duration::from_millis(100);
@@ -25,7 +26,7 @@ const NOTICE_WAIT: Duration = Duration::from_millis(500);
 /// Returns only if there is nobody to wait for, at any address. Until then, tells once what is waited for.
 pub(crate) async fn watch(output: Output, target: &Target) -> Failure {
     sleep(FIRST_WAIT).await;
-    let addresses: Vec<SocketAddr> = target.processes.iter().map(|process| process.addr).collect();
+    let addresses: Vec<SocketAddr> = target.processes.iter().map(|process| nat::translate(process.addr)).collect();
     let cluster = target.shown();
     match common_refusal(&addresses).await {
         Some(ErrorKind::ConnectionRefused) => {

@@ -8,7 +8,7 @@ use crate::backend::MemoryBackend;
 use crate::error::ClientError;
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::topology::shared::Layers;
-use gaggle_net::{ClientEndpoint, Identity, Keyring, effective_topology};
+use gaggle_net::{ClientEndpoint, Identity, Keyring, effective_topology, nat};
 
 /// How long a call waits for its response by default.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -85,9 +85,11 @@ impl ClientOptions {
         let path = path.as_ref();
         let layers = Layers::read(path)
             .map_err(|error| ClientError::Invalid(format!("cannot read {}: {error}", path.display())))?;
-        let (topology, _) = effective_topology(&layers, &path.to_string_lossy())
+        let (topology, settings) = effective_topology(&layers, &path.to_string_lossy())
             .map_err(|error| ClientError::Invalid(error.to_string()))?;
-        let certs = path.parent().unwrap_or(Path::new("")).join(&topology.certs);
+        let base = path.parent().unwrap_or(Path::new(""));
+        nat::detect_host(&topology, &settings, base);
+        let certs = base.join(&topology.certs);
         let keys = Keyring::load(&certs).map_err(|error| ClientError::Invalid(error.to_string()))?;
         // Masters direct clients, so they are asked first. The sort keeps the file's order among equals.
         let mut processes: Vec<_> = topology.processes().collect();

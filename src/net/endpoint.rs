@@ -23,7 +23,7 @@ use crate::link::{Alpn, Link};
 use crate::memory::Meter;
 use crate::pulses::{PulseReaders, PulseSender};
 use crate::socket::{self, BindError};
-use crate::{tls, transport};
+use crate::{nat, tls, transport};
 use gaggle_base::id::PublicKey;
 use gaggle_base::limits;
 use gaggle_protocol::wire::ALPN_FILES;
@@ -141,7 +141,7 @@ impl NodeEndpoint {
     /// The addresses of other processes. Their connections are accepted even when clients are refused. Only the first
     /// call counts.
     pub fn expect_peers(&self, addrs: impl IntoIterator<Item = SocketAddr>) {
-        self.expected.get_or_init(|| addrs.into_iter().collect());
+        self.expected.get_or_init(|| addrs.into_iter().map(nat::translate).collect());
     }
 
     /// The next connection, or `None` if the endpoint is closed. The caller decides what its key may do. Cancel-safe.
@@ -297,7 +297,7 @@ pub async fn connect(
     let mut config = ClientConfig::new(Arc::new(crypto));
     config.transport_config(transport);
     let connecting = endpoint
-        .connect_with(config, addr, crate::identity::SERVER_NAME)
+        .connect_with(config, nat::translate(addr), crate::identity::SERVER_NAME)
         .map_err(|error: ConnectError| DialError::Local { addr, why: error.to_string() })?;
     match timeout(limits::CONNECT_TIMEOUT, connecting).await {
         Ok(Ok(connection)) => Ok(connection),

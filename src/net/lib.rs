@@ -20,6 +20,8 @@ pub mod identity;
 pub mod link;
 mod local_status;
 mod memory;
+#[doc(hidden)]
+pub mod nat;
 pub mod places;
 mod pulses;
 mod random;

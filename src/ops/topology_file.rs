@@ -1,8 +1,6 @@
 //! A topology file on this machine, and the keys, data folders and processes that belong to it.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
-use std::net::{IpAddr, UdpSocket};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
@@ -11,6 +9,7 @@ use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::shared::Layers;
 use gaggle_base::topology::{BackupConfig, HostSpec, ProcessSpec, Settings, Topology};
 use gaggle_client::{ClientOptions, Identity, Keyring, PublicKey};
+use gaggle_net::nat::{self, is_foreign};
 use gaggle_node::runtime::{HostPlace, Occupied, effective_topology, occupied};
 
 /// The file that commands use by default, relative to the working directory.
@@ -42,7 +41,9 @@ impl TopologyFile {
         let name = path.file_name().map_or_else(|| path.to_string_lossy(), |name| name.to_string_lossy());
         let (topology, settings) = effective_topology(&layers, &name)
             .map_err(|error| Error::invalid(error).hint(format!("fix {full}, then run: gaggle config check {full}")))?;
-        Ok(Self { path: path.to_owned(), topology, settings })
+        let file = Self { path: path.to_owned(), topology, settings };
+        nat::detect_host(&file.topology, &file.settings, &file.base());
+        Ok(file)
     }
 
     /// The file's path, for messages.
@@ -199,9 +200,4 @@ pub fn shown(path: &Path) -> String {
     let below =
         path.strip_prefix(&folder).ok().filter(|below| !below.as_os_str().is_empty() && folder.parent().is_some());
     below.unwrap_or(path).display().to_string()
-}
-
-/// Whether an IP address belongs to another machine.
-pub(super) fn is_foreign(ip: IpAddr) -> bool {
-    UdpSocket::bind((ip, 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }

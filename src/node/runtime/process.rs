@@ -127,6 +127,7 @@ pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) ->
     let program = std::env::current_exe().map_err(start_error)?;
     follow_parent()?;
     let process = LocalProcess::find(&options)?;
+    gaggle_net::nat::add_host(&options.topology, &settings, process.host.id);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(start_error)?;
     let result = runtime.block_on(run(&options, settings, (file, program.clone()), &process));
     // Do not wait for threads: one may wait for a lock that is never released.

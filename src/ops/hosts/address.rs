@@ -11,13 +11,14 @@ use super::files::Files;
 use super::records;
 use crate::clock::unix_time;
 use crate::error::Error;
-use crate::topology_file::{TopologyFile, is_foreign};
+use crate::topology_file::TopologyFile;
 use gaggle_base::id::HostId;
 use gaggle_base::time::micros;
 use gaggle_base::topology::dns_name;
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions};
 use gaggle_engine::hosts::{Machine, Member, Relocation, Roster};
+use gaggle_net::nat::is_foreign;
 use gaggle_node::runtime::lookup;
 
 /// How long another host may take to respond.

@@ -126,6 +126,7 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     file.check_user()?;
     let file = gaggle_ops::hosts::address::catch_up(file).await?;
     check_free(&file, &hosts).await?;
+    hosts.iter().for_each(|host| gaggle_net::nat::add_host(&file.topology, &file.settings, *host));
     super::node::report_store_crashes(context, &file)?;
     check_no_host_is_renamed(&file.topology, &file.base()).map_err(Failure::failed)?;
     if Screen::of(context.output).is_none() && !context.output.is_json() {
