@@ -1,5 +1,10 @@
-# shellcheck shell=bash
-# What the providers' scripts share. Each sets API to its provider's URL.
+# shellcheck shell=bash disable=SC2153,SC2154
+# What the providers' scripts share. Each sets:
+#
+#   API                     the provider's URL
+#   RUNNING, DONE, FAILED   the statuses of an action
+#   resource, actions       the paths of the address and of its actions
+#   HOLDER                  a jq filter that finds the server's id in the resource
 
 fail() {
     echo "$*" >&2
@@ -16,28 +21,67 @@ own_server() {
     fail "add $GAGGLE_HOST=SERVER-ID to failover.command"
 }
 
-# api PATH [JSON]: prints the response to a GET or a POST. If the request fails, it prints the provider's error code.
+# api PATH [JSON]: sends a GET or a POST, and sets `status` and `body`. If that fails, `problem` says why.
 api() {
-    local response options=(--silent --show-error --connect-timeout 3 --max-time 10 --write-out '\n%{http_code}')
+    local response options=(--silent --connect-timeout 3 --max-time 10 --write-out '\n%{http_code}')
     (($# == 1)) || options+=(--header 'Content-Type: application/json' --data "$2")
     # In an argument, every user of the machine could read the token.
-    response=$(printf 'Authorization: Bearer %s\n' "$GAGGLE_FAILOVER_TOKEN" |
-        curl -q "${options[@]}" --header @- "${GAGGLE_FAILOVER_API:-$API}$1") || exit
-    local body=${response%$'\n'*} status=${response##*$'\n'}
-    [[ $status != 2?? ]] || { echo "$body" && return; }
-    jq -r '.error.code // .id' <<<"$body" 2>/dev/null || true
-    fail "the provider responded to $1 with $status $(jq -r '.error.message // .message' <<<"$body" 2>/dev/null)"
+    if ! response=$(printf 'Authorization: Bearer %s\n' "$GAGGLE_FAILOVER_TOKEN" |
+        curl -q "${options[@]}" --show-error --header @- "${GAGGLE_FAILOVER_API:-$API}$1" 2>&1); then
+        status=000 body='' problem=$(grep -o 'curl: .*' <<<"$response")
+        return 1
+    fi
+    body=${response%$'\n'*} status=${response##*$'\n'}
+    [[ $status != 2?? ]] || return 0
+    problem="the provider responded to $1 with $status $(field '.error.message // .message')"
+    return 1
 }
 
-# await RESPONSE PATH RUNNING DONE: polls the action in a response below a path, until its status is no longer RUNNING.
-await() {
-    local response=$1 status
-    while status=$(jq -r .action.status <<<"$response") && [[ $status == "$3" ]]; do
-        ((SECONDS < 40)) || fail "the provider has not finished in $SECONDS seconds"
-        sleep 0.5
-        response=$(api "$2/$(jq -r .action.id <<<"$response")")
+# Prints a part of the last response, or nothing if that is not JSON.
+field() {
+    jq -r "$1" <<<"$body" 2>/dev/null || true
+}
+
+# Ends the script with the reason of the last failure.
+give_up() {
+    fail "$problem"
+}
+
+pause() {
+    ((SECONDS < 40)) || fail "the provider has not finished in $SECONDS seconds${problem:+: $problem}"
+    sleep "$1"
+}
+
+# Asks where the address is, and sets `holder` to a server id or null. It fails if the provider cannot say.
+locate() {
+    api "$resource" && holder=$(field "$HOLDER") && [[ -n $holder ]]
+}
+
+# move SERVER PATH JSON: starts an action, and waits until the address is at that server.
+#
+# If this fails, another host takes the address. So a lost response or a failed poll is no failure: the address's
+# location decides.
+move() {
+    local action
+    until api "$2" "$3"; do
+        # The request may have arrived, or an earlier action still locks the address.
+        [[ $status == @(000|423|5??) ]] || return 1
+        until pause 1 && locate; do :; done
+        [[ $holder != "$1" ]] || return 0
     done
-    [[ $status == "$4" ]] || fail "the provider's action failed: $(jq -r '.action | .error.message // .status' <<<"$response")"
+    action=$actions/$(field .action.id)
+    while true; do
+        case $(field .action.status) in
+        "$DONE") return 0 ;;
+        "$RUNNING") ;;
+        "$FAILED") break ;;
+        *) if locate && [[ $holder == "$1" ]]; then return 0; fi ;;
+        esac
+        pause 0.5
+        api "$action" || true
+    done
+    problem="the provider's action failed: $(field '.action | .error.message // .status')"
+    locate && [[ $holder == "$1" ]]
 }
 
 hash curl jq || fail "install curl and jq"

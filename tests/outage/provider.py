@@ -64,6 +64,11 @@ class Handler(BaseHTTPRequestHandler):
             status, response = getattr(self.server, self.server.name)(f"{self.command} {self.path}", body)
         else:
             status, response = self.server.error(401, "unauthorized")
+        for pattern, fault in self.server.faults.items():
+            if re.match(pattern, f"{self.command} {self.path}"):
+                if fault is None:
+                    return
+                status, response = self.server.error(fault, "unavailable")
         self.send_response(status)
         self.end_headers()
         self.wfile.write(json.dumps(response).encode())
@@ -81,6 +86,8 @@ class Provider(ThreadingHTTPServer):
         super().__init__((CLIENT, 0), Handler)
         self.network, self.name, self.server, self.actions = network, name, None, []
         self.fails = self.needs_unassign = False
+        # Requests that take effect, but get this status, or with None no response.
+        self.faults = {}
         self.states = ("running", "success", "error") if name == "hetzner" else ("in-progress", "completed", "errored")
         os.environ["GAGGLE_FAILOVER_API"] = f"http://{CLIENT}:{self.server_port}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -121,6 +128,8 @@ class Provider(ThreadingHTTPServer):
             own = [{"id": 7, "ip": FLOATING, "server": self.server}]
             found, following = (others, 2) if page[1] == "1" else (own, None)
             return 200, {"floating_ips": found, "meta": {"pagination": {"next_page": following}}}
+        if request == "GET /floating_ips/7":
+            return 200, {"floating_ip": {"id": 7, "ip": FLOATING, "server": self.server}}
         if request == "POST /floating_ips/7/actions/assign":
             is_taken = self.needs_unassign and self.server
             return self.error(422, "floating_ip_assigned") if is_taken else self.begin(body["server"])
@@ -162,7 +171,12 @@ def check_scripts(site):
         expect("failover.token" in script(provider, "a", token=""), "a missing token")
         expect("c=SERVER-ID" in script(provider, "c"), "a missing id")
         expect(re.search("404|no Floating IP", script(provider, "a", address=MACHINES["a"])), "an unknown address")
-        provider.fails = True
+        provider.needs_unassign = False
+        for server, faults in ((101, {"GET .*/actions/": 503}), (102, {"POST": None})):
+            provider.faults, before = faults, len(provider.actions)
+            expect(script(provider, SERVERS[server]) == "" and provider.server == server, f"a move despite {faults}")
+            expect(len(provider.actions) == before + 1, "one action")
+        provider.fails, provider.faults = True, {}
         expect("action failed" in script(provider, "a"), "a failed action")
     expect(script(provider, "a", address="2001:db8::1") == "", "an address in an IPv6 network")
     expect("interfaces" in script(provider, "a", address=FLOATING + "9"), "an address that the machine lacks")
