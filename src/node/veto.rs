@@ -1,4 +1,4 @@
-//! The file by which the guard of keepalived refuses the floating address. The gateway reads it to explain that.
+//! The files that keep a machine from taking the floating address. Operators' tools write them, and the gateway reads them.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,10 @@ use std::time::Duration;
 
 use gaggle_base::id::HostId;
 
-/// The guard renews its veto every second. An older one was left behind.
+/// The file in the folder `certs` of a machine that has joined a cluster, until its gateway knows who holds the address.
+pub const JOINING: &str = "joining";
+
+/// The guard of keepalived renews its veto every second. An older one was left behind.
 const VETO_AGE_MAX: Duration = Duration::from_secs(5);
 
 /// The file that holds 1 while keepalived must not take the floating address, because VRRP does not arrive. Installed

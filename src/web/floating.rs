@@ -13,6 +13,7 @@ mod handover;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use socket2::{Domain, Socket, Type};
@@ -33,9 +34,9 @@ const ROUND_PAUSE: Duration = Duration::from_millis(250);
 const TICKLES: u8 = 3;
 
 /// Runs the part of the gateway `me` until the future is dropped. Returns at once without a floating address.
-pub(super) async fn run(topology: Topology, settings: Settings, me: ProcessId, port: u16) {
+pub(super) async fn run(topology: Topology, settings: Settings, certs: PathBuf, me: ProcessId, port: u16) {
     let Some(addr) = settings.floating_address.map(|ip| SocketAddr::new(ip, port)) else { return };
-    let mut mover = command::Mover::new(&topology, &settings, me);
+    let mut mover = command::Mover::new(&topology, &settings, &certs, me);
     let (mut orphans, mut has_clients) = (Orphans::default(), false);
     loop {
         let health = LocalStatus::get().cluster().await.unwrap_or_default();

@@ -86,7 +86,8 @@ pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr,
         let mut services = JoinSet::new();
         services.spawn(dns::run(options.topology.clone(), settings.clone(), options.id));
         services.spawn(reachability::run(options.topology.clone(), settings.clone(), options.file.clone(), options.id));
-        services.spawn(floating::run(options.topology.clone(), settings.clone(), options.id, addr.port()));
+        let certs = options.file.with_file_name("").join(&options.topology.certs);
+        services.spawn(floating::run(options.topology.clone(), settings.clone(), certs, options.id, addr.port()));
         let mut logged = None;
         loop {
             let problem = match open(options, settings, addr) {

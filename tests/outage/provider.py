@@ -4,6 +4,8 @@
 
 scripts       the failover scripts and their errors, without Gaggle
 hetzner       machines die, and the address follows; digitalocean is the same with NAT to an anchor address
+join          hosts join while the provider's polls fail, and the address stays
+nat           no machine has its public address, or can reach it
 balancer      the manual's commands behind a load balancer (needs haproxy)
 ipv6          an IPv6 client finds and reaches a site that was set up with IPv4 addresses
 slow          a backup of two videos of 5 MB over 1 Mbit/s (needs ffmpeg, garage and tc)
@@ -206,10 +208,13 @@ class Site:
         self.invite = json.loads(self.gaggle("a", "init", *first, "--json"))["invite"]
         self.network.start("a", "gaggle-a", *self.command("a", "up"))
         for machine in others:
-            token = json.loads(wait_for("a token", lambda: self.gaggle("a", "host", "add", "--json")))["token"]
-            self.gaggle(machine, "init", "--token", token, *join(machine))
-            self.network.start(machine, f"gaggle-{machine}", *self.command(machine, "up"))
+            self.add(machine, *join(machine))
         wait_for("the gateways", lambda: sum(one["ready"] for one in self.status("a")["gateways"]) > len(others))
+
+    def add(self, machine, *flags):
+        token = json.loads(wait_for("a token", lambda: self.gaggle("a", "host", "add", "--json")))["token"]
+        self.gaggle(machine, "init", "--token", token, *flags)
+        self.network.start(machine, f"gaggle-{machine}", *self.command(machine, "up"))
 
     def with_tls(self, *more):
         files = ["--cert", self.cert, "--key", self.key]
@@ -305,6 +310,43 @@ def check_failover(site, name):
     expect("moved it to" in shown and TOKEN not in shown, "events, and no token in any output")
 
 
+def check_join(site):
+    provider = Provider(site.network, "hetzner")
+    provider.faults = {"GET /actions/": 503}
+    for machine in MACHINES:
+        site.network.ip(machine, f"addr add {FLOATING}/32 dev eth0")
+    command = f"GAGGLE_FAILOVER_TOKEN={TOKEN} {shlex.quote(str(SCRIPTS / 'hetzner'))} a=101 b=102 c=103"
+    site.set_up(site.with_tls("--floating-address", FLOATING, "--failover-command", command), others="")
+    site.register(FLOATING)
+    site.add("b", "--address", MACHINES["b"])
+    # The firewall of c lets it enrol and reach the provider, but keeps its processes from the other hosts.
+    rule = "type filter hook input priority 0; iifname eth0 udp dport 6101-6104 drop;"
+    run("c", "nft", f"table ip closed {{ chain i {{ {rule} }}; }}")
+    site.add("c", "--address", MACHINES["c"])
+    time.sleep(15)
+    run("c", "nft", "delete table ip closed")
+    site.settle()
+    expect(len(provider.actions) == 1, f"one move, not {len(provider.actions)}")
+    wait_for("both to have joined", lambda: not list(site.network.folder.glob("*/certs/joining")))
+    cut("a")
+    print(f"a died; posted after {site.post(FLOATING):.1f} s", flush=True)
+
+
+def check_nat(site):
+    public = {machine: address.replace("10.46.1.", "10.46.8.") for machine, address in MACHINES.items()}
+    for machine, own in MACHINES.items():
+        inward = f"type nat hook prerouting priority 0; ip saddr != {own} ip daddr {public[machine]} dnat to {own};"
+        outward = f"type nat hook postrouting priority 0; ip saddr {own} snat to {public[machine]};"
+        run("router", "nft", f"table ip nat_{machine} {{ chain i {{ {inward} }}; chain o {{ {outward} }}; }}")
+    first = [public["a"] if word == MACHINES["a"] else word for word in site.with_tls("--listen", "0.0.0.0")]
+    site.set_up(first, lambda machine: ["--address", public[machine], "--listen", MACHINES[machine]])
+    site.register(public["a"])
+    site.gaggle("a", "restart")
+    for address in public.values():
+        site.post(address)
+    site.check_posts()
+
+
 def check_balancer(site):
     lines = [(at, line) for at, line in manual("load-balancer.md", "Set up the machines") if "init" in line]
     inits = {at: line.replace("10.9.0.", "10.46.1.").split(" && ")[0].split()[2:] for at, line in lines}
@@ -375,6 +417,8 @@ SCENARIOS = {
     "scripts": check_scripts,
     "hetzner": lambda site: check_failover(site, "hetzner"),
     "digitalocean": lambda site: check_failover(site, "digitalocean"),
+    "join": check_join,
+    "nat": check_nat,
     "balancer": check_balancer,
     "ipv6": check_ipv6,
     "slow": check_slow_backup,

@@ -21,6 +21,7 @@ use gaggle_client::{ClientError, ClientOptions, ErrorCode, Identity, Keyring, Re
 use gaggle_engine::hosts::{MARKER, Machine, Member, Membership, PROCESSES, Rewrite, Roster, render};
 use gaggle_node::runtime::parse_topology;
 use gaggle_node::settings::{self, local};
+use gaggle_node::veto::JOINING;
 
 /// The pause between attempts to read the cluster's records, until the issuing host trusts this machine's keys.
 const TRUST_PAUSE: Duration = Duration::from_millis(200);
@@ -104,7 +105,11 @@ impl NewMachine {
         let layers = Layers::with_text(&self.path, configuration.settings_for(own.name));
         local::merge(layers.location(), shared).map_err(|error| file_error(&layers.location().certs, &error))?;
         roster.add(own.clone());
-        self.install(&configuration, &roster, &own)
+        let file = self.install(&configuration, &roster, &own)?;
+        if file.settings.floating_address.is_some() {
+            write_file(&file.certs().join(JOINING), b"")?;
+        }
+        Ok(file)
     }
 
     pub(super) fn folder(&self) -> &Path {

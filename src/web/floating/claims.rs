@@ -3,6 +3,7 @@
 //! The provider routes the address to whoever asked last, so two machines never hold it, and a wrong decision only costs a
 //! move. Gateways publish a [`Bid`]. The highest claim wins, and its owner repeats the command whenever a rival may have
 //! run it. A host without a majority may be the last survivor, so it claims too, but later and with the lowest number.
+//! A new host is no survivor: the others ignore it until they have restarted, so their silence means nothing to it.
 //!
 //! `tests/outage/provider.py` runs this against a mock provider.
 
@@ -15,6 +16,8 @@ use gaggle_base::time::Instant;
 
 /// How long a new process waits for the others' bids.
 const START_WAIT: Duration = Duration::from_secs(3);
+/// How long a new host must reach another without hearing of a holder. That outlasts the restarts that its joining causes.
+const JOIN_WAIT: Duration = Duration::from_secs(30);
 /// How long the address must lack a holder before a majority takes it. That outlasts the election of a relay.
 const VACANCY_WAIT: Duration = Duration::from_millis(700);
 /// The same for a minority, and for taking it from a holder that is less fit.
@@ -48,6 +51,8 @@ pub(super) struct Bid {
 pub(super) struct View {
     /// Its own fitness.
     pub(super) priority: u64,
+    /// The hosts that it reaches, including its own.
+    pub(super) hosts_up: usize,
     pub(super) has_majority: bool,
     /// The other gateways that it hears.
     pub(super) peers: BTreeMap<ProcessId, Bid>,
@@ -69,6 +74,8 @@ pub(super) struct Claims {
     /// It takes nothing before these times: after its start or a failure, and while the holder restarts.
     paused_until: Instant,
     reserved_until: Instant,
+    /// While its host is new, the last time at which it reached no other.
+    joining: Option<Instant>,
     /// When the command must run again.
     due: Option<Instant>,
     last_run: Instant,
@@ -86,11 +93,21 @@ impl Claims {
             needed_since: None,
             paused_until: now + START_WAIT,
             reserved_until: now,
+            joining: None,
             due: None,
             last_run: now,
             retry_pause: RETRY_PAUSE,
             peer_count: 0,
         }
+    }
+
+    /// Makes it the gateway of a new host, which takes nothing until it knows whether the address has a holder.
+    pub(super) fn joining(self) -> Self {
+        Self { joining: Some(self.last_run), ..self }
+    }
+
+    pub(super) fn is_joining(&self) -> bool {
+        self.joining.is_some()
     }
 
     pub(super) fn bid(&self) -> Bid {
@@ -115,7 +132,9 @@ impl Claims {
         if is_outbid || hearsay > self.bid.claim {
             self.release();
         }
-        let is_paused = self.bid.claim == 0 && now < self.paused_until.max(self.reserved_until);
+        let alone_at = self.joining.map(|before| if view.hosts_up > 1 { before } else { now });
+        self.joining = alone_at.filter(|at| rival.is_none() && hearsay == 0 && now.since(*at) < JOIN_WAIT);
+        let is_paused = self.bid.claim == 0 && (self.is_joining() || now < self.paused_until.max(self.reserved_until));
         self.bid.priority = if is_paused { 0 } else { view.priority };
         // A gateway that returns may have taken the address, and dropped its claim before that was seen.
         let has_new_peer = std::mem::replace(&mut self.peer_count, view.peers.len()) < view.peers.len();
@@ -213,8 +232,13 @@ mod tests {
                     (0..3).filter(|other| *other != me && !self.cut.contains(&[me.min(*other), me.max(*other)]));
                 let peers: BTreeMap<_, _> = heard.map(|other| (self.all[other].me, self.all[other].bid)).collect();
                 let (priority, own) = (2 - u64::from(self.unready.contains(&me)), &mut self.all[me]);
-                let view =
-                    View { priority, has_majority: !peers.is_empty(), peers, restarting: self.restarting.clone() };
+                let view = View {
+                    priority,
+                    hosts_up: peers.len() + 1,
+                    has_majority: !peers.is_empty(),
+                    peers,
+                    restarting: self.restarting.clone(),
+                };
                 own.handle_view(self.now, &view);
                 match (own.poll_run(self.now), self.failing.contains(&me)) {
                     (false, _) => {}
@@ -271,6 +295,33 @@ mod tests {
         assert_eq!(world.run(10), [1]);
         world.failing.push(1);
         assert_eq!(world.run(300), [0]);
+    }
+
+    #[test]
+    fn a_new_host_leaves_it_to_a_holder_that_it_has_not_heard_yet() {
+        let mut world = World { cut: vec![[0, 1], [1, 2]], failing: vec![2], ..World::new() };
+        world.all[1] = Claims::new(world.all[1].me, world.now).joining();
+        assert!(world.run(100).is_empty());
+        // The others restart to admit it.
+        for old in [0, 2] {
+            world.all[old] = Claims::new(world.all[old].me, world.now);
+        }
+        world.cut.clear();
+        assert!(world.run(5).is_empty());
+        (world.cut, world.failing) = (vec![[0, 1], [0, 2]], vec![0]);
+        assert_eq!(world.run(2), [1], "from then on it is an ordinary standby");
+    }
+
+    #[test]
+    fn a_new_host_takes_it_if_the_hosts_that_it_reaches_have_no_holder() {
+        let mut claims = Claims::new("B".parse().unwrap(), Instant::default()).joining();
+        let view = View { priority: 2, hosts_up: 2, has_majority: true, ..View::default() };
+        let runs = [0, 29, 30].map(|second| {
+            let now = Instant::default() + Duration::from_secs(second);
+            claims.handle_view(now, &view);
+            claims.poll_run(now)
+        });
+        assert_eq!(runs, [false, false, true]);
     }
 
     #[test]

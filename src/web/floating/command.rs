@@ -1,6 +1,7 @@
 //! Runs `[failover] command` when [`Claims`] says so, and reports its results.
 
 use std::net::IpAddr;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use gaggle_base::topology::{Failover, Settings, Topology};
 use gaggle_client::{Alarm, ClusterHealth, LocalStatus};
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_engine::wire::health::{FAILOVER_GAUGES, RESTART_GAUGE};
+use gaggle_node::veto::JOINING;
 
 /// How long the command may take. It waits for the provider, which can need over ten seconds.
 const RUN_MAX: Duration = Duration::from_secs(45);
@@ -35,6 +37,8 @@ pub(super) struct Mover {
     host_count: usize,
     started: Instant,
     claims: Claims,
+    /// The file that marks this machine as new, while it is.
+    joining: Option<PathBuf>,
     /// The command, if it runs.
     running: JoinSet<Result<(), String>>,
     is_failing: bool,
@@ -42,7 +46,9 @@ pub(super) struct Mover {
 
 impl Mover {
     /// `None` if the site has no command.
-    pub(super) fn new(topology: &Topology, settings: &Settings, me: ProcessId) -> Option<Self> {
+    pub(super) fn new(topology: &Topology, settings: &Settings, certs: &Path, me: ProcessId) -> Option<Self> {
+        let joining = Some(certs.join(JOINING)).filter(|file| topology.hosts.len() > 1 && file.exists());
+        let claims = Claims::new(me, gaggle_base::time::Instant::default());
         Some(Self {
             config: settings.failover.clone()?,
             ip: settings.floating_address?,
@@ -50,7 +56,8 @@ impl Mover {
             host: topology.process(me)?.host,
             host_count: topology.hosts.len(),
             started: Instant::now(),
-            claims: Claims::new(me, gaggle_base::time::Instant::default()),
+            claims: if joining.is_some() { claims.joining() } else { claims },
+            joining,
             running: JoinSet::new(),
             is_failing: false,
         })
@@ -68,6 +75,8 @@ impl Mover {
             None => {}
         }
         self.claims.handle_view(now, &self.view(health));
+        // A failed removal is repeated in the next round.
+        self.joining.take_if(|file| !self.claims.is_joining() && std::fs::remove_file(file).is_ok());
         let Bid { priority, claim, seen } = self.claims.bid();
         for (gauge, value) in FAILOVER_GAUGES.into_iter().zip([priority, claim, seen]) {
             LocalStatus::get().set_gauge(gauge, value);
@@ -88,7 +97,8 @@ impl Mover {
         // One without a certificate must get the address too, or ACME could never reach it.
         let own = health.gateways.iter().find(|gateway| gateway.process == self.me && gateway.is_listening);
         let priority = own.map_or(0, |own| 1 + u64::from(own.is_ready() && !is_unreachable(self.host, health)));
-        let mut view = View { priority, has_majority: health.hosts_up.len() * 2 > self.host_count, ..View::default() };
+        let hosts_up = health.hosts_up.len();
+        let mut view = View { priority, hosts_up, has_majority: hosts_up * 2 > self.host_count, ..View::default() };
         for report in health.processes.iter().filter(|report| report.process != self.me) {
             let gauge = |name: &str| report.gauges.iter().find(|gauge| gauge.name == name).map(|gauge| gauge.value);
             if let [Some(priority), Some(claim), Some(seen)] = FAILOVER_GAUGES.map(gauge) {
