@@ -18,6 +18,7 @@ mod escape;
 mod failure;
 mod folder_owner;
 mod input;
+mod journal;
 mod log_filter;
 mod options;
 mod output;

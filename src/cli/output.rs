@@ -4,11 +4,13 @@ use std::cell::RefCell;
 use std::io::{ErrorKind, IsTerminal, Write};
 
 use serde_json::{Value, json};
+use tracing::Level;
 
 use crate::attachments;
 use crate::embeds;
 use crate::escape::{escape, escape_lines, json_line};
 use crate::failure::{Failure, Kind};
+use crate::journal;
 use crate::remote_posts;
 use crate::short_id::short_id;
 use crate::when::{self, Reading};
@@ -204,13 +206,18 @@ impl Output {
 
     /// Tells something that is not data.
     pub(crate) fn notice(self, code: &str, message: &str) {
-        self.error_line(json!({"notice": code, "message": message}), &format!("gaggle: {}", escape(message)));
+        self.notice_at(Level::INFO, code, message);
+    }
+
+    /// Like [`Self::notice`], with a level for the journal.
+    pub(crate) fn notice_at(self, level: Level, code: &str, message: &str) {
+        self.error_line(level, json!({"notice": code, "message": message}), &format!("gaggle: {}", escape(message)));
     }
 
     /// Tells somebody at a terminal what others need not know.
     pub(crate) fn aside(self, text: &str) {
         if !self.is_json() && std::io::stderr().is_terminal() {
-            self.error_line(Value::Null, &self.paint(Paint::Dim, &escape(text)));
+            self.error_line(Level::INFO, Value::Null, &self.paint(Paint::Dim, &escape(text)));
         }
     }
 
@@ -224,17 +231,15 @@ impl Output {
     /// Tells why something failed.
     pub(crate) fn failure(self, failure: &Failure) {
         if !failure.message.is_empty() {
-            // Without a priority, the journal would file it as information.
-            let priority = if is_journal() { "<3>" } else { "" };
-            self.error_line(failure.to_json(), &format!("{priority}{}", failure.to_text()));
+            self.error_line(Level::ERROR, failure.to_json(), &failure.to_text());
         }
     }
 
-    fn error_line(self, value: Value, text: &str) {
+    fn error_line(self, level: Level, value: Value, text: &str) {
         let line = if self.is_json() { versioned(value) } else { text.to_owned() };
         if !is_captured(&format!("{line}\n")) {
             // If standard error is closed, nobody is left to be told.
-            let _ = writeln!(std::io::stderr().lock(), "{line}");
+            let _ = writeln!(std::io::stderr().lock(), "{}{line}", journal::priority(level));
         }
     }
 
@@ -486,13 +491,6 @@ pub(crate) fn day_text(wall: Wall) -> String {
 
 fn zoned(wall: Wall) -> jiff::Zoned {
     timestamp(wall).to_zoned(jiff::tz::TimeZone::system())
-}
-
-/// Whether systemd reads standard error. Programs that a service starts inherit the variable, so it is compared with the file.
-pub(crate) fn is_journal() -> bool {
-    let named = std::env::var("JOURNAL_STREAM").ok();
-    let file = || rustix::fs::fstat(std::io::stderr()).ok();
-    named.is_some() && named == file().map(|file| format!("{}:{}", file.st_dev, file.st_ino))
 }
 
 #[cfg(test)]

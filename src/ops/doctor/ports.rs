@@ -13,6 +13,8 @@ use gaggle_node::runtime::{LocalNode, Occupied};
 
 /// How long a gateway may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The pattern matches both `gaggle.service` and the units of single processes.
+const SEE_LOG: &str = "see `journalctl -u 'gaggle*'` or the output of `gaggle up`";
 
 /// The state of a local host's processes.
 pub(super) struct Checked {
@@ -66,8 +68,7 @@ fn check_running(file: &TopologyFile, host: &HostSpec, found: std::io::Result<Op
         Ok(Some(Occupied::Running(running))) if running.len() < host.processes.len() => {
             let missing = host.processes.iter().filter(|one| running.iter().all(|(id, _)| *id != one.id));
             let missing: Vec<String> = missing.map(|process| process.id.to_string()).collect();
-            let hint = "see `journalctl -u 'gaggle@*'` or the output of `gaggle up`";
-            bad(check, format!("{name} is running without {}", missing.join(" and ")), hint)
+            bad(check, format!("{name} is running without {}", missing.join(" and ")), SEE_LOG)
         }
         Ok(Some(Occupied::Running(_))) => good(check, format!("all processes of {name} are running")),
         Ok(Some(Occupied::InUse(id, addr))) => {
@@ -108,10 +109,7 @@ fn check_gateways(host: &HostSpec, paused: &BTreeMap<ProcessId, u32>) -> Vec<Fin
     let gateways = running.filter_map(|process| Some((process.id, process.http?)));
     let probe = |id, addr| match TcpStream::connect_timeout(&reachable(addr), CONNECT_TIMEOUT) {
         Ok(_) => good("web", format!("gateway {id} is listening on {addr}")),
-        Err(error) => {
-            let hint = format!("see `journalctl -u gaggle@{id}` or the output of `gaggle up`");
-            bad("web", format!("gateway {id} is not listening on {addr} ({error})"), hint)
-        }
+        Err(error) => bad("web", format!("gateway {id} is not listening on {addr} ({error})"), SEE_LOG),
     };
     gateways.map(|(id, addr)| Finding { gateway: Some(GatewayEvidence::Probe(id)), ..probe(id, addr) }).collect()
 }

@@ -7,13 +7,14 @@ use std::{env, io, thread};
 use clap::Args;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
-use tracing::{Level, Metadata};
+use tracing::Metadata;
 use tracing_subscriber::fmt::MakeWriter;
 
 use crate::context::{Context, TopologyFile, TopologyFileExt as _};
 use crate::failure::{Failure, Kind};
+use crate::journal::{is_journal, priority};
 use crate::options::LogOptions;
-use crate::output::{is_journal, wants_colours};
+use crate::output::wants_colours;
 use crate::runner::CliCommand;
 use gaggle_base::id::ProcessId;
 use gaggle_client::Handover;
@@ -103,19 +104,19 @@ fn failure(error: RunError) -> Failure {
 fn start_log(filter: String) {
     let log = tracing_subscriber::fmt()
         .with_env_filter(crate::log_filter::with_crate_names(&filter))
-        .with_writer(io::stderr)
+        .with_writer(Journal)
         .with_target(false);
     // Starting a log fails only if there is one already.
     let _ = if env::var("GAGGLE_LOG_FORMAT").is_ok_and(|format| format.trim().eq_ignore_ascii_case("json")) {
         log.json().flatten_event(true).try_init()
     } else if is_journal() {
-        log.compact().with_ansi(false).without_time().with_writer(Journal).try_init()
+        log.compact().with_ansi(false).without_time().try_init()
     } else {
         log.compact().with_ansi(io::stderr().is_terminal() && wants_colours()).try_init()
     };
 }
 
-/// The journal knows the time of a line, and takes its priority from the beginning.
+/// Standard error, with the priority of each line if the journal reads it.
 struct Journal;
 
 impl MakeWriter<'_> for Journal {
@@ -127,14 +128,8 @@ impl MakeWriter<'_> for Journal {
 
     fn make_writer_for(&self, line: &Metadata<'_>) -> Self::Writer {
         let mut journal = self.make_writer();
-        let priority = match *line.level() {
-            Level::ERROR => 3,
-            Level::WARN => 4,
-            Level::INFO => 6,
-            Level::DEBUG | Level::TRACE => 7,
-        };
         // Without it, the line counts as information.
-        let _ = write!(journal, "<{priority}>");
+        let _ = journal.write_all(priority(*line.level()).as_bytes());
         journal
     }
 }

@@ -12,10 +12,12 @@ use clap::Args;
 use futures_util::FutureExt;
 use serde_json::json;
 use tokio::sync::mpsc;
+use tracing::Level;
 
 use crate::context::{Context, TopologyFile, TopologyFileExt as _};
 use crate::escape::escape;
 use crate::failure::{Failure, Kind};
+use crate::journal;
 use crate::options::LogOptions;
 use crate::output::{Paint, read_or_not};
 use crate::runner::{CliCommand, on_one_thread};
@@ -357,23 +359,22 @@ impl View {
     }
 
     fn event(&mut self, event: &ChildEvent) -> Result<(), Failure> {
-        let line = match event {
+        let (level, line) = match event {
             ChildEvent::Ready { id } => {
                 self.children.insert(*id);
                 return Ok(());
             }
-            ChildEvent::Started { id, pid } => format!("{id} started as pid {pid}"),
-            ChildEvent::Died { id, how } => format!("{id} exited: {how}"),
-            ChildEvent::Restarting { id, after } => format!("{id} restarts in {} ms", after.as_millis()),
-            ChildEvent::Line { id, text } => format!("{id} | {text}"),
-            ChildEvent::Failed { id, message, .. } => format!("{id} failed: {message}"),
+            ChildEvent::Started { id, pid } => (Level::INFO, format!("{id} started as pid {pid}")),
+            ChildEvent::Died { id, how } => (Level::WARN, format!("{id} exited: {how}")),
+            ChildEvent::Restarting { id, after } => (Level::WARN, format!("{id} restarts in {} ms", after.as_millis())),
+            ChildEvent::Line { id, text } => (journal::level_of(text), format!("{id} | {text}")),
+            ChildEvent::Failed { id, message, .. } => (Level::ERROR, format!("{id} failed: {message}")),
         };
-        let is_routine = matches!(event, ChildEvent::Started { .. }) || line.contains(" INFO ");
-        if let Some(held) = self.held.as_mut().filter(|_| is_routine) {
+        if let Some(held) = self.held.as_mut().filter(|_| level == Level::INFO) {
             held.push(line);
             return Ok(());
         }
-        self.tell(&line)
+        self.tell(level, &line)
     }
 
     /// Prints the lines that were held back, and holds no more.
@@ -381,10 +382,10 @@ impl View {
         self.held.take().into_iter().flatten().for_each(|line| self.context.output.notice("log", &line));
     }
 
-    fn tell(&mut self, line: &str) -> Result<(), Failure> {
+    fn tell(&mut self, level: Level, line: &str) -> Result<(), Failure> {
         // The screen shows only the last lines. `2>>FILE` keeps all.
         if self.screen.is_none() || !std::io::stderr().is_terminal() {
-            self.context.output.notice("log", line);
+            self.context.output.notice_at(level, "log", line);
         }
         if self.screen.is_none() {
             return Ok(());
@@ -411,7 +412,7 @@ impl View {
             line = format!("{host} is not running; the other hosts continue. {line}. It will be retried later");
             self.missing.insert(host, line.clone());
         }
-        self.tell(&line)
+        self.tell(Level::ERROR, &line)
     }
 
     /// Notes which gateways do not serve. Once the start takes unusually long, it reports each reason that delays `ready`.
@@ -426,7 +427,7 @@ impl View {
             return Ok(());
         }
         self.reported_delays = self.delays.clone();
-        self.delays.clone().iter().try_for_each(|line| self.tell(line))
+        self.delays.clone().iter().try_for_each(|line| self.tell(Level::WARN, line))
     }
 
     /// Prints `ready` once, when everything is.
