@@ -15,7 +15,7 @@ use super::catalog::Series;
 use super::coverage::{self, Coverage};
 use super::destination::{Destination, bucket_url, check_space, local_error};
 use super::format::{self, Backup, BackupId, Checksum, Inventory, Manifest};
-use super::format::{FORMAT, INDEX, INVENTORY, MANIFEST, PRUNING, ROWS};
+use super::format::{BACKUPS, FORMAT, INDEX, INVENTORY, MANIFEST, PRUNING, ROWS};
 use super::keys::Encryption;
 use super::{parallel, plan, prune};
 use crate::clock::unix_time;
@@ -107,12 +107,18 @@ impl Job {
     }
 
     /// Whether the destination lacks a backup from the last day, with the writes of the hosts that this one reaches.
+    ///
+    /// It fails if this process could not write the next one. The current one proves nothing about that, because an operator
+    /// may have made it outside the service's sandbox.
     pub fn is_due(&self, coverage: &Coverage) -> Result<bool, Error> {
         let backups = self.series().backups()?;
         let current =
             plan::current(&backups, self.encryption.label().as_deref(), &coverage.reached, unix_time().as_secs());
         let newest = backups.iter().rfind(|backup| backup.manifest.is_some()).map(|backup| backup.id);
         self.note_last(current.or(newest).map_or(0, |id| id.seconds))?;
+        if current.is_some() {
+            self.destination.check_writable(&format!("{BACKUPS}/{}", self.series))?;
+        }
         Ok(current.is_none())
     }
 

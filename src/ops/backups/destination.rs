@@ -19,7 +19,7 @@ use gaggle_node::runtime::disk_bytes;
 const BUCKET_HINT: &str = "check the bucket's URL and its credentials";
 const NETWORK_HINT: &str = "check this machine's network, the provider's status and the bucket's URL";
 const FOLDER_HINT: &str = "check that the folder is mounted, has free space and belongs to the user that runs Gaggle; \
-                           the packaged service can write to /var/backups/gaggle";
+                           outside /var/backups/gaggle, the packaged service needs ReadWritePaths";
 
 /// Where backups are stored.
 pub struct Destination {
@@ -79,6 +79,12 @@ impl Destination {
         self.list(key)?;
         self.put(&file, |_| key.to_owned())?;
         self.delete(key)
+    }
+
+    /// Fails if this process cannot create files in an existing folder. A bucket treats all processes alike.
+    pub(super) fn check_writable(&self, folder: &str) -> Result<(), Error> {
+        let Store::Folder(root) = &self.store else { return Ok(()) };
+        tempfile::tempfile_in(root.join(folder)).map(drop).map_err(|error| self.error(error))
     }
 
     /// The sizes of all files below a folder, by their keys relative to it.

@@ -9,6 +9,7 @@
 //! | [`create`], [`prune`], [`fetch`] | makes, deletes and reads backups |
 //! | [`parallel`] | transfers several media files at once |
 //! | [`scheduler`] | runs the daily backup in a child process, and raises alarms |
+//! | [`timer`] | raises the alarm about the package's nightly backup to a single file |
 //!
 //! `hosts::restore` sets a machine up from a backup. The tests on real processes are in `tests/it/setup/backups.rs`.
 
@@ -25,6 +26,7 @@ mod prune;
 pub mod scheduler;
 #[cfg(test)]
 mod tests;
+mod timer;
 
 pub use catalog::list;
 pub use coverage::Coverage;

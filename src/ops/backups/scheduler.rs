@@ -18,7 +18,7 @@ use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use super::create::{KEEP, LAST};
-use super::plan;
+use super::{plan, timer};
 use crate::clock::{now, timestamp, unix_time};
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
@@ -43,7 +43,7 @@ const POLL: Duration = Duration::from_secs(3);
 /// The time between two hosts' turns, in which a gauge reaches the others.
 const TURN: Duration = Duration::from_secs(20);
 
-/// Starts a thread that runs the scheduler whenever backups are configured.
+/// Starts a thread that runs the scheduler whenever backups are configured, and watches the package's timer.
 pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
     let Some(host) = file.topology.process(id).map(|process| process.host) else { return Ok(()) };
     let (path, folder, mut was_on) = (file.path.clone(), file.place(host).folder(), false);
@@ -59,6 +59,7 @@ pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
         });
         async { Some(scheduler?.run().await) }
     });
+    let work = futures_util::future::join(work, timer::watch(file.clone(), id));
     let failed = |error| Error::failed(format!("cannot start the backup scheduler: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
     let thread = std::thread::Builder::new().name("backups".to_owned());
