@@ -28,8 +28,13 @@ pub(crate) async fn watch(output: Output, target: &Target) -> Failure {
     sleep(FIRST_WAIT).await;
     let addresses: Vec<SocketAddr> = target.processes.iter().map(|process| nat::translate(process.addr)).collect();
     let cluster = target.shown();
+    let failed_start = target.file.as_ref().and_then(|file| file.start_failure());
     match common_refusal(&addresses).await {
         Some(ErrorKind::ConnectionRefused) => {
+            if let Some(reason) = failed_start {
+                return Failure::new(Kind::Unreachable, reason)
+                    .hint(format!("then start it: {}", target.start_command()));
+            }
             let message = format!("{cluster} is not running: nothing is listening on any of its addresses");
             return Failure::new(Kind::Unreachable, message).hint(format!("start it: {}", target.start_command()));
         }
@@ -41,8 +46,8 @@ pub(crate) async fn watch(output: Output, target: &Target) -> Failure {
         None => {}
     }
     sleep(NOTICE_WAIT).await;
-    let message = format!("no response from {cluster} yet; if it is not running, start it: {}", target.start_command());
-    output.notice("waiting", &message);
+    let advice = failed_start.unwrap_or_else(|| format!("if it is not running, start it: {}", target.start_command()));
+    output.notice("waiting", &format!("no response from {cluster} yet; {advice}"));
     std::future::pending().await
 }
 

@@ -20,7 +20,8 @@ const REJECTED_WITHIN_SECONDS: u64 = 3;
 impl TopologyFile {
     /// The alarms about this machine's files.
     pub fn alarms(&self, status: &ClusterStatus) -> Vec<String> {
-        self.recheck(status).0
+        let runs = status.hosts.iter().any(|host| host.up && Some(host.name) == self.settings.this_host);
+        self.recheck(status).0.into_iter().chain(self.start_failure().filter(|_| !runs)).collect()
     }
 
     /// Reads the file again, because `up` and `status --watch` outlive changes to it. Returns the alarms, and the current file

@@ -28,6 +28,7 @@ pub mod relays;
 pub mod reporter;
 pub mod settings;
 pub mod site_pictures;
+mod start_failure;
 pub mod temporary_cluster;
 pub mod topology_file;
 

@@ -75,7 +75,8 @@ fn check_running(file: &TopologyFile, host: &HostSpec, found: std::io::Result<Op
             bad(check, format!("another program uses {addr}, the address of {id}"), "find it with `ss -ltunp`")
         }
         Ok(None | Some(Occupied::Elsewhere(..))) => {
-            bad(check, format!("no process of {name} is running"), format!("run `{}`", file.start_command(&[name])))
+            let hint = file.start_failure().unwrap_or_else(|| format!("run `{}`", file.start_command(&[name])));
+            bad(check, format!("no process of {name} is running"), hint)
         }
         Err(error) => bad(
             check,

@@ -78,7 +78,12 @@ impl CliCommand for Up {
         if self.demo {
             return on_one_thread(demo::run(context.output));
         }
-        on_one_thread(up(context, &self.hosts, log))
+        on_one_thread(up(context, &self.hosts, log)).inspect_err(|failure| {
+            // A mistyped command says nothing about the service.
+            if let Some(file) = context.topology().ok().filter(|_| failure.kind != Kind::Usage) {
+                file.record_start_failure(&failure.explanation());
+            }
+        })
     }
 }
 
@@ -233,6 +238,9 @@ async fn watch(
                     view.look(&file.topology, hosts)?;
                 }
                 Some(event) => {
+                    if matches!(event, ChildEvent::Ready { .. }) {
+                        file.clear_start_failure();
+                    }
                     if let ChildEvent::Ready { id } = &event
                         && view.failed.remove(id)
                     {
