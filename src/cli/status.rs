@@ -124,7 +124,7 @@ fn process_json(process: &ProcessStatus) -> Value {
 
 /// What the columns of the tables say, for `--help`.
 pub(crate) const LEGEND: &str = "\
-SERVES      the host's primary, which serves its clients; 'unreachable' if only other hosts hear it, 'down' if none does
+SERVES      the host's primary, which serves its clients; 'unreachable' if only other hosts hear it, 'no contact' if none does
 RELAYS      the process that replicates the host's writes to the other hosts
 DIRECTS     the process that routes clients to hosts
 CLIENTS     connected clients
@@ -182,8 +182,9 @@ fn media_row(host: &HostStatus, health: &ClusterHealth) -> Option<Value> {
 }
 
 fn gateway_row(gateway: &GatewayStatus, hosts: &[HostStatus]) -> Value {
-    let is_indirect = hosts.iter().any(|host| host.name == gateway.host && reach(host, hosts) == Reach::Indirect);
-    let code = gateway.problem.as_ref().map_or("ready", |problem| if is_indirect { "unknown" } else { &problem.code });
+    // A host that is silent here may be serving the other side of a partition.
+    let is_silent = hosts.iter().any(|host| host.name == gateway.host && !host.up);
+    let code = gateway.problem.as_ref().map_or("ready", |problem| if is_silent { "unknown" } else { &problem.code });
     json!({
         "host": gateway.host.to_string(),
         "gateway": gateway.process.to_string(),
@@ -232,7 +233,7 @@ fn host_row(host: &HostStatus, all: &[HostStatus]) -> Value {
         "serves": match reach(host, all) {
             Reach::Direct => id(host.serving),
             Reach::Indirect => json!("unreachable"),
-            Reach::None => json!("down"),
+            Reach::None => json!("no contact"),
         },
         "relays": id(host.relaying),
         "directs": id(host.directing),
@@ -344,6 +345,8 @@ mod tests {
         );
         let process = &json["hosts"][1]["processes"][0];
         assert_eq!([&process["id"], &process["alarms"], &process["gauges"]], [&json!("B1"), &json!([]), &json!({})]);
+        let silent = HostStatus { up: false, ..status.hosts[1].clone() };
+        assert_eq!(gateway_row(&health.gateways[0], &[silent])["state"], "unknown");
         health.gateways[0].problem = None;
         let text = health_text(Output::plain(), "c", &status, &health);
         assert_eq!(text.lines().last().unwrap().split_whitespace().take(3).collect::<Vec<_>>(), ["b", "B1", "ready"]);
@@ -376,7 +379,7 @@ mod tests {
         assert_eq!(json["links"][0], json!({"hosts": ["a", "b"], "state": "cut", "via": ["c"]}));
         assert_eq!([&json["hosts"][1]["reach"], &json["links"][2]["state"]], ["indirect", "up"]);
         let (text, json) = shown(100);
-        assert!(text.contains("down") && !text.contains("cut"), "{text}");
+        assert!(text.contains("no contact") && !text.contains("down") && !text.contains("cut"), "{text}");
         assert_eq!([&json["hosts"][1]["reach"], &json["links"][0]["state"]], ["none", "unknown"]);
     }
 
@@ -409,7 +412,7 @@ mod tests {
         let text = text(&status);
         let titles = |number: usize| text.lines().nth(number).unwrap().split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(titles(2), "HOST SERVES RELAYS DIRECTS CLIENTS ENTRIES LAG DISK DIGEST");
-        assert_eq!(titles(4), "b down A1 A1 2 7 0 1.5 MiB ffffffff".replace("A1", "B1"));
+        assert_eq!(titles(4), "b no contact A1 A1 2 7 0 1.5 MiB ffffffff".replace("A1", "B1"));
         assert_eq!(titles(6), "HOST PROCESS ROLE ADDRESS STATE PID DUTIES");
         assert_eq!(titles(7), "a A1 worker 127.0.0.1:7001 up 42 serve relay");
         assert!(text.lines().all(|line| line.len() <= 80), "{text}");

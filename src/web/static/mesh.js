@@ -101,7 +101,7 @@ function Host({ host, demo, spot: [x, y], card }) {
     height: `${card.height}px`,
   };
   const isServing = host.up && host.serving;
-  const state = host.up ? t("lag {count}", { count: host.lag }) : (host.unreachable ?? t("down"));
+  const state = host.up ? t("lag {count}", { count: host.lag }) : (host.unreachable ?? t("no contact"));
   return html`<section class="host ${isServing ? "" : host.unreachable ? "unreachable" : "down"}" style=${style} aria-label=${host.name}>
     <h2>${host.name} <span class=${isLate(host) || !host.up ? "late" : ""}>${state}</span></h2>
     <ul>

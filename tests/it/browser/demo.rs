@@ -114,7 +114,7 @@ fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     press(&page, "stop lenss1");
     shows(&page, ".events", "lenss1 is down");
     shows(&page, ".summary", "2 of 3.*served by lenss[34]");
-    shows(&page, ".host.down h2", "lenss1 down");
+    shows(&page, ".host.down h2", "lenss1 no contact");
     go(&page, "/admin");
     page.wait_until("document.querySelector('main a[href=\"/admin/log\"]')");
     go(&page, "/");

@@ -9,7 +9,7 @@ export default {
   "dead": "معطّل",
   "stopped": "موقوف",
   "shut down": "مُغلق",
-  "down": "خارج الخدمة",
+  "no contact": "لا اتصال",
   "lag {count}": "التأخر {count}",
   "Cluster status": "حالة العنقود",
   "Hosts up: {up} of {all}.": "المضيفات العاملة: {up} من {all}.",

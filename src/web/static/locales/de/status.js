@@ -9,7 +9,7 @@ export default {
   "dead": "ausgefallen",
   "stopped": "angehalten",
   "shut down": "beendet",
-  "down": "ausgefallen",
+  "no contact": "kein Kontakt",
   "lag {count}": "Rückstand {count}",
   "Cluster status": "Clusterstatus",
   "Hosts up: {up} of {all}.": "Aktive Hosts: {up} von {all}.",

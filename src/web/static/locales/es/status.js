@@ -9,7 +9,7 @@ export default {
   "dead": "caído",
   "stopped": "detenido",
   "shut down": "apagado",
-  "down": "caído",
+  "no contact": "sin contacto",
   "lag {count}": "retraso {count}",
   "Cluster status": "Estado del clúster",
   "Hosts up: {up} of {all}.": "Hosts activos: {up} de {all}.",

@@ -9,7 +9,7 @@ export default {
   "dead": "en panne",
   "stopped": "suspendu",
   "shut down": "arrêté",
-  "down": "hors service",
+  "no contact": "aucun contact",
   "lag {count}": "retard {count}",
   "Cluster status": "État du cluster",
   "Hosts up: {up} of {all}.": "Hôtes actifs : {up} sur {all}.",

@@ -9,7 +9,7 @@ export default {
   "dead": "異常終了",
   "stopped": "一時停止",
   "shut down": "終了",
-  "down": "ダウン",
+  "no contact": "応答なし",
   "lag {count}": "遅延 {count}",
   "Cluster status": "クラスターの状態",
   "Hosts up: {up} of {all}.": "稼働中のホスト: {all}台中{up}台。",
