@@ -10,17 +10,24 @@ permissions:
 
 jobs:
   packages:
+    runs-on: ubuntu-24.04
     # The oldest supported system, whose C library the programs then need.
-    runs-on: ubuntu-22.04
+    container: ubuntu:22.04
     steps:
-      - uses: actions/checkout@v4
-      - name: Install the toolchains
+      # Without git, the checkout would have no commit to name the build after.
+      - name: Install git and the C toolchains
         run: |
-          sudo apt-get update
-          sudo apt-get install --yes gcc-aarch64-linux-gnu
+          apt-get update
+          DEBIAN_FRONTEND=noninteractive apt-get install --yes build-essential ca-certificates curl git \
+            gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+      - name: Install Rust
+        run: |
           rust=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
-          rustup toolchain install "$rust" --profile minimal --target aarch64-unknown-linux-gnu
-          rustup default "$rust"
+          curl --fail --silent --show-error --output /tmp/rustup-init https://sh.rustup.rs
+          sh /tmp/rustup-init -y --default-toolchain "$rust" --profile minimal --target aarch64-unknown-linux-gnu
+          echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - run: packaging/build
       - uses: actions/upload-artifact@v4
         with:
