@@ -1,6 +1,7 @@
 //! Machines that `gaggle init` and `gaggle host` set up. Each has its own home folder and loopback address.
 
 mod backups;
+mod package;
 mod restarts;
 mod services;
 mod settings;
