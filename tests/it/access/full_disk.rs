@@ -1,11 +1,11 @@
-//! Moderation on a full disk.
+//! Moderation and packing on a full disk.
 
 use serde_json::json;
 
 use gaggle_testkit::http::browser::{Browser, post, report};
 use gaggle_testkit::http::forms::wait_for_current_version;
 use gaggle_testkit::processes::app::text;
-use gaggle_testkit::processes::{App, Cluster, Status, skip};
+use gaggle_testkit::processes::{App, Cluster, Status, User, skip};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs to mount a file system"]
@@ -34,4 +34,24 @@ async fn on_a_full_disk_a_suspension_takes_effect_and_its_report_stays_open() {
     ann.post(&action, json!({"type": "suspend", "report_id": filed})).is(507, "full");
     assert!(!bob.is_logged_in());
     assert_eq!(ann.get(&format!("/api/v1/admin/reports/{filed}")).ok()["action_taken"], false);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs to mount a file system"]
+async fn a_store_that_lacks_the_space_to_be_packed_raises_an_alarm() {
+    let mut cluster = Cluster::prepare_one_process();
+    if let Err(why) = cluster.give_small_disk("lenss3", "320m").await {
+        return skip(&format!("no disk can be filled, because this machine does not let us mount one: {why}"));
+    }
+    cluster.start_host("lenss3");
+    let ballast = cluster.fill_disk("lenss3", 250 << 20);
+    cluster.wait("nothing to pack", Status::is_healthy).await;
+    let ann = gaggle_client::v2::Client::from(User::login_at(&cluster, "ann", "lenss3").await.client);
+    // Each word is a row of the search index.
+    for post in 0..400 {
+        ann.post(&String::from_iter((0..40).map(|word| format!("w{post}x{word} ")))).await.unwrap();
+    }
+    cluster.wait("the alarm", |status| status.alarms.iter().any(|alarm| alarm.contains("to be packed"))).await;
+    std::fs::remove_file(ballast).unwrap();
+    cluster.wait("its end", Status::is_healthy).await;
 }

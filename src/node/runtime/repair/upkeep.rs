@@ -98,7 +98,9 @@ impl Checks {
         let is_intact = self.repair.folder.finding().is_none() && self.store.check_roots().is_ok();
         if !is_writer(&self.store) || self.store.check().is_err() {
             (self.scrub, self.round, self.next_pass, self.is_nearly_full) = (None, 0, 0, false);
-            ["store", "origins"].into_iter().for_each(|source| LocalStatus::get().set_alarms(source, Vec::new()));
+            ["store", "origins", "packing"]
+                .into_iter()
+                .for_each(|source| LocalStatus::get().set_alarms(source, Vec::new()));
             return Ok(());
         }
         let folder = self.repair.folder.store();
@@ -140,15 +142,25 @@ impl Checks {
         }
     }
 
+    /// On a small disk, packing stops long before the alarm about low space.
+    fn packing_alarm(&self, needed_bytes: u64) -> Alarm {
+        let problem = format!("the store of {} lacks the space to be packed", self.repair.place.host);
+        Alarm::new("store_not_packed", problem, format_args!("keep {} MiB free on its disk", needed_bytes >> 20))
+    }
+
     /// Packs rows for a part of the round. The pauses let the primary commit.
     fn pack(&mut self) {
         let clock = Clock::start();
         let start = clock.now().mono;
         loop {
-            match self.store.pack() {
+            let result = self.store.pack();
+            let alarm =
+                if let Ok(Packing::LacksSpace(bytes)) = result { vec![self.packing_alarm(bytes)] } else { vec![] };
+            LocalStatus::get().set_alarms("packing", alarm);
+            match result {
                 Ok(Packing::Advanced) => {}
                 Ok(Packing::Done) => break,
-                Ok(Packing::Stalled) => return,
+                Ok(Packing::LacksSpace(_) | Packing::Stalled) => return,
                 Err(error) => return tracing::debug!(%error, "cannot pack older rows"),
             }
             if clock.now().mono.since(start) >= limits::DISK_LOOK_INTERVAL / 3 {

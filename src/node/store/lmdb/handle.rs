@@ -12,7 +12,7 @@ use super::env::{self, Files, Options, StoreEnv, damage_in, is_damaged_page};
 use super::history::History;
 use super::journal::{self, Journal, Place};
 use super::packed::RecentPool;
-use super::packing::Packing;
+use super::packing::{PACKING_FREE_BYTES, Packing};
 use super::rows::{FirstError, Newer, RowError, View, WriteView};
 use super::seal::open_value;
 use super::tables::{Dbs, KEY_FORMAT};
@@ -289,16 +289,18 @@ impl LmdbStore {
 
     /// Takes newer rows into the tables, after which the journal begins anew.
     fn fill_tables(&self, mut txn: heed::RwTxn<'_>, newer: &Newer) -> Result<(), StoreError> {
-        let plain_rows = self.plain_rows_max(&txn, newer.clone());
+        let plain_rows = self.plain_rows_max(&txn, newer.clone()).filter(|_| self.has_space_to_pack());
         newer.write(&self.dbs, &mut txn, plain_rows).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
     }
 
     /// The size from which a table is packed, once the cluster version allows that. One that cannot be read counts as 0.
     fn plain_rows_max(&self, txn: &heed::RoTxn<'_>, newer: Newer) -> Option<u64> {
         let version = commit::version(&View::new(&self.dbs, txn, &FirstError::default()).under(newer));
-        // A long read, such as a backup, keeps the pages that a step frees, so the file can grow meanwhile.
-        let has_space = self.free_bytes().is_none_or(|free| free >= 4 * limits::DISK_RESERVE);
-        (version >= self.options.packed_since && has_space).then_some(self.options.plain_rows)
+        (version >= self.options.packed_since).then_some(self.options.plain_rows)
+    }
+
+    fn has_space_to_pack(&self) -> bool {
+        self.free_bytes().is_none_or(|free| free >= PACKING_FREE_BYTES)
     }
 
     /// Packs some older rows, so that a migration also ends on a quiet site.
@@ -310,6 +312,9 @@ impl LmdbStore {
             return Ok(Packing::Done);
         }
         drop(txn);
+        if !self.has_space_to_pack() {
+            return Ok(Packing::LacksSpace(PACKING_FREE_BYTES));
+        }
         plain_rows.map_or(Ok(()), |_| self.rewrite_journal())?;
         let txn = self.read_txn()?;
         Ok(if self.dbs.layout(&txn).ok() == before { Packing::Stalled } else { Packing::Advanced })

@@ -18,11 +18,16 @@ use gaggle_engine::service::rows::Table;
 /// The bytes of older rows that a transaction moves in each table.
 const STEP_BYTES: usize = 128 << 10;
 
+/// The free space that packing needs. A long read, such as a backup, keeps the pages that a step frees, so the file can grow.
+pub(super) const PACKING_FREE_BYTES: u64 = 4 * gaggle_base::limits::DISK_RESERVE;
+
 /// The result of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Packing {
     Advanced,
-    /// The rest waits for free space, or cannot be packed.
+    /// The rest waits until the disk has so many free bytes.
+    LacksSpace(u64),
+    /// The rest cannot be packed.
     Stalled,
     Done,
 }
