@@ -7,6 +7,7 @@ mod early;
 mod formats;
 mod on_disk;
 mod packed;
+mod paging;
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -13,7 +13,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use heed::types::Bytes;
-use heed::{CommitOrAbort, DatabaseOpener, Env, EnvOpenOptions, MdbError, RoTxn, WithoutTls};
+use heed::{CommitOrAbort, DatabaseOpener, Env, EnvFlags, EnvOpenOptions, MdbError, RoTxn, WithoutTls};
 use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 
 use super::journal::{JOURNAL, Journal, SYNCED};
@@ -321,6 +321,9 @@ fn open_widest(place: &Path, map_bytes: usize) -> heed::Result<StoreEnv> {
 }
 
 /// Opens the environment. Every commit is synced, and the map is read-only.
+///
+/// A page fault reads only its own page (`MADV_RANDOM`). Neighbours in the file are rarely neighbours in a table, so in a store
+/// that is larger than memory, the kernel's read-ahead would evict hundreds of useful pages for each one that it needs.
 #[expect(unsafe_code, reason = "LMDB maps a file that only its own locks protect")]
 fn open_environment(place: &Path, map_bytes: usize) -> heed::Result<StoreEnv> {
     let mut options = EnvOpenOptions::new().read_txn_without_tls();
@@ -328,7 +331,7 @@ fn open_environment(place: &Path, map_bytes: usize) -> heed::Result<StoreEnv> {
     // SAFETY: The map is sound as long as only LMDB changes the files. Only their owner can enter the folder. Every
     // process that opens them runs this program, takes LMDB's locks (no flag turns them off), and does not write to the
     // files by other means. heed refuses to open them twice in one process.
-    unsafe { options.open(place) }
+    unsafe { options.flags(EnvFlags::NO_READ_AHEAD).open(place) }
 }
 
 /// Whether the end of the data file is missing. LMDB does not look, and a read of a missing page kills the process with
