@@ -8,6 +8,7 @@ pub mod certificate;
 pub mod demo;
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 pub mod files;
+pub mod machine;
 pub mod runtime;
 pub mod settings;
 pub mod store;

@@ -14,6 +14,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::topology::MediaConfig;
 use gaggle_client::{Place, Places};
 use gaggle_media::Job;
+use gaggle_node::machine::memory_bytes;
 
 /// The most uploads in progress, in total and per user. Each has a file on disk.
 const UPLOADS_MAX: usize = 64;
@@ -68,14 +69,6 @@ impl Drop for UploadPermit {
     fn drop(&mut self) {
         self.reserved.fetch_sub(self.bytes, Ordering::Relaxed);
     }
-}
-
-/// The memory of this machine or container, unless `GAGGLE_MEMORY_MB` says less.
-fn memory_bytes() -> u64 {
-    let (info, number) = (rustix::system::sysinfo(), |text: String| text.trim().parse::<u64>().ok());
-    let given = std::env::var("GAGGLE_MEMORY_MB").ok().and_then(number).map(|size| size.saturating_mul(1_000_000));
-    let container = std::fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(number);
-    given.into_iter().chain(container).fold(info.totalram.saturating_mul(info.mem_unit.into()), u64::min)
 }
 
 impl UploadSlots {
