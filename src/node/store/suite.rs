@@ -91,7 +91,8 @@ fn lmdb(folder: &Path) -> LmdbStore {
 
 /// A store that packs nearly all rows that leave the journal.
 fn with_journal(folder: &Path, journal: usize) -> LmdbStore {
-    let options = Options { map: MAP_BYTES, journal, journal_since: 0, packed_since: 0, plain_rows: 1 };
+    let options =
+        Options { map: MAP_BYTES, journal, journal_since: 0, packed_since: 0, plain_rows: 1, cached_bytes: 0 };
     LmdbStore::open_with(folder, &identity(), options).unwrap()
 }
 

@@ -203,6 +203,8 @@ pub(in crate::store) struct Options {
     pub(in crate::store) packed_since: u16,
     /// A table with more rows is packed.
     pub(in crate::store) plain_rows: u64,
+    /// The size up to which the store is expected to stay in the page cache.
+    pub(in crate::store) cached_bytes: u64,
 }
 
 impl Default for Options {
@@ -213,6 +215,8 @@ impl Default for Options {
             journal_since: 2,
             packed_since: capability::PACKED_ROWS,
             plain_rows: limits::PLAIN_ROWS,
+            // On a small machine, the processes take half of the memory, and media files need some of the rest.
+            cached_bytes: crate::machine::memory_bytes() / 3,
         }
     }
 }

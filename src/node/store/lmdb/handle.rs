@@ -13,6 +13,7 @@ use super::history::History;
 use super::journal::{self, Journal, Place};
 use super::packed::RecentPool;
 use super::packing::Packing;
+use super::read_ahead::Pager;
 use super::rows::{FirstError, Newer, RowError, View, WriteView};
 use super::seal::open_value;
 use super::tables::{Dbs, KEY_FORMAT};
@@ -37,6 +38,7 @@ const READ_ATTEMPTS_MAX: usize = 1_000;
 pub struct LmdbStore {
     pub(super) env: StoreEnv,
     pub(super) dbs: Dbs,
+    pub(super) pager: Pager,
     journal: Journal,
     history: History,
     recent: RecentPool,
@@ -95,6 +97,7 @@ impl LmdbStore {
         let (limit, reads) = (options.map as u64, Default::default());
         let (recent, damage, is_unusable) = Default::default();
         Self {
+            pager: Pager::new(env.clone(), options.cached_bytes),
             env,
             dbs,
             journal,
@@ -241,6 +244,7 @@ impl LmdbStore {
         let has_journal = commit::version(&tables) >= self.options.journal_since;
         let mut view = tables.under(std::mem::take(&mut last.newer));
         view.recent = self.recent.take(txn.id() - 1);
+        view.pager = Some(&self.pager);
         let mut rows = WriteView { view, record: Vec::new() };
         let outcome = batch(&mut rows);
         let WriteView { view: View { newer, recent, .. }, record } = rows;
@@ -426,6 +430,7 @@ impl LmdbStore {
         let mut view = View::new(&self.dbs, &txn, &error).under(place.newer);
         view.history = Some((version, &self.history));
         view.recent = self.recent.take(txn.id());
+        view.pager = Some(&self.pager);
         reader(&view);
         self.recent.give_back(txn.id(), view.recent);
         Ok(error.take())

@@ -15,6 +15,8 @@ mod journal;
 mod open;
 mod packed;
 mod packing;
+mod pages;
+mod read_ahead;
 mod rows;
 mod seal;
 mod shrink;

@@ -14,6 +14,7 @@ use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 
 use super::history::History;
 use super::packed::Recent;
+use super::read_ahead::Pager;
 use super::seal::open_value;
 use super::tables::{Dbs, Layout, Places, Stored, overlay};
 use crate::store::damage::Damage;
@@ -128,6 +129,8 @@ pub(super) struct View<'a> {
     txn: &'a RoTxn<'a, AnyTls>,
     layout: Layout,
     pub(super) recent: Recent,
+    /// Without it, walks do not read ahead.
+    pub(super) pager: Option<&'a Pager>,
     pub(super) newer: Newer,
     /// The version of these rows, and the commits that have led to it.
     pub(super) history: Option<(RowsVersion, &'a History)>,
@@ -138,7 +141,7 @@ impl<'a> View<'a> {
     /// The tables alone.
     pub(super) fn new(dbs: &'a Dbs, txn: &'a RoTxn<'a, AnyTls>, error: &'a FirstError) -> Self {
         let layout = error.check(dbs.layout(txn)).unwrap_or_default();
-        Self { dbs, txn, layout, recent: Recent::default(), newer: Newer::default(), history: None, error }
+        Self { dbs, txn, layout, recent: Recent::default(), pager: None, newer: Newer::default(), history: None, error }
     }
 
     pub(super) fn under(self, newer: Newer) -> Self {
@@ -178,7 +181,7 @@ impl<'a> View<'a> {
         };
         self.error.check(overlay(
             newer,
-            |visit| self.places(table).walk(self.txn, &self.recent, range, order, visit),
+            |visit| self.places(table).walk(self.txn, &self.recent, self.pager, range, order, visit),
             order,
             show,
         ));

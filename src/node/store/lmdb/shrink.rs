@@ -5,6 +5,7 @@
 
 use std::error::Error;
 use std::fs::{self, File};
+use std::ops::Bound;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -14,6 +15,7 @@ use rustix::fs::{CWD, FlockOperation, RenameFlags, fcntl_lock, renameat_with};
 use super::env::{self, Files, Found, IfMissing, Options, StoreIdentity};
 use super::handle::LmdbStore;
 use super::packing::Packing;
+use super::read_ahead::ReadAhead;
 use super::trap::InStore;
 use crate::store::damage::SUBFOLDER;
 use crate::store::interface::{OpenError, disk_bytes};
@@ -93,8 +95,13 @@ fn copy(old: &LmdbStore, new: &LmdbStore) -> Result<()> {
     for (from, to) in old.dbs.all().zip(new.dbs.all()) {
         let (mut txn, mut bytes) = (new.env.write_txn()?, 0);
         to.clear(&mut txn)?;
+        let mut ahead = ReadAhead::new(Some(&old.pager), &[]);
         for row in from.iter(&source)? {
             let (key, value) = row?;
+            match std::ptr::eq(from, &old.dbs.identity) {
+                true => ahead.at_block(value, || from.range(&source, &(Bound::Excluded(key), Bound::Unbounded)))?,
+                false => ahead.at_row(key),
+            }
             to.put_with_flags(&mut txn, PutFlags::APPEND, key, value)?;
             bytes += key.len() + value.len();
             if bytes >= BATCH_BYTES {

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::format2::{self, OldBlocks, Row};
 use super::packed::{Packed, Recent, damaged};
+use super::read_ahead::{Pager, ReadAhead};
 use super::seal::load_state;
 use gaggle_engine::service::rows::{KEY_BYTES_MAX, KeyRange, Table, Walk, key_range};
 
@@ -134,6 +135,7 @@ impl Places {
         self,
         txn: &RoTxn<'_>,
         recent: &Recent,
+        pager: Option<&Pager>,
         range @ (from, to): (&[u8], &[u8]),
         order: Ordering,
         visit: &mut Visit<'_>,
@@ -145,12 +147,18 @@ impl Places {
             Stage::Unpacked => Ok(Walk::On),
             Stage::Mixed | Stage::Packed => self
                 .packed
-                .walk(txn, recent, range, order, &mut |key, value| visit(key, Stored::Verified(value.into()))),
+                .walk(txn, recent, pager, range, order, &mut |key, value| visit(key, Stored::Verified(value.into()))),
         };
         if self.stage_of(from) == Stage::Packed && self.stage_of(to) == Stage::Packed {
             return packed(visit);
         }
-        let sealed = self.sealed(txn, range, order)?;
+        let mut ahead = ReadAhead::new(pager, to);
+        let sealed = self.sealed(txn, range, order)?.inspect(|row| match row {
+            Ok((Cow::Borrowed(key), _)) => ahead.at_row(key),
+            // Of a row of format 2, only the value is in the map.
+            Ok((Cow::Owned(_), stored)) => ahead.at_row(stored),
+            Err(_) => {}
+        });
         overlay(sealed.map(|row| row.map(|(key, stored)| (key, Some(Stored::Sealed(stored))))), packed, order, visit)
     }
 

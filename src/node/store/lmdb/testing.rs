@@ -1,6 +1,7 @@
 //! Direct access to a store's databases, for tests.
 
 use super::handle::LmdbStore;
+use super::pages::Page;
 use super::seal::seal_value;
 use super::tables::{KEY_FORMAT, Stored};
 use gaggle_engine::service::rows::{Table, Walk};
@@ -34,7 +35,7 @@ impl LmdbStore {
                 Walk::On
             };
             let places = self.dbs.places(&self.dbs.layout(&txn).unwrap(), table);
-            places.walk(&txn, &Default::default(), (&[], &[]), std::cmp::Ordering::Less, add).unwrap();
+            places.walk(&txn, &Default::default(), None, (&[], &[]), std::cmp::Ordering::Less, add).unwrap();
         }
         rows
     }
@@ -56,6 +57,15 @@ impl LmdbStore {
             self.dbs.all().nth(*number).unwrap().put(&mut txn, key, row).unwrap();
         }
         txn.commit().unwrap();
+    }
+
+    /// The pages of the file that are in the page cache. If the file system has no disk, those are all.
+    pub(in crate::store) fn cached_pages(&self) -> Vec<usize> {
+        let path = self.env.path().join("data.mdb");
+        let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
+        let map = maps.lines().find(|line| line.ends_with(path.to_str().unwrap())).unwrap();
+        let first = usize::from_str_radix(map.split_once('-').unwrap().0, 16).unwrap() / rustix::param::page_size();
+        (0..=self.env.info().last_page_number).filter(|page| !Page(first + page).is_on_disk()).collect()
     }
 
     /// Changes the disk format that the folder claims to have.

@@ -17,7 +17,8 @@ use gaggle_engine::service::rows::{RowsMut, Table};
 
 /// A store that takes every commit into its tables, and packs even small ones.
 fn packing(folder: &Path, plain_rows: u64) -> LmdbStore {
-    let options = Options { map: 1 << 26, journal: 0, packed_since: 0, plain_rows, ..Options::default() };
+    let options =
+        Options { map: 1 << 26, journal: 0, packed_since: 0, plain_rows, cached_bytes: 0, ..Options::default() };
     LmdbStore::open_with(folder, &identity(), options).unwrap()
 }
 
@@ -155,7 +156,7 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_13() {
 }
 
 /// Adds rows of 500 bytes. Two of them form a group.
-fn put_numbers(store: &LmdbStore, numbers: std::ops::Range<u16>) {
+pub(super) fn put_numbers(store: &LmdbStore, numbers: std::ops::Range<u16>) {
     let rows = Vec::from_iter(numbers.map(u16::to_be_bytes).map(|key| (key, noise(&key, 500))));
     store.put(Table::Posts, &Vec::from_iter(rows.iter().map(|(key, value)| (&key[..], &value[..])))).unwrap();
 }

@@ -1,6 +1,7 @@
 //! Finds and visits packed rows.
 
 use std::cmp::Ordering;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use heed::types::Bytes;
@@ -9,6 +10,7 @@ use heed::{Database, MdbError, RoTxn};
 use super::block::{self, Slot};
 use super::group::Group;
 use super::recent::{Point, Recent, Span};
+use crate::store::lmdb::read_ahead::{Pager, ReadAhead};
 use gaggle_engine::service::rows::{self, Table, Walk};
 
 /// The longest key of a packed row.
@@ -48,16 +50,17 @@ impl Packed {
     }
 
     /// Visits the rows with `from <= key < to` (`to` empty: to the end), such that each has this order to the next.
-    pub(crate) fn walk(
+    pub(in crate::store::lmdb) fn walk(
         self,
         txn: &RoTxn<'_>,
         recent: &Recent,
+        pager: Option<&Pager>,
         (from, to): (&[u8], &[u8]),
         order: Ordering,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> heed::Result<Walk> {
         let (first, last) = (Point::At(from), if to.is_empty() { Point::End } else { Point::Below(to) });
-        let mut slots = Vec::new();
+        let (mut slots, mut ahead) = (Vec::new(), ReadAhead::new(pager, to));
         let mut span = self.span(txn, recent, if order.is_lt() { first } else { last }, &mut slots)?;
         while !in_order(span.group.range(from, to), order).any(|(key, value)| visit(key, value) == Walk::Stop) {
             let next = match order.is_lt() {
@@ -71,8 +74,27 @@ impl Packed {
                 return Err(damaged());
             }
             span = next;
+            if let Some(Slot { bound, group }) = slots.first() {
+                ahead.at_block(group, || self.following(txn, bound, (from, to), order))?;
+            }
         }
         Ok(Walk::Stop)
+    }
+
+    /// The blocks that start in a range and that a walk reaches after the one with this bound. Their pages are not read.
+    fn following<'t>(
+        self,
+        txn: &'t RoTxn<'_>,
+        bound: &[u8],
+        (from, to): (&[u8], &[u8]),
+        order: Ordering,
+    ) -> heed::Result<Box<dyn Iterator<Item = heed::Result<Stored<'t>>> + 't>> {
+        let (own, start) = (self.key(bound), self.key(from));
+        let end = if to.is_empty() { vec![self.prefix() + 1] } else { self.key(to) };
+        Ok(match order.is_lt() {
+            true => Box::new(self.db.range(txn, &(Bound::Excluded(&own[..]), Bound::Excluded(&end[..])))?),
+            false => Box::new(self.db.rev_range(txn, &(Bound::Included(&start[..]), Bound::Excluded(&own[..])))?),
+        })
     }
 
     /// The span that contains a point. `slots` keeps the block that a walk is in.
