@@ -5,15 +5,17 @@ use std::fs;
 use std::io::{BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Child;
 use std::time::Duration;
 
 use gaggle::service::rows::Table;
 use gaggle::store::{LmdbStore, Store};
+use rustix::fs::{Advice, fadvise};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 
 use crate::http::{Connection, Request};
+use crate::limits::{Limits, number_after};
 use crate::seed::{self, Accounts, Seeder};
 use crate::{Options, Result};
 
@@ -43,6 +45,8 @@ impl Host {
 
 pub(crate) struct Cluster {
     hosts: Vec<Host>,
+    /// After the hosts, which must be dropped first.
+    limits: Vec<Limits>,
     pub(crate) gateways: Vec<SocketAddr>,
     folder: TempDir,
 }
@@ -55,18 +59,23 @@ impl Cluster {
         fill: impl FnOnce(&mut Seeder) -> Result<()>,
     ) -> Result<Self> {
         let folder = TempDir::with_prefix("gaggle-community-")?;
+        let limits = HOSTS.iter().map(|host| Limits::new(options, host, folder.path())).collect::<Result<_>>()?;
         let seeded = seed::store(options, folder.path(), store, fill)?;
         eprintln!("starting three hosts");
         for host in HOSTS {
             let data = folder.path().join("data").join(host);
             copy(&seeded, &data)?;
             LmdbStore::open(&data, &seed::identity()?)?.reassign(host.parse()?)?;
+            if options.memory_mb.is_some() {
+                // A page counts for the cgroup that has read it first.
+                fadvise(fs::File::open(data.join("store/data.mdb"))?, 0, None, Advice::DontNeed)?;
+            }
         }
         let (topology, log) = (folder.path().join("topology.toml"), folder.path().join("up.log"));
-        let mut cluster = Self { hosts: Vec::new(), gateways: write_topology(&topology)?, folder };
-        for host in HOSTS {
+        let mut cluster = Self { hosts: Vec::new(), limits, gateways: write_topology(&topology)?, folder };
+        for (host, limits) in HOSTS.into_iter().zip(&cluster.limits) {
             let (mut up, log) = (
-                Command::new(fs::canonicalize(&options.gaggle)?),
+                limits.command(&fs::canonicalize(&options.gaggle)?),
                 fs::File::options().create(true).append(true).open(&log)?,
             );
             up.args(["up", "--host", host, "--topology"]).arg(&topology).stdout(log.try_clone()?).stderr(log);
@@ -100,10 +109,23 @@ impl Cluster {
         all / rustix::param::clock_ticks_per_second() as f64
     }
 
+    /// The pages of 4 KiB that all processes have read from the disk.
+    pub(crate) fn pages_read(&self) -> f64 {
+        let files = self.hosts.iter().flat_map(|host| host.read_all("io"));
+        files.filter_map(|text| number_after(&text, "read_bytes:")).sum::<u64>() as f64 / 4_096.0
+    }
+
+    /// Fails if a process was killed for lack of memory. Its counters are then missing too.
+    pub(crate) fn check_memory(&self) -> Result<()> {
+        match self.limits.iter().map(Limits::kills).sum::<u64>() {
+            0 => Ok(()),
+            kills => Err(format!("{kills} processes were killed for lack of memory").into()),
+        }
+    }
+
     /// The anonymous memory of the host that has most, in MB.
     pub(crate) fn anonymous_megabytes(&self) -> u64 {
-        let kibibytes =
-            |status: String| status.split_once("RssAnon:")?.1.split_whitespace().next()?.parse::<u64>().ok();
+        let kibibytes = |status: String| number_after(&status, "RssAnon:");
         let of_host = |host: &Host| host.read_all("status").into_iter().filter_map(kibibytes).sum::<u64>();
         self.hosts.iter().map(of_host).max().unwrap_or(0) * 1_024 / 1_000_000
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::cluster::Cluster;
 use crate::habits::Habits;
 use crate::http::Request;
-use crate::load::{Load, Measured, Random, Streams};
+use crate::load::{Cost, Load, Measured, Random, Streams};
 use crate::seed::{Accounts, account_id};
 use crate::{Options, Result};
 
@@ -33,29 +33,37 @@ const KINDS: [(&str, u64, Build); 9] = [
 ];
 
 pub(crate) async fn run(options: &Options) -> Result<()> {
-    let sizes = [options.against.unwrap_or(options.accounts / 10), options.accounts];
-    let (small, large) = (measure(options, sizes[0]).await?, measure(options, sizes[1]).await?);
-    println!("CPU MS PER REQUEST {:>8} {:>8}  RATIO", sizes[0], sizes[1]);
-    for (((name, ..), small), large) in KINDS.iter().zip(small.costs).zip(large.costs) {
-        println!("{name:<18} {:>8.2} {:>8.2} {:>6.2}", small * 1e3, large * 1e3, large / small);
+    let against = options.against.unwrap_or(options.accounts / 10);
+    let small = if options.alone { None } else { Some(measure(options, against).await?) };
+    let large = measure(options, options.accounts).await?;
+    println!("ACCOUNTS  REQUEST        CPU MS  PAGES READ  CPU RATIO");
+    for results in small.iter().chain([&large]) {
+        let (accounts, base) = (results.accounts, small.as_ref().unwrap_or(&large));
+        for (((name, ..), cost), base) in KINDS.iter().zip(&results.costs).zip(&base.costs) {
+            let (millis, ratio) = (cost.cpu_seconds * 1e3, cost.cpu_seconds / base.cpu_seconds);
+            println!("{accounts:>8}  {name:<13} {millis:>7.2} {:>11.1} {ratio:>10.2}", cost.pages);
+        }
     }
-    let (small, large) = (small.phases, large.phases);
     if options.costs {
         return Ok(());
     }
     println!(
         "ACCOUNTS  PHASE        REQUESTS/S  P50 MS  P99 MS  WORST MS  ERRORS  STREAMS  EVENTS/S  ANONYMOUS MB/HOST"
     );
-    small.iter().chain(&large).for_each(|phase| println!("{}", phase.row));
-    let [steady, killed] = [0, 1].map(|phase| large[phase].rate / small[phase].rate);
-    println!("rate against the smaller community: {steady:.2}, and {killed:.2} with the host kill");
-    if small.iter().chain(&large).any(|phase| phase.errors > 0) { Err("some requests failed".into()) } else { Ok(()) }
+    let phases = || small.iter().chain([&large]).flat_map(|results| &results.phases);
+    phases().for_each(|phase| println!("{}", phase.row));
+    if let Some(small) = &small {
+        let [steady, killed] = [0, 1].map(|phase| large.phases[phase].rate / small.phases[phase].rate);
+        println!("rate against the smaller community: {steady:.2}, and {killed:.2} with the host kill");
+    }
+    if phases().any(|phase| phase.errors > 0) { Err("some requests failed".into()) } else { Ok(()) }
 }
 
 /// The results of one size.
 struct Results {
-    /// The CPU seconds of all processes for each of the [`KINDS`].
-    costs: Vec<f64>,
+    accounts: u64,
+    /// One for each of the [`KINDS`].
+    costs: Vec<Cost>,
     phases: Vec<Phase>,
 }
 
@@ -78,7 +86,7 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
         costs.push(Load::cost(&cluster, (CLIENTS_OF_ONE_KIND, duration / 8), &mut random, next).await?);
     }
     let phases = if options.costs { Vec::new() } else { mixed(&mut cluster, habits, duration, &mut random).await? };
-    Ok(Results { costs, phases })
+    Ok(Results { accounts: count, costs, phases })
 }
 
 async fn mixed(cluster: &mut Cluster, habits: Habits, duration: Duration, random: &mut Random) -> Result<Vec<Phase>> {

@@ -115,6 +115,13 @@ pub(crate) struct Measured {
     pub(crate) megabytes: u64,
 }
 
+/// What all processes use for one request.
+pub(crate) struct Cost {
+    pub(crate) cpu_seconds: f64,
+    /// See [`Cluster::pages_read`].
+    pub(crate) pages: f64,
+}
+
 impl Load {
     pub(crate) fn start(
         cluster: &Cluster,
@@ -131,25 +138,30 @@ impl Load {
         Self { clients: (0..clients).map(client).collect(), start }
     }
 
-    /// The CPU seconds of all processes per request, after a warm-up.
+    /// The cost of a request, after a warm-up.
     pub(crate) async fn cost(
         cluster: &Cluster,
         (clients, duration): (usize, Duration),
         random: &mut Random,
         next: impl Fn(&mut Random) -> Request + Copy + Send + 'static,
-    ) -> Result<f64> {
+    ) -> Result<Cost> {
         Self::start(cluster, (clients, duration / 4), random, next).finish(cluster).await?;
-        let before = cluster.cpu_seconds();
+        let (cpu_seconds, pages) = (cluster.cpu_seconds(), cluster.pages_read());
         let measured = Self::start(cluster, (clients, duration), random, next).finish(cluster).await?;
         if measured.errors > 0 {
             return Err("some requests failed".into());
         }
-        Ok((cluster.cpu_seconds() - before) / measured.micros.len() as f64)
+        let count = measured.micros.len() as f64;
+        Ok(Cost {
+            cpu_seconds: (cluster.cpu_seconds() - cpu_seconds) / count,
+            pages: (cluster.pages_read() - pages) / count,
+        })
     }
 
     pub(crate) async fn finish(mut self, cluster: &Cluster) -> Result<Measured> {
         let (mut micros, mut errors, mut megabytes) = (Histogram::new(3)?, 0, cluster.anonymous_megabytes());
         loop {
+            cluster.check_memory()?;
             match timeout(Duration::from_millis(500), self.clients.join_next()).await {
                 Ok(Some(client)) => {
                     let (own_micros, own_errors) = client??;

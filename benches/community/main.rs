@@ -9,6 +9,7 @@ mod cluster;
 mod community;
 mod habits;
 mod http;
+mod limits;
 mod load;
 mod seed;
 mod shapes;
@@ -40,7 +41,16 @@ struct Options {
     /// The size of the smaller community [default: a tenth].
     #[arg(long, value_parser = value_parser!(u64).range(30..=160_000))]
     against: Option<u64>,
-    /// Measure only the CPU time of each kind of request.
+    /// Leave out the smaller community.
+    #[arg(long, conflicts_with_all = ["against", "quick"])]
+    alone: bool,
+    /// Limit each host's memory, page cache included. The hosts then start with their stores evicted. It needs root.
+    #[arg(long, value_parser = value_parser!(u64).range(32..=1_000_000))]
+    memory_mb: Option<u64>,
+    /// Limit each host's reads from the disk per second. It adds no latency below that rate.
+    #[arg(long, requires = "memory_mb", value_parser = value_parser!(u64).range(10..=10_000_000))]
+    disk_reads: Option<u64>,
+    /// Measure only the CPU time and the pages read from the disk for each kind of request.
     #[arg(long)]
     costs: bool,
     /// The mean of posts per account.

@@ -103,7 +103,7 @@ impl Meter {
     }
 
     async fn cost(&self, next: impl Fn(&mut Random) -> Request + Copy + Send + 'static) -> Result<f64> {
-        Load::cost(&self.cluster, (CLIENTS, self.duration), &mut Random::new(self.seed), next).await
+        Ok(Load::cost(&self.cluster, (CLIENTS, self.duration), &mut Random::new(self.seed), next).await?.cpu_seconds)
     }
 }
 
