@@ -1,5 +1,4 @@
-//! A [seeded community](crate::habits) under a mixed load. A tenth of the accounts send requests, and half of those have an
-//! open stream.
+//! A [seeded community](crate::habits) under a mixed load. Half of the accounts that send requests have an open stream.
 
 use std::time::Duration;
 
@@ -7,14 +6,12 @@ use crate::cluster::Cluster;
 use crate::habits::Habits;
 use crate::http::Request;
 use crate::load::{Cost, Load, Measured, Random, Streams};
-use crate::seed::{Accounts, account_id};
+use crate::seed::account_id;
 use crate::{Options, Result};
 
 const CLIENTS: usize = 64;
 /// The clients while one kind of request is measured. More would reach the rate limits of a small community.
 const CLIENTS_OF_ONE_KIND: usize = 6;
-/// Even a small community has so many active accounts, for the same reason.
-const ACTIVE_MIN: u64 = 24;
 
 /// Builds a request of an account, given the ids of another account and of a post.
 type Build = fn(u64, u128, u64) -> Request;
@@ -75,8 +72,9 @@ struct Phase {
 }
 
 async fn measure(options: &Options, count: u64) -> Result<Results> {
-    let (habits, accounts) = (Habits::new(options, count), Accounts { count, is_remote: Habits::is_remote });
-    let name = format!("community-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
+    let habits = Habits::new(options, count)?;
+    let (shape, accounts) = (format!("{:?}", options.shape).to_lowercase(), habits.population());
+    let name = format!("{shape}-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
     let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
     let (mut random, duration) = (Random::new(options.seed), Duration::from_secs(options.seconds.unwrap_or(15)));
     let mut costs = Vec::new();
@@ -91,7 +89,7 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
 
 async fn mixed(cluster: &mut Cluster, habits: Habits, duration: Duration, random: &mut Random) -> Result<Vec<Phase>> {
     let accounts = habits.accounts;
-    let streams = Streams::open(cluster, (0..accounts / 20).map(|number| active(accounts, number * 2))).await?;
+    let streams = Streams::open(cluster, habits.streaming()).await?;
     let next = move |random: &mut Random| {
         let mut shares = KINDS.iter().flat_map(|(_, share, build)| std::iter::repeat_n(*build, *share as usize));
         let build = shares.nth(random.below(100) as usize).unwrap_or(KINDS[0].2);
@@ -117,14 +115,9 @@ async fn mixed(cluster: &mut Cluster, habits: Habits, duration: Duration, random
     Ok(vec![steady, report("host kill", load.finish(cluster).await?)])
 }
 
-/// The active accounts are local, and spread over all ranks.
-fn active(accounts: u64, number: u64) -> u64 {
-    if accounts / 10 < ACTIVE_MIN { number + number / 4 } else { number * 10 + 5 }
-}
-
 fn request(random: &mut Random, habits: Habits, build: Build) -> Request {
-    let (accounts, posts) = (habits.accounts, habits.posts());
-    let me = active(accounts, random.below(ACTIVE_MIN.max(accounts / 10)));
-    let other = std::iter::repeat_with(|| random.rank(accounts)).find(|one| *one != me && !Habits::is_remote(*one));
+    let (accounts, posts, is_remote) = (habits.accounts, habits.posts(), habits.population().is_remote);
+    let me = habits.active(random.below(habits.active_count()));
+    let other = std::iter::repeat_with(|| random.rank(accounts)).find(|one| *one != me && !is_remote(*one));
     build(me, account_id(other.unwrap_or(0)), habits.status_id(posts - 1 - random.rank(posts)))
 }

@@ -9,36 +9,89 @@ use std::collections::{BTreeMap, BTreeSet};
 use gaggle::service::set::{Setting, Value};
 
 use crate::load::Random;
-use crate::seed::{self, Seeder};
+use crate::seed::{Accounts, Seeder};
 use crate::{Options, Result};
 
 const BOOSTS_PER_ACCOUNT: u64 = 2;
 /// The seeded records of one kind and account. The load adds some, and must not reach the limit of 5,000 follows.
 const RECORDS_MAX: u64 = 4_000;
 const VOCABULARY: u64 = 20_000;
+/// Even a small community has so many active accounts. Fewer would reach their rate limits.
+const ACTIVE_MIN: u64 = 24;
+const ACCOUNTS_PER_MEMBER: u64 = 100;
+const FIVE_YEARS_MICROS: u64 = 5 * 365 * 86_400 * 1_000_000;
+
+/// Who the accounts are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Shape {
+    /// A fifth of the accounts are remote, and a tenth send requests.
+    Community,
+    /// One of 100 accounts is a member, and the history has five years. Only members follow and like, in multiples of 100.
+    /// The defaults become 30,000 accounts with 50 posts, and 400 follows and 500 likes per member.
+    Fediverse,
+}
 
 /// The size of a community, and its writes per account.
 #[derive(Clone, Copy)]
 pub(crate) struct Habits {
+    shape: Shape,
     pub(crate) accounts: u64,
     /// Each kind's name, its collection unless it is a post, and its mean.
     kinds: [(&'static str, Option<Setting>, u64); 4],
 }
 
 impl Habits {
-    pub(crate) fn new(options: &Options, accounts: u64) -> Self {
+    pub(crate) fn new(options: &Options, accounts: u64) -> Result<Self> {
+        let (shape, accounts_min) = (options.shape, ACTIVE_MIN * ACCOUNTS_PER_MEMBER);
+        if shape == Shape::Fediverse && accounts < accounts_min {
+            return Err(format!("the fediverse shape needs {accounts_min} accounts, not {accounts}").into());
+        }
+        let per_account = |mean: u64| if shape == Shape::Fediverse { mean.div_ceil(ACCOUNTS_PER_MEMBER) } else { mean };
         let kinds = [
             ("post", None, options.posts),
-            ("follow", Some(Setting::Join), options.follows.min(accounts / 3)),
-            ("like", Some(Setting::Like), options.likes.min(accounts * options.posts / 3)),
+            ("follow", Some(Setting::Join), per_account(options.follows.min(accounts / 3))),
+            ("like", Some(Setting::Like), per_account(options.likes.min(accounts * options.posts / 3))),
             ("boost", Some(Setting::Boost), BOOSTS_PER_ACCOUNT),
         ];
-        Self { accounts, kinds }
+        Ok(Self { shape, accounts, kinds })
     }
 
-    /// A fifth of the accounts are on other servers.
-    pub(crate) fn is_remote(account: u64) -> bool {
-        account % 5 == 4
+    pub(crate) fn population(self) -> Accounts {
+        match self.shape {
+            Shape::Community => Accounts { is_remote: |account| account % 5 == 4, ..Accounts::local(self.accounts) },
+            Shape::Fediverse => Accounts {
+                count: self.accounts,
+                is_remote: |account| !account.is_multiple_of(ACCOUNTS_PER_MEMBER),
+                step: FIVE_YEARS_MICROS / (self.accounts * self.writes_per_round()),
+            },
+        }
+    }
+
+    /// The number of accounts that send requests.
+    pub(crate) fn active_count(self) -> u64 {
+        ACTIVE_MIN.max(self.accounts / self.accounts_per_active())
+    }
+
+    /// The active accounts are local, and spread over all ranks.
+    pub(crate) fn active(self, number: u64) -> u64 {
+        match self.shape {
+            Shape::Community if self.accounts / 10 < ACTIVE_MIN => number + number / 4,
+            Shape::Community => number * 10 + 5,
+            Shape::Fediverse => number * ACCOUNTS_PER_MEMBER,
+        }
+    }
+
+    /// The accounts with an open stream.
+    pub(crate) fn streaming(self) -> impl Iterator<Item = u64> {
+        (0..self.accounts / self.accounts_per_active() / 2).map(move |number| self.active(number * 2))
+    }
+
+    fn accounts_per_active(self) -> u64 {
+        if self.shape == Shape::Fediverse { ACCOUNTS_PER_MEMBER } else { 10 }
+    }
+
+    fn writes_per_round(self) -> u64 {
+        self.kinds.iter().map(|kind| kind.2).sum()
     }
 
     pub(crate) fn posts(self) -> u64 {
@@ -52,9 +105,9 @@ impl Habits {
 
     /// The API's id of the post with this number.
     pub(crate) fn status_id(self, post: u64) -> u64 {
-        let (posts, writes) = (self.kinds[0].2, self.kinds.iter().map(|kind| kind.2).sum::<u64>());
+        let (posts, writes) = (self.kinds[0].2, self.writes_per_round());
         let write = if post / posts < self.sorted_rounds() { post } else { post / posts * writes + post % posts };
-        seed::status_id(self.accounts, write)
+        self.population().status_id(write)
     }
 
     /// Writes the history, and notes by how much each kind has grown the store's file.
@@ -62,7 +115,7 @@ impl Habits {
         let mut random = Random::new(seed);
         let tickets =
             (0..self.accounts).flat_map(|one| vec![one; random.count(20).min(RECORDS_MAX) as usize]).collect();
-        let mut history = History { random, accounts: self.accounts, posts: 0, tickets, records: Default::default() };
+        let mut history = History { random, habits: self, posts: 0, tickets, records: Default::default() };
         for (name, setting, mean) in self.kinds {
             let (before, count) = (seeder.flush()?, self.sorted_rounds() * mean);
             (0..count).try_for_each(|_| history.write(seeder, setting))?;
@@ -80,7 +133,7 @@ impl Habits {
 
 struct History {
     random: Random,
-    accounts: u64,
+    habits: Habits,
     posts: u64,
     /// Each account, repeated in proportion to its activity.
     tickets: Vec<u64>,
@@ -92,9 +145,12 @@ impl History {
     fn write(&mut self, seeder: &mut Seeder, setting: Option<Setting>) -> Result<()> {
         let Some(setting) = setting else { return self.post(seeder) };
         loop {
-            let account = self.tickets[self.random.below(self.tickets.len() as u64) as usize];
+            let account = match self.habits.shape == Shape::Fediverse && setting != Setting::Boost {
+                true => self.habits.active(self.random.below(self.habits.active_count())),
+                false => self.tickets[self.random.below(self.tickets.len() as u64) as usize],
+            };
             let is_follow = setting == Setting::Join;
-            let key = if is_follow { self.random.rank(self.accounts) } else { self.recent_post() };
+            let key = if is_follow { self.random.rank(self.habits.accounts) } else { self.recent_post() };
             let own = self.records.entry((account, setting as u8)).or_default();
             if key != account && (own.len() as u64) < RECORDS_MAX && own.insert(key) {
                 return if is_follow {
@@ -113,9 +169,9 @@ impl History {
     /// Three of ten posts are replies, and one has a hashtag.
     fn post(&mut self, seeder: &mut Seeder) -> Result<()> {
         let parent = (self.posts > 0 && self.random.below(10) < 3).then(|| self.recent_post());
-        let random = &mut self.random;
+        let (random, accounts) = (&mut self.random, self.habits.accounts);
         // Popular accounts post more, but everybody posts.
-        let author = if random.below(4) == 0 { random.rank(self.accounts) } else { random.below(self.accounts) };
+        let author = if random.below(4) == 0 { random.rank(accounts) } else { random.below(accounts) };
         let mut words: Vec<String> = (0..4 + random.below(18)).map(|_| word(random.rank(VOCABULARY))).collect();
         words.extend((random.below(10) == 0).then(|| format!("#{}", word(random.rank(VOCABULARY / 10)))));
         self.posts += 1;

@@ -35,8 +35,11 @@ struct Options {
     /// Instead, compare the CPU time of requests at few and many likes, follows, streams and overwrites.
     #[arg(long)]
     quick: bool,
-    /// The size. There is one stream per twenty accounts. The sizes of --quick are proportional.
-    #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u64).range(400..=160_000))]
+    /// Who the accounts are.
+    #[arg(long, value_enum, default_value = "community", conflicts_with = "quick")]
+    shape: habits::Shape,
+    /// The size, remote accounts included. The sizes of --quick are proportional.
+    #[arg(long, default_value_t = 100_000, default_value_if("shape", "fediverse", "30000"), value_parser = value_parser!(u64).range(400..=160_000))]
     accounts: u64,
     /// The size of the smaller community [default: a tenth].
     #[arg(long, value_parser = value_parser!(u64).range(30..=160_000))]
@@ -54,13 +57,13 @@ struct Options {
     #[arg(long)]
     costs: bool,
     /// The mean of posts per account.
-    #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=50))]
+    #[arg(long, default_value_t = 10, default_value_if("shape", "fediverse", "50"), value_parser = value_parser!(u64).range(1..=500))]
     posts: u64,
     /// The mean of follows per account.
-    #[arg(long, default_value_t = 20, value_parser = value_parser!(u64).range(1..=500))]
+    #[arg(long, default_value_t = 20, default_value_if("shape", "fediverse", "400"), value_parser = value_parser!(u64).range(1..=500))]
     follows: u64,
     /// The mean of likes per account.
-    #[arg(long, default_value_t = 15, value_parser = value_parser!(u64).range(1..=500))]
+    #[arg(long, default_value_t = 15, default_value_if("shape", "fediverse", "500"), value_parser = value_parser!(u64).range(1..=500))]
     likes: u64,
     /// The duration of each measurement [default: 15, or 1 with --quick].
     #[arg(long, value_parser = value_parser!(u64).range(1..=3_600))]

@@ -22,7 +22,7 @@ use crate::{Options, Result};
 /// A commit adds this fraction of the entries so far. Larger ones would leave the file with many free pages.
 const BATCH_SHARE: u64 = 2_000;
 const BATCH_MIN: u64 = 50;
-/// The time of the first write, and the time between two, in microseconds. It is fixed, so that stores can be reused.
+/// The time of the first write, and the usual time between two, in microseconds. It is fixed, so that stores can be reused.
 const FIRST: u64 = 1_260_000_000_000_000;
 const STEP: u64 = 3_000_017;
 /// The file in a seeded folder that has its sizes.
@@ -33,11 +33,22 @@ const NOTES: &str = "sizes.txt";
 pub(crate) struct Accounts {
     pub(crate) count: u64,
     pub(crate) is_remote: fn(u64) -> bool,
+    /// The microseconds between two of their writes.
+    pub(crate) step: u64,
 }
 
 impl Accounts {
     pub(crate) fn local(count: u64) -> Self {
-        Self { count, is_remote: |_| false }
+        Self { count, is_remote: |_| false, step: STEP }
+    }
+
+    /// The API's id of the post that so many writes precede, apart from the registrations of all accounts.
+    pub(crate) fn status_id(self, writes: u64) -> u64 {
+        Hlc::at(self.time(self.count + writes)).0
+    }
+
+    fn time(self, write: u64) -> Wall {
+        Wall(FIRST + write * self.step)
     }
 }
 
@@ -66,15 +77,6 @@ fn user(account: u64) -> UserId {
 /// A local account's id in the API.
 pub(crate) fn account_id(account: u64) -> u128 {
     u128::from_be_bytes(user(account).0) >> 72
-}
-
-/// The API's id of the post that so many writes precede, apart from the registrations of all accounts.
-pub(crate) fn status_id(accounts: u64, writes: u64) -> u64 {
-    Hlc::at(time(accounts + writes)).0
-}
-
-fn time(write: u64) -> Wall {
-    Wall(FIRST + write * STEP)
 }
 
 fn request_id(at: Wall) -> RequestId {
@@ -152,12 +154,12 @@ impl Seeder {
         if let v2::Payload::Record(record) = &mut payload {
             (record.collection, record.value) = (Collection::RemoteActor, actor);
         }
-        let at = Wall(time(self.writes).0 - 1);
+        let at = Wall(self.accounts.time(self.writes).0 - 1);
         self.push(account, at, &request_id(at), &payload)
     }
 
     pub(crate) fn post(&mut self, account: u64, text: &str, parent: Option<u64>) -> Result<()> {
-        let (at, author) = (time(self.writes), self.users[account as usize]);
+        let (at, author) = (self.accounts.time(self.writes), self.users[account as usize]);
         let reply_to = parent.map(|parent| self.posts[parent as usize].clone());
         let mut payload = Payload::Post(Post { reply_to, ..Post::new(text.parse()?) }).into();
         let mut id = PostId { author, request: request_id(at) };
@@ -190,7 +192,7 @@ impl Seeder {
 
     /// Moves an account's read marker to the present.
     pub(crate) fn mark_read(&mut self, account: u64) -> Result<()> {
-        let value = Value::Text(Hlc::at(time(self.writes)).0.to_string().parse()?);
+        let value = Value::Text(Hlc::at(self.accounts.time(self.writes)).0.to_string().parse()?);
         self.write(account, Payload::Set(Set { setting: Setting::HomeRead, subject: Subject::Oneself, value }))
     }
 
@@ -201,7 +203,7 @@ impl Seeder {
     }
 
     fn write(&mut self, account: u64, payload: Payload) -> Result<()> {
-        let at = time(self.writes);
+        let at = self.accounts.time(self.writes);
         self.writes += 1;
         self.push(account, at, &request_id(at), &payload.into())
     }

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use crate::cluster::Cluster;
 use crate::http::{Connection, Request};
 use crate::load::{Load, Random, Streams};
-use crate::seed::{Accounts, Seeder, account_id, status_id};
+use crate::seed::{Accounts, Seeder, account_id};
 use crate::{Options, Result};
 
 /// The accounts that share each measurement, because one alone would reach its rate limit.
@@ -38,7 +38,7 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
         Request::get(random.below(READERS), &format!("/api/v1/accounts/{}/statuses?limit={PAGE}", account_id(group)))
     };
     let like = move |random: &mut Random, group| {
-        let post = status_id(accounts, group * PAGE + random.below(PAGE));
+        let post = Accounts::local(accounts).status_id(group * PAGE + random.below(PAGE));
         let action = ["favourite", "unfavourite"][random.below(2) as usize];
         Request::post(random.below(READERS), &format!("/api/v1/statuses/{post}/{action}"), "")
     };
