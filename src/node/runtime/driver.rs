@@ -1,8 +1,8 @@
 //! The driver: the task that owns the node, hands it every input, and performs its outputs in order.
 //!
 //! It waits for nothing but inputs. Messages leave through bounded queues; if one is full, its connection is closed.
-//! Writes go to the writer thread, and most queries to the [`ReaderThreads`] (see [`InlineReads`]). All other reads are short
-//! transactions in this task; their results are inputs that come before all waiting ones.
+//! Writes go to the writer thread, and most queries to the [`ReaderThreads`] (see [`InlineReads`]). So do the reads for
+//! other hosts that may wait for the disk. The rest take a few rows in this task; their results come before all waiting inputs.
 
 mod replication;
 
@@ -365,17 +365,16 @@ impl Driver {
             }
             Output::Persist { id, epoch, write } => self.write(WriteCommand::Persist(id, epoch, write)),
             Output::BoundClock(bounds) => self.channels.writer_clock.set_bounds(bounds),
-            Output::ReadLog { read, after, bytes_max } => self.read_log(read, &after, bytes_max),
+            Output::ReadLog { read, after, bytes_max } => self.read_log(read, after, bytes_max),
             Output::ReadStoreState { asker } => {
                 self.read(|rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
             }
             Output::ReadSnapshot { read, at, bytes_max } => self.read_snapshot(read, at, bytes_max),
             Output::ReadDigests { read, after } => {
-                self.read(|rows| Input::DigestsRead { read, digests: log_digest::digests(rows, &after) })
+                self.read_for_peer(move |rows| Input::DigestsRead { read, digests: log_digest::digests(rows, &after) })
             }
-            Output::CompareDigests { with, told } => {
-                self.read(|rows| Input::DigestsCompared { with, compared: log_digest::compare(rows, &told) })
-            }
+            Output::CompareDigests { with, told } => self
+                .read_for_peer(move |rows| Input::DigestsCompared { with, compared: log_digest::compare(rows, &told) }),
             Output::Query { client, number, high_watermark, readers, query, length } => {
                 self.evaluate(client, number, QueryRequest::of_v1(query, high_watermark, readers), length);
             }
@@ -484,8 +483,10 @@ impl Driver {
         if let Some((epoch, result)) = self.inline.try_evaluate(&*self.channels.store, &request) {
             return self.next.push_back(done(epoch, result));
         }
-        let readers = self.channels.readers.of(length);
-        if !readers.try_push(move |rows, cache| done(commit::epoch(rows), reader::evaluate(&request, rows, cache))) {
+        let (share, readers) = (reader::cache_share(&*self.channels.store), self.channels.readers.of(length));
+        if !readers
+            .try_push(move |rows, cache| done(commit::epoch(rows), reader::evaluate(&request, rows, cache, share)))
+        {
             // It goes through the node, which counts the pending queries.
             self.next.push_back(done(Epoch::ZERO, Err(busy())));
         }

@@ -1,7 +1,8 @@
 //! The queries that the driver evaluates on its own thread.
 //!
 //! Reader threads have caches and no row limit. But waking one takes longer than a single post or a small page, so
-//! the driver tries those itself, for as long as they turn out small and it has nothing else to do.
+//! the driver tries those itself, for as long as they turn out small and it has nothing else to do. It tries none
+//! while the store is on disk, where each of their page faults would delay heartbeats.
 
 use super::{cores, reader};
 use crate::store::Store;
@@ -41,7 +42,7 @@ impl InlineReads {
     /// The result of a query with the epoch of its transaction, or `None` if a reader thread must evaluate it.
     pub(super) fn try_evaluate(&mut self, store: &dyn Store, request: &QueryRequest) -> Option<(Epoch, QueryResult)> {
         let is_page = is_first_page(&request.query) && self.takes_page();
-        if !is_page && !is_small(&request.query) {
+        if (!is_page && !is_small(&request.query)) || store.is_on_disk() {
             return None;
         }
         let mut found = None;
@@ -49,7 +50,7 @@ impl InlineReads {
             let few = Limited::new(rows, INLINE_ROWS);
             // A single post has usually just changed.
             let result = if !request.query.is_one_post() {
-                reader::evaluate(request, &few, &mut self.cache)
+                reader::evaluate(request, &few, &mut self.cache, reader::cache_share(store))
             } else {
                 request.evaluate(&few)
             };

@@ -16,8 +16,10 @@ pub(super) type Job<S> = Box<dyn FnOnce(&mut S) + Send>;
 /// The pool's owner. Dropping it drops the waiting jobs, and ends each thread after its current one.
 pub(super) struct Pool<S> {
     name: &'static str,
-    /// The threads that may still be started.
-    unstarted: usize,
+    /// The threads that have been started.
+    threads: usize,
+    /// Whether a thread has failed to start. No further one is tried.
+    is_exhausted: bool,
     /// A plain mutex: it is held for one push or pop, never during a job.
     queue: Arc<Mutex<Queue<S>>>,
 }
@@ -33,33 +35,39 @@ fn lock<S>(queue: &Mutex<Queue<S>>) -> MutexGuard<'_, Queue<S>> {
 }
 
 impl<S: Default + 'static> Pool<S> {
-    /// Starts the first thread. With only one, jobs run in order.
-    pub(super) fn start(name: &'static str, threads_max: usize) -> io::Result<Self> {
+    /// Starts the first thread.
+    pub(super) fn start(name: &'static str) -> io::Result<Self> {
         let queue = Arc::new(Mutex::new(Queue { jobs: VecDeque::new(), idle: Vec::new(), is_closed: false }));
-        let mut pool = Self { name, unstarted: threads_max.max(1), queue };
+        let mut pool = Self { name, threads: 0, is_exhausted: false, queue };
         pool.add_thread().map(|()| pool)
     }
 
     fn add_thread(&mut self) -> io::Result<()> {
-        self.unstarted -= 1;
         let queue = Arc::clone(&self.queue);
-        thread::Builder::new().name(self.name.to_owned()).spawn(move || work(&queue)).map(drop)
+        thread::Builder::new().name(self.name.to_owned()).spawn(move || work(&queue))?;
+        self.threads += 1;
+        Ok(())
     }
 
-    /// Queues a job, unless too many wait. Returns whether it did.
-    pub(super) fn try_push(&mut self, job: Job<S>) -> bool {
+    /// Queues a job, unless too many wait. Returns whether it did. No further thread is woken or started while `busy_max`
+    /// are at work. If that is always 1, jobs run in order.
+    pub(super) fn try_push(&mut self, busy_max: usize, job: Job<S>) -> bool {
         let mut queue = lock(&self.queue);
         if queue.jobs.len() >= limits::READS_WAITING_MAX {
             return false;
         }
         queue.jobs.push_back(job);
+        if self.threads - queue.idle.len() >= busy_max.max(1) {
+            return true;
+        }
         let idle = queue.idle.pop();
         drop(queue);
         if let Some(worker) = idle {
             worker.unpark();
-        } else if self.unstarted > 0
+        } else if !self.is_exhausted
             && let Err(error) = self.add_thread()
         {
+            self.is_exhausted = true;
             tracing::warn!(%error, "cannot start another {} thread", self.name);
         }
         true
@@ -104,25 +112,42 @@ mod tests {
 
     #[test]
     fn jobs_run_in_parallel_and_each_thread_keeps_its_state() {
-        let (mut pool, barrier) = (Pool::<usize>::start("test", 3).unwrap(), Arc::new(Barrier::new(3)));
+        let (mut pool, barrier) = (Pool::<usize>::start("test").unwrap(), Arc::new(Barrier::new(3)));
         let (done, results) = sync_channel(6);
         for _ in 0..6 {
             let (barrier, done) = (Arc::clone(&barrier), done.clone());
-            assert!(pool.try_push(Box::new(move |jobs| {
-                barrier.wait();
-                *jobs += 1;
-                done.send(*jobs).unwrap();
-            })));
+            assert!(pool.try_push(
+                3,
+                Box::new(move |jobs| {
+                    barrier.wait();
+                    *jobs += 1;
+                    done.send(*jobs).unwrap();
+                })
+            ));
         }
         assert_eq!([(); 6].map(|()| results.recv_timeout(PATIENCE).unwrap()), [1, 1, 1, 2, 2, 2]);
     }
 
     #[test]
-    fn a_full_queue_rejects_a_job() {
-        let (mut pool, (proceed, blocked)) = (Pool::<()>::start("test", 1).unwrap(), sync_channel(0));
-        assert!(pool.try_push(Box::new(move |()| blocked.iter().for_each(|()| ()))));
+    fn a_higher_limit_lets_jobs_pass_a_blocked_thread() {
+        let (mut pool, (proceed, blocked)) = (Pool::<()>::start("test").unwrap(), sync_channel(0));
+        assert!(pool.try_push(1, Box::new(move |()| blocked.iter().for_each(|()| ()))));
         proceed.send(()).unwrap();
-        let accepted = (0..=limits::READS_WAITING_MAX).filter(|_| pool.try_push(Box::new(|()| ())));
+        let (done, results) = sync_channel(2);
+        for busy_max in [1, 2] {
+            let done = done.clone();
+            assert!(pool.try_push(busy_max, Box::new(move |()| done.send(busy_max).unwrap())));
+            assert_eq!(pool.threads, busy_max);
+        }
+        assert_eq!([(); 2].map(|()| results.recv_timeout(PATIENCE).unwrap()), [1, 2]);
+    }
+
+    #[test]
+    fn a_full_queue_rejects_a_job() {
+        let (mut pool, (proceed, blocked)) = (Pool::<()>::start("test").unwrap(), sync_channel(0));
+        assert!(pool.try_push(1, Box::new(move |()| blocked.iter().for_each(|()| ()))));
+        proceed.send(()).unwrap();
+        let accepted = (0..=limits::READS_WAITING_MAX).filter(|_| pool.try_push(1, Box::new(|()| ())));
         assert_eq!(accepted.count(), limits::READS_WAITING_MAX);
     }
 }

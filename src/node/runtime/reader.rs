@@ -1,7 +1,8 @@
 //! Reads for users, on other threads than the driver's, so that heartbeats and writes continue whatever is asked.
 //!
-//! Short reads, long reads and live streams each have their own [`Pool`], so that none delays the others. Short reads may
-//! use every core, and long ones half of them. Every thread has its own cache, so a query takes no lock.
+//! Short reads, long reads, live streams and replication each have their own [`Pool`], so that none delays the others. Short
+//! reads may use every core, and long ones half of them. While the store is on disk, they get all their threads on any machine,
+//! so that their page faults overlap. Every thread has its own cache, so a query takes no lock.
 //!
 //! A primary evaluates queries on up to eight threads, and searches on up to four more. They start on demand. Its main
 //! thread reads small pages itself, unless clients wait and other cores could.
@@ -31,15 +32,31 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 /// A read in one short transaction, with the state of its thread. Its result is an input of the node.
 type Read<S> = Box<dyn Fn(&dyn Rows, &mut S) -> Input + Send>;
 
-fn short_threads() -> usize {
-    cores::count().min(limits::READER_THREADS_MAX)
+/// The threads that a pool may use at present.
+type Threads = fn(&dyn Store) -> usize;
+
+fn short_threads(store: &dyn Store) -> usize {
+    if store.is_on_disk() { limits::READER_THREADS_MAX } else { cores::count().min(limits::READER_THREADS_MAX) }
 }
 
-/// Evaluates a query with the cache of a reader thread or of the driver, and keeps that cache within its share.
-pub(super) fn evaluate(request: &QueryRequest, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
+fn long_threads(store: &dyn Store) -> usize {
+    (short_threads(store) / 2).max(1)
+}
+
+/// The bytes that the cache of a reader thread or of the driver may have.
+pub(super) fn cache_share(store: &dyn Store) -> usize {
+    limits::READ_CACHES_BYTES_MAX / (short_threads(store) + long_threads(store) + 1)
+}
+
+/// Evaluates a query, and keeps the cache within its share.
+pub(super) fn evaluate(
+    request: &QueryRequest,
+    rows: &dyn Rows,
+    cache: &mut Cache,
+    share: usize,
+) -> Result<QueryResponse, Refusal> {
     let result = request.evaluate_cached(rows, cache);
-    let caches = short_threads() + short_threads().div_ceil(2) + 1;
-    cache.shrink_to(limits::READ_CACHES_BYTES_MAX / caches);
+    cache.shrink_to(share);
     result
 }
 
@@ -49,6 +66,8 @@ pub(super) struct ReaderThreads {
     long: ReadQueue<Cache>,
     /// One thread, which owns the index.
     pub(super) live: ReadQueue<StreamIndex>,
+    /// Reads for other hosts. With a thread for each, one that catches up does not delay the rest.
+    pub(super) replication: ReadQueue<()>,
 }
 
 impl ReaderThreads {
@@ -60,11 +79,11 @@ impl ReaderThreads {
         tasks: &Tracker,
     ) -> std::io::Result<Self> {
         let reader = Arc::new(Reader { store: Arc::clone(store), clock, events: events.clone() });
-        let threads = short_threads();
         Ok(Self {
-            short: ReadQueue::start(&reader, ("reader", threads), run_in, tasks)?,
-            long: ReadQueue::start(&reader, ("long-reader", threads / 2), run_in, tasks)?,
-            live: ReadQueue::start(&reader, ("streams", 1), run_in, tasks)?,
+            short: ReadQueue::start(&reader, "reader", short_threads, run_in, tasks)?,
+            long: ReadQueue::start(&reader, "long-reader", long_threads, run_in, tasks)?,
+            live: ReadQueue::start(&reader, "streams", |_| 1, run_in, tasks)?,
+            replication: ReadQueue::start(&reader, "replication", |_| limits::HOSTS_MAX, run_in, tasks)?,
         })
     }
 
@@ -76,7 +95,7 @@ impl ReaderThreads {
 
 /// The reads of one kind that wait, and what performs them.
 pub(super) enum ReadQueue<S> {
-    Threads(Pool<S>, Arc<Reader>),
+    Threads(Pool<S>, Threads, Arc<Reader>),
     /// Under simulated time.
     Task(mpsc::Sender<Read<S>>),
 }
@@ -84,13 +103,14 @@ pub(super) enum ReadQueue<S> {
 impl<S: Default + Send + 'static> ReadQueue<S> {
     fn start(
         reader: &Arc<Reader>,
-        (name, threads): (&'static str, usize),
+        name: &'static str,
+        threads: Threads,
         run_in: RunIn,
         tasks: &Tracker,
     ) -> std::io::Result<Self> {
         let reader = Arc::clone(reader);
         if run_in == RunIn::Thread {
-            return Ok(Self::Threads(Pool::start(name, threads)?, reader));
+            return Ok(Self::Threads(Pool::start(name)?, threads, reader));
         }
         let (sender, mut reads) = mpsc::channel::<Read<S>>(limits::READS_WAITING_MAX);
         tasks.spawn(async move {
@@ -107,10 +127,13 @@ impl<S: Default + Send + 'static> ReadQueue<S> {
     /// Queues a read, unless too many wait. Returns whether it did.
     pub(super) fn try_push(&mut self, read: impl Fn(&dyn Rows, &mut S) -> Input + Send + 'static) -> bool {
         match self {
-            Self::Threads(pool, reader) => {
-                let reader = Arc::clone(reader);
+            Self::Threads(pool, threads, reader) => {
+                let (threads, reader) = (threads(&*reader.store), Arc::clone(reader));
                 // Sending fails only after the driver has ended.
-                pool.try_push(Box::new(move |state| drop(reader.events.blocking_send(reader.perform(read, state)))))
+                pool.try_push(
+                    threads,
+                    Box::new(move |state| drop(reader.events.blocking_send(reader.perform(read, state)))),
+                )
             }
             Self::Task(sender) => sender.try_send(Box::new(read)).is_ok(),
         }

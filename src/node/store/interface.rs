@@ -71,6 +71,12 @@ pub trait Store: Send + Sync + 'static {
     /// Releases what dead processes still hold: a dead reader keeps freed pages from being used again.
     fn clear_dead_readers(&self);
 
+    /// Whether reads are likely to wait for the disk.
+    #[doc(hidden)]
+    fn is_on_disk(&self) -> bool {
+        false
+    }
+
     /// Fails if this is no longer the store that other processes of the host find.
     fn check(&self) -> Result<(), StoreError> {
         Ok(())

@@ -3,19 +3,30 @@
 use super::{Driver, Length};
 use gaggle_base::id::{Origin, Seq};
 use gaggle_engine::core::io::{Input, ReadId};
+use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::{commit, log, snapshot};
 
 impl Driver {
-    pub(super) fn read_log(&mut self, read: ReadId, after: &[(Origin, Seq)], bytes_max: usize) {
-        if self.last_replica.as_ref().is_some_and(|last| last.avoids_log(after)) {
+    /// Reads on another thread if the store is on disk. Otherwise the handover would only delay each acknowledgement.
+    pub(super) fn read_for_peer(&mut self, read: impl Fn(&dyn Rows) -> Input + Send + 'static) {
+        if !self.channels.store.is_on_disk() {
+            self.read(read);
+        } else if !self.channels.readers.replication.try_push(move |rows, ()| read(rows)) {
+            // Each host has only a few such reads at a time.
+            self.fail("the threads for replication do not respond");
+        }
+    }
+
+    pub(super) fn read_log(&mut self, read: ReadId, after: Vec<(Origin, Seq)>, bytes_max: usize) {
+        if self.last_replica.as_ref().is_some_and(|last| last.avoids_log(&after)) {
             return self.next.push_back(Input::ReadFailed { read });
         }
-        self.read(|rows| Input::LogRead { read, chunk: log::read_log(rows, after, bytes_max) });
+        self.read_for_peer(move |rows| Input::LogRead { read, chunk: log::read_log(rows, &after, bytes_max) });
     }
 
     pub(super) fn read_snapshot(&mut self, read: ReadId, at: Vec<u8>, bytes_max: usize) {
         let Some(last) = self.last_replica.clone().filter(|last| last.is_active()) else {
-            return self.read(|rows| Input::SnapshotRead {
+            return self.read_for_peer(move |rows| Input::SnapshotRead {
                 read,
                 chunk: snapshot::read_chunk(rows, &at, bytes_max),
                 store_state: commit::store_state(rows),

@@ -7,7 +7,7 @@ use tokio::io::DuplexStream;
 use super::super::testing::{End, PATIENCE, pair};
 use super::super::writer::{RunIn, WriterClock};
 use super::*;
-use crate::store::MemoryStore;
+use crate::store::{MemoryStore, StoreError};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_engine::core::testing::{config, origin};
@@ -29,11 +29,15 @@ struct Rig {
 
 impl Rig {
     fn new() -> Self {
+        Self::with(Arc::new(MemoryStore::new()))
+    }
+
+    fn with(store: Arc<dyn Store>) -> Self {
         let [end, _] = pair();
         // The driver does not run: these channels have no other end.
         let (events, client_events) = (mpsc::channel(1).1, mpsc::channel(1).1);
         let (writer, watcher) = (mpsc::channel(1).0, mpsc::channel(1).0);
-        let (store, clock): (Arc<dyn Store>, _) = (Arc::new(MemoryStore::new()), Clock::start());
+        let clock = Clock::start();
         let (events_of_readers, answers) = mpsc::channel(1);
         let tasks = end.shared.tasks.clone();
         let readers = ReaderThreads::start(&store, clock, &events_of_readers, RunIn::Thread, &tasks).unwrap();
@@ -194,6 +198,50 @@ async fn what_people_ask_for_is_read_beside_the_driver_but_for_their_probes() {
     assert_eq!(ask(&mut rig, Question::Totals), 1, "it comes as an event");
     let answer = tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap();
     assert!(matches!(answer, Some(Event::Input(Input::QueryDone { .. }))));
+}
+
+/// A store on a disk that serves reads only when so many wait at once, and never for the thread that made it.
+struct SlowDisk(MemoryStore, std::sync::Barrier, std::thread::ThreadId);
+
+impl Store for SlowDisk {
+    fn take_epoch(&self, writer: &WriterMark) -> Result<commit::StoreState, StoreError> {
+        self.0.take_epoch(writer)
+    }
+
+    fn commit(&self, epoch: Epoch, wall: Wall, writes: Vec<(WriteId, Write)>) -> Result<commit::Committed, StoreError> {
+        self.0.commit(epoch, wall, writes)
+    }
+
+    fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
+        assert_ne!(std::thread::current().id(), self.2, "the driver waits for the disk");
+        self.1.wait();
+        self.0.read(reader)
+    }
+
+    fn clear_dead_readers(&self) {}
+
+    fn is_on_disk(&self) -> bool {
+        true
+    }
+}
+
+#[tokio::test]
+async fn reads_of_a_store_on_disk_overlap_beside_the_driver() {
+    let reads = limits::READER_THREADS_MAX + 2;
+    let store = SlowDisk(MemoryStore::new(), std::sync::Barrier::new(reads), std::thread::current().id());
+    let mut rig = Rig::with(Arc::new(store));
+    for number in 0..limits::READER_THREADS_MAX as u64 {
+        let query = Query { user: UserId::of(&KEY), question: Question::WhoAmI };
+        let mut request = QueryRequest::of_v1(query, VersionVector::new(), Default::default());
+        request.query = super::Query::Profile(None);
+        rig.driver.perform(Output::Evaluate { client: ClientId(1), number, request, length: Length::Short });
+    }
+    rig.driver.perform(Output::ReadSnapshot { read: ReadId(1), at: Vec::new(), bytes_max: 100 });
+    rig.driver.perform(Output::ReadLog { read: ReadId(2), after: Vec::new(), bytes_max: 100 });
+    for _ in 0..reads {
+        let result = tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap();
+        assert!(matches!(result, Some(Event::Input(_))), "{result:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -512,6 +512,11 @@ impl Store for LmdbStore {
         }
     }
 
+    fn is_on_disk(&self) -> bool {
+        let _in_store = InStore::enter();
+        self.pager.is_on_disk()
+    }
+
     fn check(&self) -> Result<(), StoreError> {
         // A read in the background may have found that the whole store is unusable.
         if let Some(reason) = self.failed.get().filter(|_| self.is_unusable()) {

@@ -40,6 +40,11 @@ impl Pager {
         Self { env, cached_pages: cached_bytes / rustix::param::page_size() as u64, loader: OnceLock::new() }
     }
 
+    /// Whether the store is too large for memory, or is still being loaded.
+    pub(super) fn is_on_disk(&self) -> bool {
+        !self.fits() || matches!(self.loader.get(), Some(Some(loader)) if !loader.is_finished())
+    }
+
     fn fits(&self) -> bool {
         (self.env.info().last_page_number as u64) < self.cached_pages
     }

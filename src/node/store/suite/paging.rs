@@ -83,6 +83,7 @@ fn a_scan_of_a_large_store_leaves_the_page_cache_as_it_was() {
         (3_000..3_300).for_each(|number| get(&store, number));
         let before = store.cached_pages();
         store.read(&mut |rows| assert_eq!(ascending(rows, Table::Posts, &[], &[]).len(), usize::from(ROWS))).unwrap();
+        assert!(store.is_on_disk());
         let after = store.cached_pages();
         assert!(before.iter().all(|page| after.contains(page)));
         assert!(after.len() < before.len() + 200, "from {} to {} pages", before.len(), after.len());
@@ -94,4 +95,5 @@ fn the_first_scan_loads_a_store_that_fits_in_memory() {
     let Some((store, _folder)) = cold(PACKED, 1 << 30) else { return };
     store.read(&mut |rows| assert_eq!(descending(rows, Table::Posts, &[], &[2]).len(), 512)).unwrap();
     wait_until("the file was not loaded", || store.cached_pages().len() as u64 >= store.taken().unwrap() / 4_096);
+    wait_until("it still counts as on disk", || !store.is_on_disk());
 }
