@@ -95,6 +95,11 @@ impl Newer {
         self.0[table as usize].iter().filter_map(|(key, value)| Some((&**key, value.as_deref()?)))
     }
 
+    /// The keys of all rows, also of removed ones.
+    pub(super) fn keys(&self) -> impl Iterator<Item = (Table, &[u8])> {
+        Table::ALL.into_iter().flat_map(|table| self.0[table as usize].keys().map(move |key| (table, &**key)))
+    }
+
     /// Adds the rows of a record.
     pub(super) fn add(&mut self, record: &[u8]) -> Result<(), RecordError> {
         each_row(record, |table, key, value| self.set(table, key, value))

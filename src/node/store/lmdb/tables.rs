@@ -14,7 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use super::format2::{self, OldBlocks, Row};
 use super::packed::{Packed, Recent, damaged};
-use super::read_ahead::{Pager, ReadAhead};
+use super::pages::Page;
+use super::read_ahead::{self, Pager, ReadAhead};
 use super::seal::load_state;
 use gaggle_engine::service::rows::{KEY_BYTES_MAX, KeyRange, Table, Walk, key_range};
 
@@ -82,6 +83,25 @@ impl Dbs {
             None if self.identity.get(txn, KEY_FORMAT)? == Some(&FORMAT_PACKED.to_be_bytes()) => Err(damaged()),
             None => Ok(Layout::default()),
         }
+    }
+
+    /// Requests the blocks of these keys all at once. [`Self::write`] would wait for each in turn, with the write lock held.
+    pub(super) fn fetch_blocks<'k>(
+        &self,
+        txn: &RoTxn<'_>,
+        keys: impl Iterator<Item = (Table, &'k [u8])>,
+    ) -> heed::Result<()> {
+        let (layout, mut wanted) = (self.layout(txn)?, Vec::new());
+        for (table, key) in keys {
+            let places = self.places(&layout, table);
+            if places.stage_of(key) != Stage::Unpacked
+                && let Some((_, block)) = places.packed.block_of(txn, key)?
+            {
+                wanted.extend(Page::all_of(block));
+            }
+        }
+        read_ahead::fetch(wanted);
+        Ok(())
     }
 
     pub(super) fn places(&self, layout: &Layout, table: Table) -> Places {

@@ -68,6 +68,10 @@ impl LmdbStore {
         (0..=self.env.info().last_page_number).filter(|page| !Page(first + page).is_on_disk()).collect()
     }
 
+    pub(in crate::store) fn fetch_blocks<'k>(&self, keys: impl Iterator<Item = (Table, &'k [u8])>) {
+        self.dbs.fetch_blocks(&self.env.write_txn().unwrap(), keys).unwrap();
+    }
+
     /// Changes the disk format that the folder claims to have.
     pub(in crate::store) fn set_format(&self, format: u32) {
         self.flush();

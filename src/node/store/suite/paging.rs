@@ -97,3 +97,12 @@ fn the_first_scan_loads_a_store_that_fits_in_memory() {
     wait_until("the file was not loaded", || store.cached_pages().len() as u64 >= store.taken().unwrap() / 4_096);
     wait_until("it still counts as on disk", || !store.is_on_disk());
 }
+
+#[test]
+fn a_commit_can_request_its_blocks_before_it_reads_them() {
+    let Some((store, _folder)) = cold(PACKED, 0) else { return };
+    let (before, keys) = (store.cached_pages().len(), Vec::from_iter((1_000..5_000).step_by(40).map(u16::to_be_bytes)));
+    store.fetch_blocks(keys.iter().map(|key| (Table::Posts, &key[..])));
+    wait_until("the blocks were not requested", || store.cached_pages().len() >= before + keys.len());
+    assert!(store.cached_pages().len() < before + keys.len() + 20);
+}

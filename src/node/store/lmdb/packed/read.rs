@@ -170,7 +170,7 @@ impl Packed {
     }
 
     /// The only block that can have a row.
-    pub(super) fn block_of<'t>(self, txn: &'t RoTxn<'_>, row: &[u8]) -> heed::Result<Option<Stored<'t>>> {
+    pub(crate) fn block_of<'t>(self, txn: &'t RoTxn<'_>, row: &[u8]) -> heed::Result<Option<Stored<'t>>> {
         Ok(self.own(self.db.get_lower_than_or_equal_to(txn, &self.key(row))?))
     }
 
