@@ -3,6 +3,8 @@
 //! A memo notes which keys were read to compute each value. Its owner asks the store which keys have changed, and the
 //! memo drops what was computed from them. So a result is the same with the memo and without it. Debug builds check that
 //! at every hit, and `store/suite/cache.rs` checks it for random commits.
+//!
+//! A full memo keeps the values that were used last. It evicts in batches, because it must then rebuild its index of keys.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +21,7 @@ const HITS_MAX: usize = 200;
 
 /// A value that can be kept.
 pub(crate) trait Cached {
-    /// The size at which a memo of such values starts empty again.
+    /// The size at which a memo of such values evicts some. It limits the pause that this takes.
     const MEMO_BYTES_MAX: usize = limits::CACHE_BYTES_MAX / 8 * 3;
 
     /// The bytes of user content in it.
@@ -47,6 +49,11 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
         self.0.borrow().bytes
     }
 
+    /// Drops the quarter of the values that were not used for longest, and what invalidated ones have left in the index.
+    pub(crate) fn evict(&mut self) {
+        self.0.get_mut().evict();
+    }
+
     /// Starts a new query, which may again take `HITS_MAX` values.
     pub(crate) fn reset_hits(&mut self) {
         self.0.get_mut().hits = 0;
@@ -69,9 +76,11 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
         keep: impl FnOnce(&T) -> Option<V>,
     ) -> T {
         let kept = &mut *self.0.borrow_mut();
-        if let Some(found) = kept.values.get(&key) {
+        if let Some(found) = kept.values.get_mut(&key) {
+            kept.uses += 1;
+            found.used = kept.uses;
             kept.hits += 1;
-            let Some(value) = (kept.hits <= HITS_MAX).then(|| reuse(found)).flatten() else { return make(rows) };
+            let Some(value) = (kept.hits <= HITS_MAX).then(|| reuse(&found.value)).flatten() else { return make(rows) };
             debug_assert!(
                 value == make(rows.unlimited().unwrap_or(rows)) || rows.version().is_none(),
                 "the cache has an old {value:?}"
@@ -89,12 +98,12 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
 }
 
 /// The values, and a chained hash table from each prefix to the values that have read it. A value has a dozen prefixes, so
-/// these are flat vectors that only grow, until the memo is full.
+/// these are flat vectors that only grow, until the next eviction.
 #[derive(Debug)]
 struct Kept<K, V> {
     /// Boxed, so that a node of the map is small.
-    values: BTreeMap<K, Box<V>>,
-    /// The key of each value that was ever kept.
+    values: BTreeMap<K, Box<Slot<V>>>,
+    /// The key of each value, also of those that were invalidated.
     keys: Vec<K>,
     /// The first prefix of each bucket.
     buckets: Vec<Link>,
@@ -104,10 +113,24 @@ struct Kept<K, V> {
     readers: Vec<(Link, Link)>,
     /// The lengths of the prefixes, in each table.
     lengths: [BTreeSet<usize>; Table::ALL.len()],
-    /// The size of all that was ever kept.
+    /// The size of the values and of the index.
     bytes: usize,
+    /// How often a value was kept or found.
+    uses: u64,
     /// Values that the present query has found.
     hits: usize,
+}
+
+/// A value in a memo.
+#[derive(Debug)]
+struct Slot<V> {
+    value: V,
+    /// Its index in [`Kept::keys`]. Earlier values of the same key have other ones.
+    reader: Link,
+    /// Its size without its part of the index.
+    bytes: usize,
+    /// [`Kept::uses`] at its last use.
+    used: u64,
 }
 
 /// An index into a vector of [`Kept`].
@@ -122,7 +145,7 @@ fn push<T>(items: &mut Vec<T>, item: T) -> Link {
 impl<K, V> Kept<K, V> {
     fn new() -> Self {
         let (values, keys, prefixes, readers, lengths) = Default::default();
-        Self { values, keys, buckets: vec![NO_LINK], prefixes, readers, lengths, bytes: 0, hits: 0 }
+        Self { values, keys, buckets: vec![NO_LINK], prefixes, readers, lengths, bytes: 0, uses: 0, hits: 0 }
     }
 
     fn find(&self, prefix: Prefix) -> Option<usize> {
@@ -150,16 +173,51 @@ impl<K, V> Kept<K, V> {
 
 impl<K: Ord + Copy, V: Cached> Kept<K, V> {
     fn keep(&mut self, key: K, value: V, prefixes: Vec<Prefix>) {
-        if self.bytes >= V::MEMO_BYTES_MAX {
-            *self = Self::new();
+        while self.bytes >= V::MEMO_BYTES_MAX {
+            self.evict();
         }
-        self.bytes += VALUE_BYTES + size_of::<V>() + value.text_bytes() + prefixes.len() * size_of::<[Link; 2]>();
-        let reader = push(&mut self.keys, key);
+        let (reader, bytes) = (push(&mut self.keys, key), VALUE_BYTES + size_of::<V>() + value.text_bytes());
         for prefix in prefixes {
             let at = self.find(prefix).unwrap_or_else(|| self.insert(prefix));
-            self.prefixes[at].2 = push(&mut self.readers, (reader, self.prefixes[at].2));
+            self.link(at, reader);
         }
-        self.values.insert(key, Box::new(value));
+        self.bytes += bytes + size_of::<K>();
+        self.uses += 1;
+        self.values.insert(key, Box::new(Slot { value, reader, bytes, used: self.uses }));
+    }
+
+    /// Notes that a value has read the prefix with this index.
+    fn link(&mut self, prefix: usize, reader: Link) {
+        self.bytes += size_of::<[Link; 2]>();
+        self.prefixes[prefix].2 = push(&mut self.readers, (reader, self.prefixes[prefix].2));
+    }
+
+    fn evict(&mut self) {
+        let mut old = std::mem::replace(self, Self::new());
+        (self.uses, self.hits) = (old.uses, old.hits);
+        let mut uses = Vec::from_iter(old.values.values().map(|slot| slot.used));
+        if uses.is_empty() {
+            return;
+        }
+        let last_evicted = *uses.select_nth_unstable(old.values.len() / 4).1;
+        old.values.retain(|_, slot| slot.used > last_evicted);
+        let mut renumbered = vec![None; old.keys.len()];
+        for (key, slot) in &mut old.values {
+            let reader = push(&mut self.keys, *key);
+            renumbered[std::mem::replace(&mut slot.reader, reader) as usize] = Some(reader);
+            self.bytes += slot.bytes + size_of::<K>();
+        }
+        self.values = old.values;
+        for (prefix, _, mut link) in old.prefixes {
+            let mut at = None;
+            while let Some(&(reader, earlier)) = old.readers.get(link as usize) {
+                if let Some(reader) = renumbered[reader as usize] {
+                    let at = *at.get_or_insert_with(|| self.insert(prefix));
+                    self.link(at, reader);
+                }
+                link = earlier;
+            }
+        }
     }
 
     /// A row has come, gone or changed.
@@ -168,7 +226,7 @@ impl<K: Ord + Copy, V: Cached> Kept<K, V> {
             let Some(at) = self.find(Prefix::of(table, &key[..*length])) else { continue };
             let mut link = std::mem::replace(&mut self.prefixes[at].2, NO_LINK);
             while let Some(&(reader, earlier)) = self.readers.get(link as usize) {
-                self.values.remove(&self.keys[reader as usize]);
+                self.bytes -= self.values.remove(&self.keys[reader as usize]).map_or(0, |slot| slot.bytes);
                 link = earlier;
             }
         }
@@ -256,13 +314,40 @@ mod tests {
     }
 
     #[test]
-    fn a_full_cache_begins_anew() {
-        let (mut kept, room) = (Kept::new(), <()>::MEMO_BYTES_MAX / VALUE_BYTES);
-        (0..=room).for_each(|number| kept.keep(person(number), (), Vec::new()));
-        assert_eq!(kept.values.into_keys().collect::<Vec<_>>(), [person(room)]);
+    fn a_full_memo_keeps_what_was_used_last() {
+        let (mut memo, count) = (Memo::default(), 2 * <()>::MEMO_BYTES_MAX / VALUE_BYTES);
+        let rows = crate::replica::memory_tables::Tables::default();
+        for number in 0..=count {
+            memo.0.get_mut().keep(person(number), (), Vec::new());
+            memo.get(&rows, person(0), |_| ());
+            assert!(memo.bytes() < <()>::MEMO_BYTES_MAX + 2 * VALUE_BYTES);
+        }
+        let is_kept = |number| memo.0.borrow().values.contains_key(&person(number));
+        assert_eq!([0, 1, count * 3 / 4, count].map(is_kept), [true, false, true, true]);
     }
 
     proptest::proptest! {
+        #[test]
+        fn no_value_outlives_its_rows_across_evictions(
+            steps in proptest::collection::vec((0..8, 0..20_usize, [0..30_u8, 0..30, 0..30]), 0..200),
+        ) {
+            let (mut kept, mut valid) = (Kept::new(), BTreeMap::new());
+            for (action, key, read) in steps {
+                if action == 0 {
+                    kept.evict();
+                } else if action == 1 {
+                    kept.forget(Table::Names, &read[..1]);
+                    valid.retain(|_, own: &mut [u8; 3]| !own.contains(&read[0]));
+                } else if !kept.values.contains_key(&key) {
+                    kept.keep(key, (), read.map(|row| Prefix::of(Table::Names, &[row])).to_vec());
+                    valid.insert(key, read);
+                }
+                assert!(kept.values.keys().all(|key| valid.contains_key(key)));
+            }
+            (0..20).for_each(|_| kept.evict());
+            assert_eq!(kept.bytes, 0);
+        }
+
         #[test]
         fn all_keys_of_a_range_have_its_prefix(
             [from, key, to] in [(); 3].map(|()| proptest::collection::vec(proptest::sample::select(&[0, 1, 255][..]), 0..4)),

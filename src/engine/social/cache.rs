@@ -30,17 +30,17 @@ impl Cached for Option<Profile> {
 }
 
 impl Cache {
-    /// Empties its largest parts until it has at most so many bytes.
+    /// Evicts from its largest parts until it has at most so many bytes.
     #[doc(hidden)]
     pub fn shrink_to(&mut self, bytes_max: usize) {
         while let sizes = self.sizes()
             && sizes.iter().sum::<usize>() > bytes_max
         {
             match sizes.map(|size| sizes.iter().all(|other| size >= *other)) {
-                [true, ..] => self.posts = Memo::default(),
-                [_, true, ..] => self.profiles = Memo::default(),
-                [_, _, true, _] => self.events = Memo::default(),
-                [false, false, false, _] => self.newest = NewestCache::default(),
+                [true, ..] => self.posts.evict(),
+                [_, true, ..] => self.profiles.evict(),
+                [_, _, true, _] => self.events.evict(),
+                [false, false, false, _] => self.newest.evict(),
             }
         }
     }

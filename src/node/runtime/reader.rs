@@ -45,7 +45,9 @@ fn long_threads(store: &dyn Store) -> usize {
 
 /// The bytes that the cache of a reader thread or of the driver may have.
 pub(super) fn cache_share(store: &dyn Store) -> usize {
-    limits::READ_CACHES_BYTES_MAX / (short_threads(store) + long_threads(store) + 1)
+    // On a small machine, the page cache needs the rest.
+    let all = usize::try_from(crate::machine::memory_bytes() / 8).unwrap_or(usize::MAX);
+    all.min(limits::READ_CACHES_BYTES_MAX) / (short_threads(store) + long_threads(store) + 1)
 }
 
 /// Evaluates a query, and keeps the cache within its share.

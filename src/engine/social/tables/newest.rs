@@ -85,6 +85,20 @@ impl NewestCache {
         self.items.bytes() + self.follows.bytes() + self.bounds.borrow().len() * AUTHOR_BYTES
     }
 
+    /// Frees some memory. The bounds go last: each saves a lookup, and takes far less than a list.
+    pub(crate) fn evict(&mut self) {
+        let (items, follows) = (self.items.bytes(), self.follows.bytes());
+        if 4 * (items + follows) < self.bytes() {
+            // Ids are hashes, so this drops an arbitrary quarter.
+            let bounds = self.bounds.get_mut();
+            (0..=bounds.len() / 4).for_each(|_| _ = bounds.pop_last());
+        } else if items > follows {
+            self.items.evict();
+        } else {
+            self.follows.evict();
+        }
+    }
+
     /// Starts a new query.
     pub(crate) fn reset_hits(&mut self) {
         self.items.reset_hits();
