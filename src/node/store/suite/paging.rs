@@ -106,3 +106,13 @@ fn a_commit_can_request_its_blocks_before_it_reads_them() {
     wait_until("the blocks were not requested", || store.cached_pages().len() >= before + keys.len());
     assert!(store.cached_pages().len() < before + keys.len() + 20);
 }
+
+#[test]
+fn a_lookup_reads_only_the_block_of_its_row() {
+    let Some((store, _folder)) = cold(PACKED, 0) else { return };
+    let before = store.cached_pages().len();
+    (0..120).for_each(|number| get(&store, 1_000 + number * 37));
+    // A few are LMDB's own pages.
+    let read = store.cached_pages().len() - before;
+    assert!((120..135).contains(&read), "{read} pages");
+}

@@ -120,22 +120,22 @@ impl Packed {
         let (below, above) = slots.split_at(reached(slots));
         // The keys before the first block form a span without rows.
         let start = below.last().map_or(Vec::new(), |slot| slot.bound.to_vec());
-        let (end, is_end_verified) = match above.first() {
-            Some(next) => (Some(next.bound.to_vec()), true),
-            None => self.end_of(txn, slots)?,
-        };
-        let span = Span {
-            start,
-            end,
-            is_end_verified,
-            group: below.last().map_or(Ok(Group::default()), |slot| self.group(*slot))?,
+        let group = below.last().map_or(Ok(Group::default()), |slot| self.group(*slot))?;
+        // So do those after a block's last row. Only they need the next block, which is another page.
+        let after_rows = || group.range(&[], &[]).next_back().map(|(last, _)| [last, &[0]].concat());
+        let span = match above.first().map(|next| next.bound.to_vec()).or_else(after_rows) {
+            Some(end) if !point.reaches(&end) => Span { start, end: Some(end), is_end_verified: true, group },
+            gap => {
+                let (end, is_end_verified) = self.end_of(txn, slots)?;
+                Span { start: gap.unwrap_or(start), end, is_end_verified, group: Group::default() }
+            }
         };
         // A damaged page can lead to the wrong block.
         if !span.contains(point) || (below.is_empty() && !above.is_empty()) {
             return Err(damaged());
         }
         // In the cache, a wrong end would hide the rows of intact blocks.
-        Ok(if is_end_verified { recent.keep(self.table, span) } else { Arc::new(span) })
+        Ok(if span.is_end_verified { recent.keep(self.table, span) } else { Arc::new(span) })
     }
 
     /// The bound of the block after the one with these groups, and whether a checksum confirms it. LMDB's keys have none.
