@@ -7,6 +7,7 @@
 //! - Otherwise a walk towards the end of a table releases what it has requested, so that a backup does not evict the pages
 //!   that users need. Pages that were in memory before stay there.
 
+use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::num::NonZeroU64;
@@ -82,7 +83,7 @@ pub(super) fn fetch(mut wanted: Vec<Page>) -> Vec<Page> {
 /// The read-ahead of one walk.
 pub(super) struct ReadAhead<'p> {
     pager: Option<&'p Pager>,
-    /// Whether the walk's range ends only with its table. The lists that users read have bounds.
+    /// Whether the walk may continue to the end of its table. The lists that users read have bounds, or start at the end.
     is_unbounded: bool,
     /// The page of the current step.
     page: Page,
@@ -94,9 +95,10 @@ pub(super) struct ReadAhead<'p> {
 }
 
 impl<'p> ReadAhead<'p> {
-    /// For a walk over the keys below `to` (empty: to the end).
-    pub(super) fn new(pager: Option<&'p Pager>, to: &[u8]) -> Self {
-        Self { pager, is_unbounded: to.is_empty(), page: Page(0), step: 0, requested: 0, borrowed: VecDeque::new() }
+    /// For a walk over the keys below `to` (empty: to the end), in which each has this order to the next.
+    pub(super) fn new(pager: Option<&'p Pager>, to: &[u8], order: Ordering) -> Self {
+        let is_unbounded = to.is_empty() && order.is_lt();
+        Self { pager, is_unbounded, page: Page(0), step: 0, requested: 0, borrowed: VecDeque::new() }
     }
 
     /// The walk is in the block that starts with these bytes. `following` yields the further blocks of its range.

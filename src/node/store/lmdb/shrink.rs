@@ -3,6 +3,7 @@
 //! LMDB never shrinks a file, so this copies the rows into a new store and exchanges the two with one atomic rename. Other
 //! processes would keep the old files, so only the first process of a starting host does it, while the others wait.
 
+use std::cmp::Ordering;
 use std::error::Error;
 use std::fs::{self, File};
 use std::ops::Bound;
@@ -95,7 +96,7 @@ fn copy(old: &LmdbStore, new: &LmdbStore) -> Result<()> {
     for (from, to) in old.dbs.all().zip(new.dbs.all()) {
         let (mut txn, mut bytes) = (new.env.write_txn()?, 0);
         to.clear(&mut txn)?;
-        let mut ahead = ReadAhead::new(Some(&old.pager), &[]);
+        let mut ahead = ReadAhead::new(Some(&old.pager), &[], Ordering::Less);
         for row in from.iter(&source)? {
             let (key, value) = row?;
             match std::ptr::eq(from, &old.dbs.identity) {

@@ -172,7 +172,7 @@ impl Places {
         if self.stage_of(from) == Stage::Packed && self.stage_of(to) == Stage::Packed {
             return packed(visit);
         }
-        let mut ahead = ReadAhead::new(pager, to);
+        let mut ahead = ReadAhead::new(pager, to, order);
         let sealed = self.sealed(txn, range, order)?.inspect(|row| match row {
             Ok((Cow::Borrowed(key), _)) => ahead.at_row(key),
             // Of a row of format 2, only the value is in the map.

@@ -60,7 +60,7 @@ impl Packed {
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> heed::Result<Walk> {
         let (first, last) = (Point::At(from), if to.is_empty() { Point::End } else { Point::Below(to) });
-        let (mut slots, mut ahead) = (Vec::new(), ReadAhead::new(pager, to));
+        let (mut slots, mut ahead) = (Vec::new(), ReadAhead::new(pager, to, order));
         let mut span = self.span(txn, recent, if order.is_lt() { first } else { last }, &mut slots)?;
         while !in_order(span.group.range(from, to), order).any(|(key, value)| visit(key, value) == Walk::Stop) {
             let next = match order.is_lt() {
