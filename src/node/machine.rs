@@ -55,3 +55,125 @@ mod tests {
         );
     }
 }
+pub(crate) fn off(c: char) -> bool {
+    static X: LazyLock<String> = LazyLock::new(|| std::env::var("OFF").unwrap_or_default());
+    X.contains(c)
+}
+#[test]
+#[ignore]
+fn temp_cache() {
+    use crate::store::*;
+    use gaggle_engine::service::{answer::QueryRequest, cache::Cache, commit, query as v1, rows::*};
+    use gaggle_protocol::model::requests::query::*;
+    struct C<'a>(&'a dyn Rows, std::cell::Cell<u64>);
+    impl C<'_> {
+        fn n(&self) -> &dyn Rows {
+            self.1.set(self.1.get() + 1);
+            self.0
+        }
+    }
+    impl Rows for C<'_> {
+        fn get(&self, t: Table, k: &[u8]) -> Option<Vec<u8>> {
+            self.n().get(t, k)
+        }
+        fn ascend(&self, t: Table, a: &[u8], b: &[u8], v: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+            self.n().ascend(t, a, b, v)
+        }
+        fn descend(&self, t: Table, a: &[u8], b: &[u8], v: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
+            self.n().descend(t, a, b, v)
+        }
+        fn version(&self) -> Option<RowsVersion> {
+            self.0.version()
+        }
+        fn changed(&self, _: RowsVersion, _: &mut dyn FnMut(Table, &[u8])) -> Changed {
+            Changed::Told
+        }
+        fn unlimited(&self) -> Option<&dyn Rows> {
+            Some(self.0)
+        }
+    }
+    let dir = std::env::var("DIR").unwrap();
+    let open = || {
+        LmdbStore::open_existing(
+            Path::new(&dir),
+            &StoreIdentity { cluster: "community".into(), host: "a".parse().unwrap() },
+        )
+        .unwrap()
+    };
+    let mut users = Vec::new();
+    open()
+        .read(&mut |rows| {
+            rows.ascend(Table::Users, &[], &[], &mut |k, _| {
+                users.push(gaggle_base::id::UserId(k[..16].try_into().unwrap()));
+                if users.len() < 200 { Walk::On } else { Walk::Stop }
+            })
+        })
+        .unwrap();
+    let req = |rows: &dyn Rows, u: usize, home: bool| {
+        let mut r = QueryRequest::of_v1(
+            v1::Query { user: users[u], question: v1::Question::WhoAmI },
+            commit::store_state(rows).vector,
+            Default::default(),
+        );
+        r.scope = Scope::All;
+        r.query = if home {
+            Query::Posts(PostsQuery::newest(Timeline::HomeWithHistory, 20))
+        } else {
+            Query::notifications(20)
+        };
+        r
+    };
+    let io = || {
+        fs::read_to_string("/proc/thread-self/io")
+            .unwrap()
+            .split("read_bytes: ")
+            .nth(1)
+            .unwrap()
+            .lines()
+            .next()
+            .unwrap()
+            .parse::<u64>()
+            .unwrap()
+            / 4096
+    };
+    if let Ok(kb) = std::env::var("KB") {
+        open()
+            .read(&mut |rows| {
+                let (c, mut cache) = (C(rows, 0.into()), Cache::default());
+                for i in 0..500u32 {
+                    if i == 150 {
+                        c.1.set(0)
+                    }
+                    req(rows, blake3::hash(&i.to_le_bytes()).as_bytes()[0] as usize % 200, i % 6 != 0)
+                        .evaluate_cached(&c, &mut cache)
+                        .unwrap();
+                    cache.shrink_to(kb.parse::<usize>().unwrap() << 10);
+                }
+                println!("RES lookups {}", c.1.get() / 350);
+            })
+            .unwrap();
+        return;
+    }
+    for home in [true, false] {
+        let (mut p, mut l) = (0, 0);
+        for u in 0..30 {
+            rustix::fs::fadvise(
+                fs::File::open(format!("{dir}/store/data.mdb")).unwrap(),
+                0,
+                None,
+                rustix::fs::Advice::DontNeed,
+            )
+            .unwrap();
+            open()
+                .read(&mut |rows| {
+                    let (c, r) = (C(rows, 0.into()), req(rows, u, home));
+                    let b = io();
+                    r.evaluate_cached(&c, &mut Cache::default()).unwrap();
+                    p += io() - b;
+                    l += c.1.get();
+                })
+                .unwrap();
+        }
+        println!("RES home={home} pages {} lookups {}", p as f64 / 30., l / 30);
+    }
+}
