@@ -1,20 +1,17 @@
-//! A [seeded community](crate::habits) under a mixed load. A tenth of the accounts send requests, and half of those have an
-//! open stream.
+//! A [seeded community](crate::habits) under a mixed load. Half of the accounts that send requests have an open stream.
 
 use std::time::Duration;
 
 use crate::cluster::Cluster;
 use crate::habits::Habits;
 use crate::http::Request;
-use crate::load::{Load, Measured, Random, Streams};
-use crate::seed::{Accounts, account_id};
+use crate::load::{Cost, Load, Measured, Random, Streams};
+use crate::seed::account_id;
 use crate::{Options, Result};
 
 const CLIENTS: usize = 64;
 /// The clients while one kind of request is measured. More would reach the rate limits of a small community.
 const CLIENTS_OF_ONE_KIND: usize = 6;
-/// Even a small community has so many active accounts, for the same reason.
-const ACTIVE_MIN: u64 = 24;
 
 /// Builds a request of an account, given the ids of another account and of a post.
 type Build = fn(u64, u128, u64) -> Request;
@@ -33,29 +30,37 @@ const KINDS: [(&str, u64, Build); 9] = [
 ];
 
 pub(crate) async fn run(options: &Options) -> Result<()> {
-    let sizes = [options.against.unwrap_or(options.accounts / 10), options.accounts];
-    let (small, large) = (measure(options, sizes[0]).await?, measure(options, sizes[1]).await?);
-    println!("CPU MS PER REQUEST {:>8} {:>8}  RATIO", sizes[0], sizes[1]);
-    for (((name, ..), small), large) in KINDS.iter().zip(small.costs).zip(large.costs) {
-        println!("{name:<18} {:>8.2} {:>8.2} {:>6.2}", small * 1e3, large * 1e3, large / small);
+    let against = options.against.unwrap_or(options.accounts / 10);
+    let small = if options.alone { None } else { Some(measure(options, against).await?) };
+    let large = measure(options, options.accounts).await?;
+    println!("ACCOUNTS  REQUEST        CPU MS  PAGES READ  CPU RATIO");
+    for results in small.iter().chain([&large]) {
+        let (accounts, base) = (results.accounts, small.as_ref().unwrap_or(&large));
+        for (((name, ..), cost), base) in KINDS.iter().zip(&results.costs).zip(&base.costs) {
+            let (millis, ratio) = (cost.cpu_seconds * 1e3, cost.cpu_seconds / base.cpu_seconds);
+            println!("{accounts:>8}  {name:<13} {millis:>7.2} {:>11.1} {ratio:>10.2}", cost.pages);
+        }
     }
-    let (small, large) = (small.phases, large.phases);
     if options.costs {
         return Ok(());
     }
     println!(
         "ACCOUNTS  PHASE        REQUESTS/S  P50 MS  P99 MS  WORST MS  ERRORS  STREAMS  EVENTS/S  ANONYMOUS MB/HOST"
     );
-    small.iter().chain(&large).for_each(|phase| println!("{}", phase.row));
-    let [steady, killed] = [0, 1].map(|phase| large[phase].rate / small[phase].rate);
-    println!("rate against the smaller community: {steady:.2}, and {killed:.2} with the host kill");
-    if small.iter().chain(&large).any(|phase| phase.errors > 0) { Err("some requests failed".into()) } else { Ok(()) }
+    let phases = || small.iter().chain([&large]).flat_map(|results| &results.phases);
+    phases().for_each(|phase| println!("{}", phase.row));
+    if let Some(small) = &small {
+        let [steady, killed] = [0, 1].map(|phase| large.phases[phase].rate / small.phases[phase].rate);
+        println!("rate against the smaller community: {steady:.2}, and {killed:.2} with the host kill");
+    }
+    if phases().any(|phase| phase.errors > 0) { Err("some requests failed".into()) } else { Ok(()) }
 }
 
 /// The results of one size.
 struct Results {
-    /// The CPU seconds of all processes for each of the [`KINDS`].
-    costs: Vec<f64>,
+    accounts: u64,
+    /// One for each of the [`KINDS`].
+    costs: Vec<Cost>,
     phases: Vec<Phase>,
 }
 
@@ -67,8 +72,9 @@ struct Phase {
 }
 
 async fn measure(options: &Options, count: u64) -> Result<Results> {
-    let (habits, accounts) = (Habits::new(options, count), Accounts { count, is_remote: Habits::is_remote });
-    let name = format!("community-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
+    let habits = Habits::new(options, count)?;
+    let (shape, accounts) = (format!("{:?}", options.shape).to_lowercase(), habits.population());
+    let name = format!("{shape}-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
     let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
     let (mut random, duration) = (Random::new(options.seed), Duration::from_secs(options.seconds.unwrap_or(15)));
     let mut costs = Vec::new();
@@ -78,12 +84,12 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
         costs.push(Load::cost(&cluster, (CLIENTS_OF_ONE_KIND, duration / 8), &mut random, next).await?);
     }
     let phases = if options.costs { Vec::new() } else { mixed(&mut cluster, habits, duration, &mut random).await? };
-    Ok(Results { costs, phases })
+    Ok(Results { accounts: count, costs, phases })
 }
 
 async fn mixed(cluster: &mut Cluster, habits: Habits, duration: Duration, random: &mut Random) -> Result<Vec<Phase>> {
     let accounts = habits.accounts;
-    let streams = Streams::open(cluster, (0..accounts / 20).map(|number| active(accounts, number * 2))).await?;
+    let streams = Streams::open(cluster, habits.streaming()).await?;
     let next = move |random: &mut Random| {
         let mut shares = KINDS.iter().flat_map(|(_, share, build)| std::iter::repeat_n(*build, *share as usize));
         let build = shares.nth(random.below(100) as usize).unwrap_or(KINDS[0].2);
@@ -109,14 +115,9 @@ async fn mixed(cluster: &mut Cluster, habits: Habits, duration: Duration, random
     Ok(vec![steady, report("host kill", load.finish(cluster).await?)])
 }
 
-/// The active accounts are local, and spread over all ranks.
-fn active(accounts: u64, number: u64) -> u64 {
-    if accounts / 10 < ACTIVE_MIN { number + number / 4 } else { number * 10 + 5 }
-}
-
 fn request(random: &mut Random, habits: Habits, build: Build) -> Request {
-    let (accounts, posts) = (habits.accounts, habits.posts());
-    let me = active(accounts, random.below(ACTIVE_MIN.max(accounts / 10)));
-    let other = std::iter::repeat_with(|| random.rank(accounts)).find(|one| *one != me && !Habits::is_remote(*one));
+    let (accounts, posts, is_remote) = (habits.accounts, habits.posts(), habits.population().is_remote);
+    let me = habits.active(random.below(habits.active_count()));
+    let other = std::iter::repeat_with(|| random.rank(accounts)).find(|one| *one != me && !is_remote(*one));
     build(me, account_id(other.unwrap_or(0)), habits.status_id(posts - 1 - random.rank(posts)))
 }

@@ -14,6 +14,7 @@ use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 
 use super::history::History;
 use super::packed::Recent;
+use super::read_ahead::Pager;
 use super::seal::open_value;
 use super::tables::{Dbs, Layout, Places, Stored, overlay};
 use crate::store::damage::Damage;
@@ -94,6 +95,11 @@ impl Newer {
         self.0[table as usize].iter().filter_map(|(key, value)| Some((&**key, value.as_deref()?)))
     }
 
+    /// The keys of all rows, also of removed ones.
+    pub(super) fn keys(&self) -> impl Iterator<Item = (Table, &[u8])> {
+        Table::ALL.into_iter().flat_map(|table| self.0[table as usize].keys().map(move |key| (table, &**key)))
+    }
+
     /// Adds the rows of a record.
     pub(super) fn add(&mut self, record: &[u8]) -> Result<(), RecordError> {
         each_row(record, |table, key, value| self.set(table, key, value))
@@ -128,6 +134,8 @@ pub(super) struct View<'a> {
     txn: &'a RoTxn<'a, AnyTls>,
     layout: Layout,
     pub(super) recent: Recent,
+    /// Without it, walks do not read ahead.
+    pub(super) pager: Option<&'a Pager>,
     pub(super) newer: Newer,
     /// The version of these rows, and the commits that have led to it.
     pub(super) history: Option<(RowsVersion, &'a History)>,
@@ -138,7 +146,7 @@ impl<'a> View<'a> {
     /// The tables alone.
     pub(super) fn new(dbs: &'a Dbs, txn: &'a RoTxn<'a, AnyTls>, error: &'a FirstError) -> Self {
         let layout = error.check(dbs.layout(txn)).unwrap_or_default();
-        Self { dbs, txn, layout, recent: Recent::default(), newer: Newer::default(), history: None, error }
+        Self { dbs, txn, layout, recent: Recent::default(), pager: None, newer: Newer::default(), history: None, error }
     }
 
     pub(super) fn under(self, newer: Newer) -> Self {
@@ -178,7 +186,7 @@ impl<'a> View<'a> {
         };
         self.error.check(overlay(
             newer,
-            |visit| self.places(table).walk(self.txn, &self.recent, range, order, visit),
+            |visit| self.places(table).walk(self.txn, &self.recent, self.pager, range, order, visit),
             order,
             show,
         ));

@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use super::format2::{self, OldBlocks, Row};
 use super::packed::{Packed, Recent, damaged};
+use super::pages::Page;
+use super::read_ahead::{self, Pager, ReadAhead};
 use super::seal::load_state;
 use gaggle_engine::service::rows::{KEY_BYTES_MAX, KeyRange, Table, Walk, key_range};
 
@@ -83,6 +85,25 @@ impl Dbs {
         }
     }
 
+    /// Requests the blocks of these keys all at once. [`Self::write`] would wait for each in turn, with the write lock held.
+    pub(super) fn fetch_blocks<'k>(
+        &self,
+        txn: &RoTxn<'_>,
+        keys: impl Iterator<Item = (Table, &'k [u8])>,
+    ) -> heed::Result<()> {
+        let (layout, mut wanted) = (self.layout(txn)?, Vec::new());
+        for (table, key) in keys {
+            let places = self.places(&layout, table);
+            if places.stage_of(key) != Stage::Unpacked
+                && let Some((_, block)) = places.packed.block_of(txn, key)?
+            {
+                wanted.extend(Page::all_of(block));
+            }
+        }
+        read_ahead::fetch(wanted);
+        Ok(())
+    }
+
     pub(super) fn places(&self, layout: &Layout, table: Table) -> Places {
         let ((stage, packed_rows), db) = (layout[table as usize], self.identity);
         let old = (stage != Stage::Packed && format2::TABLES.contains(&table)).then_some(OldBlocks { db, table });
@@ -134,6 +155,7 @@ impl Places {
         self,
         txn: &RoTxn<'_>,
         recent: &Recent,
+        pager: Option<&Pager>,
         range @ (from, to): (&[u8], &[u8]),
         order: Ordering,
         visit: &mut Visit<'_>,
@@ -145,12 +167,18 @@ impl Places {
             Stage::Unpacked => Ok(Walk::On),
             Stage::Mixed | Stage::Packed => self
                 .packed
-                .walk(txn, recent, range, order, &mut |key, value| visit(key, Stored::Verified(value.into()))),
+                .walk(txn, recent, pager, range, order, &mut |key, value| visit(key, Stored::Verified(value.into()))),
         };
         if self.stage_of(from) == Stage::Packed && self.stage_of(to) == Stage::Packed {
             return packed(visit);
         }
-        let sealed = self.sealed(txn, range, order)?;
+        let mut ahead = ReadAhead::new(pager, to, order);
+        let sealed = self.sealed(txn, range, order)?.inspect(|row| match row {
+            Ok((Cow::Borrowed(key), _)) => ahead.at_row(key),
+            // Of a row of format 2, only the value is in the map.
+            Ok((Cow::Owned(_), stored)) => ahead.at_row(stored),
+            Err(_) => {}
+        });
         overlay(sealed.map(|row| row.map(|(key, stored)| (key, Some(Stored::Sealed(stored))))), packed, order, visit)
     }
 
