@@ -1,7 +1,5 @@
 //! The parser of ActivityPub documents, and the HTML sanitiser on its own.
 
-#![no_main]
-
 use gaggle_federation::{Document, Kind, Reference, html, limits, parse, same_origin};
 
 fn check_html(clean: &str) {
@@ -28,13 +26,14 @@ fn check(document: &Document) {
         }
         Document::Collection(page) => page.items.iter().filter_map(Reference::embedded).for_each(check),
         Document::Key(key) => assert!(same_origin(&key.id, &key.owner)),
+        Document::Stamp(stamp) => assert!(same_origin(&stamp.id, &stamp.author)),
         Document::Tombstone(_) | Document::Unsupported(_) => {}
     }
 }
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
+pub(crate) fn run(bytes: &[u8]) {
     match parse(bytes) {
         Ok(document) => check(&document),
         Err(_) => check_html(&html::sanitise(&String::from_utf8_lossy(bytes))),
     }
-});
+}

@@ -1,25 +1,16 @@
-//! The text parser, the counter and the folding. They are private, so this includes their source files. Use `-dict=fuzz/text.dict`.
+//! The text parser, the counter and the folding.
 
-#![no_main]
-#![expect(dead_code, reason = "the included files have items that only the library uses")]
-
-#[path = "../../src/engine/social/model/text/first.rs"]
+#[path = "../../src/protocol/model/text/first.rs"]
 mod first;
-#[path = "../../src/engine/social/model/text/fold.rs"]
-mod fold;
-#[path = "../../src/engine/social/model/text/length.rs"]
-mod length;
-#[path = "../../src/engine/social/model/text/link.rs"]
+#[path = "../../src/protocol/model/text/link.rs"]
 mod link;
-#[path = "../../src/engine/social/model/text/part.rs"]
+#[path = "../../src/protocol/model/text/part.rs"]
 mod part;
-#[path = "../../src/engine/social/model/text/syntax.rs"]
-mod syntax;
 
 use gaggle_base::id::spelling;
 use gaggle_base::limits;
-use part::Part;
-use syntax::Syntax;
+pub(crate) use gaggle_protocol::model::text::{Part, Syntax};
+use gaggle_protocol::model::text::{fold, has_word, length, shorten_local_mentions, tag_key};
 
 /// Checks one part, and returns its text.
 fn checked(part: Part<'_>) -> &str {
@@ -36,7 +27,7 @@ fn checked(part: Part<'_>) -> &str {
         Part::Hashtag(tag) => {
             let stored = spelling::normalize(tag);
             assert!(spelling::is_valid(&stored) && stored.len() <= 400 && !stored.contains('\0'));
-            assert!(!fold::tag_key(tag).is_empty());
+            assert!(!tag_key(tag).is_empty());
             tag
         }
         Part::Link(url) => {
@@ -47,18 +38,15 @@ fn checked(part: Part<'_>) -> &str {
     }
 }
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
+pub(crate) fn run(bytes: &[u8]) {
     let text = &*String::from_utf8_lossy(bytes);
     for syntax in Syntax::ALL {
         assert_eq!(syntax.parts(text).into_iter().map(checked).collect::<String>(), text);
     }
     let links = link::find(text).len();
-    assert!(
-        (links * limits::LINK_CHARS..=links * limits::LINK_CHARS + text.chars().count())
-            .contains(&length::length(text))
-    );
-    assert_eq!(length::shorten_local_mentions(text, |_| false), text);
-    assert!(length::shorten_local_mentions(text, |_| true).len() <= text.len());
-    let folded = fold::fold(text);
-    assert!(fold::has_word(&folded, &folded));
-});
+    assert!((links * limits::LINK_CHARS..=links * limits::LINK_CHARS + text.chars().count()).contains(&length(text)));
+    assert_eq!(shorten_local_mentions(text, |_| false), text);
+    assert!(shorten_local_mentions(text, |_| true).len() <= text.len());
+    let folded = fold(text);
+    assert!(has_word(&folded, &folded));
+}

@@ -1,10 +1,13 @@
-"""Writes small valid inputs for each target into corpus/."""
+"""Writes small valid inputs for the targets into corpus/."""
 
 import json
+import re
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 from struct import pack
 
+ROOT = Path(__file__).resolve().parent.parent
 VIDEO = "-f lavfi -i color=s=16x16:d=0.1"
 AUDIO = "-f lavfi -i anullsrc=r=8000:cl=mono:d=0.1"
 TAGS = "-metadata title=secret -metadata location=+1+2/"
@@ -17,6 +20,15 @@ RECORDINGS = {
     "webm/live.webm": f"{VIDEO} -c:v libvpx -live 1",
     "mp3/tagged.mp3": f"{AUDIO} -write_id3v1 1",
     "mp3/bare.mp3": f"{AUDIO} -ar 44100 -b:a 32k -id3v2_version 0",
+}
+MESSAGES = {
+    "client": "client_frame",
+    "ClientFrame": "client_frame",
+    "feed": "feed_frame",
+    "heartbeat": "heartbeat",
+    "hello": "peer_hello",
+    "peer": "peer_message",
+    "server": "server_frame",
 }
 # In the order of `ListKind`.
 LISTS = [
@@ -82,6 +94,34 @@ def archives() -> list[list[object]]:
     ]
 
 
+def recorded() -> Iterator[tuple[str, bytes]]:
+    """Targets with inputs from the recorded messages and rows in tests/formats."""
+    for file in sorted(ROOT.glob("tests/formats/wire-*.txt")):
+        for kind, data in re.findall(r"^(\w+).* ([0-9a-f]+)$", file.read_text(), re.MULTILINE):
+            if kind in MESSAGES:
+                yield MESSAGES[kind], bytes.fromhex(data)
+    for file in sorted(ROOT.glob("tests/formats/disk-*.txt")):
+        for table, *row in re.findall(r"^(Log|Requests) ([0-9a-f]+) ([0-9a-f]+)$", file.read_text(), re.MULTILINE):
+            key, value = map(bytes.fromhex, row)
+            if table == "Log":
+                yield "entry", value
+            else:
+                # A chunk with one request. Its key is the request's id, a zero byte and the user's id.
+                yield "snapshot", b"\0\1" + key[-16:] + bytes([len(key) - 17]) + key[:-17] + value
+
+
+def activities() -> list[dict[str, object]]:
+    """One ActivityPub document of each common kind."""
+    ann = "https://far.example/ann"
+    note = {"id": f"{ann}/1", "type": "Note", "attributedTo": ann, "to": ["as:Public"], "content": "<p>Hi<br></p>"}
+    return [
+        note,
+        {"id": f"{ann}/2", "type": "Create", "actor": ann, "object": note},
+        {"id": f"{ann}/outbox", "type": "OrderedCollection", "orderedItems": [note]},
+        {"id": ann, "type": "Person", "preferredUsername": "ann", "inbox": f"{ann}/inbox", "summary": "<b>Ann</b>"},
+    ]
+
+
 def main() -> None:
     """Writes all seeds."""
     for name, arguments in RECORDINGS.items():
@@ -95,6 +135,17 @@ def main() -> None:
     for number, files in enumerate(archives()):
         parts = [b"part0 = " + json.dumps(file, ensure_ascii=False).encode() for file in files]
         path(f"tweets/{number}").write_bytes(b"\0".join(parts))
+    for number, (target, data) in enumerate(recorded()):
+        path(f"{target}/{number}").write_bytes(data)
+    for number, document in enumerate(activities()):
+        path(f"activity/{number}").write_text(json.dumps(document))
+    for name in ["lenss.toml", "spread.toml"]:
+        path(f"topology/{name}").write_bytes((ROOT / "topology" / name).read_bytes())
+    # One row as eight literal bytes, and a block with that group. The target adds the checksums.
+    group = pack("<IBIH", 8, 7, 1, 1) + b"kv"
+    path("packed/group").write_bytes(group)
+    path("packed/block").write_bytes(pack("<H2B", 3, len(group), 1) + b"k" + group)
+    path("packed/rows").write_bytes(b"".join(b"\3k%03d a value 0123456789abcdef\n" % row for row in range(12)))
 
 
 if __name__ == "__main__":

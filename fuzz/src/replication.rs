@@ -1,0 +1,36 @@
+//! What one host sends another. Whatever decodes is committed twice, and must be merged or rejected without a panic.
+
+use gaggle_base::id::{Epoch, VersionVector};
+use gaggle_base::time::Wall;
+use gaggle_engine::service::commit::{self, EntryBatch, Write, WriteId, WriterMark};
+use gaggle_engine::service::entry::Entry;
+use gaggle_engine::service::snapshot::Part;
+use gaggle_engine::service::tables::{Tables, Transaction};
+
+pub(crate) fn entry(bytes: &[u8]) {
+    let Ok(entry) = Entry::decode(bytes) else { return };
+    assert_eq!(entry.encode(), bytes);
+    commit_twice(Write::Batch(EntryBatch {
+        origin: entry.id.origin,
+        from: entry.id.seq,
+        entries: vec![bytes.to_vec()],
+    }));
+}
+
+pub(crate) fn snapshot(bytes: &[u8]) {
+    commit_twice(Write::Snapshot(Part {
+        at: Vec::new(),
+        bytes: bytes.to_vec(),
+        next: None,
+        vector: VersionVector::new(),
+    }));
+}
+
+fn commit_twice(write: Write) {
+    let (mut tables, writes) = (Tables::default(), [(WriteId(1), write)]);
+    let writer = WriterMark { process: "W5".parse().expect("a name"), pid: 1, version: 1 };
+    commit::take_epoch(&mut Transaction::new(&mut tables), &writer);
+    for _ in 0..2 {
+        commit::commit(&mut Transaction::new(&mut tables), Epoch(1), Wall(1), &writes).expect("the current epoch");
+    }
+}
