@@ -1,14 +1,12 @@
 #!/usr/bin/env python3
-"""Measures pictures and video on the reference cluster, next to vipsthumbnail and nginx.
+"""Measures pictures on the reference cluster, next to vipsthumbnail and nginx.
 
-Usage: benches/media.py target/dist/gaggle [pictures] [serving] [video]
+Usage: benches/media.py target/dist/gaggle [pictures] [serving]
 
 It needs curl, ffmpeg, nginx, vipsthumbnail and wrk, and uses free ports and a temporary folder.
 """
 
-import http.client
 import json
-import os
 import re
 import shutil
 import statistics
@@ -18,17 +16,14 @@ import tempfile
 import time
 import urllib.request
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from servers import Cluster, free_ports, is_listening, read_words, run, start_cluster, wait_until
+from servers import Cluster, free_ports, is_listening, run, start_cluster, wait_until
 
-PARTS = ["pictures", "serving", "video"]
+PARTS = ["pictures", "serving"]
 PHOTOS = 7
-VIDEOS = 5
 WRK_ROUNDS = 3
-POSTS_PER_SECOND = 300
 # Anonymous requests are limited per address, so the load names many addresses through a declared proxy.
 WRK_SCRIPT = """
 requests, n = {}, 0
@@ -58,12 +53,6 @@ def upload_file(cluster: Cluster, token: str, file: Path) -> dict[str, Any]:
     """Returns when the file is processed and synced on two hosts. It has no `id` if the upload was rejected."""
     url = f"http://127.0.0.1:{cluster.port}/api/v1/media"
     return json.loads(run("curl", "-sS", "-H", f"Authorization: Bearer {token}", "-F", f"file=@{file}", url))
-
-
-def large_files(cluster: Cluster) -> dict[Path, float]:
-    """The stored videos of all hosts, each with the time at which its host had received it."""
-    files = ((path, path.stat()) for path in cluster.folder.glob("data/*/media/??/*"))
-    return {path: stat.st_mtime for path, stat in files if stat.st_size > 50_000_000}
 
 
 def ffmpeg(arguments: str, output: Path) -> Path:
@@ -136,65 +125,6 @@ def measure_serving(cluster: Cluster, token: str, media: dict[str, Any]) -> None
             nginx.terminate()
 
 
-def post_until(cluster: Cluster, token: str, is_done: Callable[[], bool]) -> list[tuple[float, float]]:
-    """Posts at a steady rate, one at a time. Returns the start and the end of each post."""
-    connection, posts = http.client.HTTPConnection("127.0.0.1", cluster.port), []
-    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/x-www-form-urlencoded"}
-    while not is_done():
-        start = time.time()
-        connection.request("POST", "/api/v1/statuses", f"status=a+post+at+{start}".encode(), headers)
-        response = connection.getresponse()
-        body = response.read()
-        if response.status != 200:
-            sys.exit(f"a post failed: {body!r}")
-        posts.append((start, time.time()))
-        time.sleep(max(0, start + 1 / POSTS_PER_SECOND - time.time()))
-    return posts
-
-
-def p99_ms(posts: list[tuple[float, float]]) -> float:
-    return statistics.quantiles([end - start for start, end in posts], n=100, method="inclusive")[-1] * 1000
-
-
-def memory_mb(pid: int, field: str) -> float:
-    words = read_words(Path(f"/proc/{pid}/status"))
-    return int(words[words.index(f"{field}:") + 1]) * 1024 / 1e6
-
-
-def measure_video(cluster: Cluster) -> None:
-    source = "-f lavfi -i testsrc2=s=1280x720,noise=alls=20:allf=t -t 1"
-    clip = ffmpeg(f"{source} -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 20M", cluster.folder / "clip.mp4")
-    videos = [
-        ffmpeg(f"-stream_loop -1 -i {clip} -c copy -fs {99_700_000 - n * 300_000}", cluster.folder / f"{n}.mp4")
-        for n in range(VIDEOS)
-    ]
-    tokens = [cluster.register(f"video{n}") for n in range(VIDEOS)]
-    os.sync()
-    # All of the baseline comes first, because the third host fetches each video at a time of its own.
-    idle, uploading, replicating, growth = [], [], [], []
-    for token in tokens:
-        end = time.monotonic() + 2
-        idle += post_until(cluster, token, lambda end=end: time.monotonic() > end)
-    with ThreadPoolExecutor() as pool:
-        for token, video in zip(tokens, videos, strict=True):
-            known, resident = {path.name for path in large_files(cluster)}, memory_mb(cluster.gateway_pid, "VmRSS")
-            # Resets the peak.
-            Path(f"/proc/{cluster.gateway_pid}/clear_refs").write_text("5")
-            upload = pool.submit(upload_file, cluster, token, video)
-            posts = post_until(cluster, token, upload.done)
-            accepted(upload.result())
-            growth.append(memory_mb(cluster.gateway_pid, "VmHWM") - resident)
-            first_copy = min(stored for path, stored in large_files(cluster).items() if path.name not in known)
-            uploading += posts
-            replicating += [(start, end) for start, end in posts if end > first_copy]
-    base = p99_ms(idle)
-    print(f"post p99 without video: {base:.1f} ms ({len(idle)} posts)")
-    for name, posts, target in [("replicates", replicating, " (target: at most 2)"), ("is uploaded", uploading, "")]:
-        print(f"post p99 while a 100 MB video {name}: {p99_ms(posts):.1f} ms ({len(posts)} posts),", end=" ")
-        print(f"ratio {p99_ms(posts) / base:.2f}{target}")
-    print(f"gateway growth during the upload: {max(growth):.1f} MB, the most of {VIDEOS} (target: under 50)")
-
-
 def main() -> None:
     parts = sys.argv[2:] or PARTS
     tools = ["curl", "ffmpeg", "nginx", "vipsthumbnail", "wrk"]
@@ -209,8 +139,6 @@ def main() -> None:
             measure_pictures(cluster, token, photos, media["meta"])
         if "serving" in parts:
             measure_serving(cluster, token, media)
-        if "video" in parts:
-            measure_video(cluster)
 
 
 main()
