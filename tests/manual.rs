@@ -1,4 +1,4 @@
-//! Checks the manual against the program: configuration keys, the command reference, links and length.
+//! Checks the manual against the program: configuration keys, the command reference, links, named tests and length.
 //!
 //! `GAGGLE_MANUAL_WRITE=1 cargo test --test manual` regenerates the command reference.
 
@@ -24,14 +24,14 @@ fn read(path: &Path) -> String {
     std::fs::read_to_string(path).unwrap()
 }
 
-/// Every Markdown file in or below `folder`.
-fn pages(folder: &Path) -> Vec<PathBuf> {
+/// Every file with this extension in or below `folder`.
+fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            found.extend(pages(&path));
-        } else if path.extension().is_some_and(|extension| extension == "md") {
+            found.extend(files(&path, extension));
+        } else if path.extension().is_some_and(|found| found == extension) {
             found.push(path);
         }
     }
@@ -85,7 +85,7 @@ fn broken_links(page: &Path, markdown: &str) -> Vec<String> {
 
 #[test]
 fn links_and_anchors_resolve() {
-    let mut all = pages(&path("docs"));
+    let mut all = files(&path("docs"), "md");
     all.extend(["README.md", "CONTRIBUTING.md", "certs/README.md"].map(path));
     let broken = all.iter().map(|page| (page, broken_links(page, &read(page))));
     let broken: Vec<_> = broken.filter(|(_, links)| !links.is_empty()).collect();
@@ -101,7 +101,7 @@ fn broken_links_are_detected() {
 #[test]
 fn every_page_is_in_a_section_and_listed_in_the_readme() {
     let listed: Vec<PathBuf> = Outline::of(&read(&path("README.md"))).links.iter().map(|link| path(link)).collect();
-    for page in pages(&path("docs")) {
+    for page in files(&path("docs"), "md") {
         assert!(SECTIONS.iter().any(|section| page.starts_with(path("docs").join(section))), "{page:?}");
         assert!(listed.contains(&page), "README.md does not link to {page:?}");
     }
@@ -112,6 +112,38 @@ fn the_readme_is_short() {
     let words = |page: &PathBuf| read(page).split_whitespace().count();
     let readme = words(&path("README.md"));
     assert!(readme <= README_WORDS_MAX, "README.md has {readme} words; the limit is {README_WORDS_MAX}");
+}
+
+/// Whether `source` has a test of this name that is not ignored.
+fn runs_test(source: &str, name: &str) -> bool {
+    source.match_indices(&format!("fn {name}(")).any(|(at, signature)| {
+        let above = source[..at + signature.len()].lines().rev().skip(1).map(str::trim);
+        let attributes: Vec<&str> = above.take_while(|line| line.starts_with(['#', '/'])).collect();
+        let has = |start: &str| attributes.iter().any(|line| line.starts_with(start));
+        (has("#[test]") || has("#[tokio::test")) && !has("#[ignore")
+    })
+}
+
+#[test]
+fn ignored_tests_and_other_functions_do_not_count() {
+    let source = "#[test]\nfn a() {}\nfn b() {}\n#[ignore]\n#[test]\nfn c() {}\n#[tokio::test]\nasync fn d() {}";
+    assert_eq!(["a", "b", "c", "d", "e"].map(|name| runs_test(source, name)), [true, false, false, true, false]);
+}
+
+#[test]
+fn cargo_test_runs_the_tests_that_each_guarantee_names() {
+    let sources = ["src", "tests/api", "tests/it", "tests/sim"].map(|folder| files(&path(folder), "rs"));
+    let source: String = sources.iter().flatten().map(|file| read(file)).collect();
+    let page = read(&path("docs/design/guarantees.md"));
+    let guarantees: Vec<&str> = page.split("\n## ").next().unwrap().split("\n- **").skip(1).collect();
+    assert!(guarantees.len() >= 14, "{guarantees:?}");
+    for guarantee in guarantees {
+        assert!(guarantee.contains("(`"), "names no test: {guarantee}");
+        let (names, _) = guarantee.rsplit_once("(`").unwrap().1.split_once("`)").unwrap();
+        for name in names.split('`').step_by(2) {
+            assert!(runs_test(&source, name), "`cargo test` runs no test named {name}");
+        }
+    }
 }
 
 /// The keys that the parser accepts in the table that `headers` opens, or `None` if it is not a table.

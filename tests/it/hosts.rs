@@ -37,7 +37,6 @@ async fn a_serving_host_is_lost_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: a long series of faults"]
 async fn people_go_on_with_one_process_of_ten() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let load = Load::start(&cluster, PEOPLE).await;

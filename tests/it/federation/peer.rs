@@ -32,6 +32,7 @@ pub(super) enum Served {
 struct State {
     served: BTreeMap<String, Served>,
     inbox: Vec<Value>,
+    is_unavailable: bool,
 }
 
 pub(super) struct Peer {
@@ -66,7 +67,11 @@ pub(super) fn path(status: &Value, end: &str) -> String {
 
 async fn respond(state: Arc<Mutex<State>>, method: Method, uri: Uri, body: String) -> axum::response::Response {
     if method == Method::POST {
-        state.lock().unwrap().inbox.push(serde_json::from_str(&body).unwrap());
+        let mut state = state.lock().unwrap();
+        if state.is_unavailable {
+            return StatusCode::SERVICE_UNAVAILABLE.into_response();
+        }
+        state.inbox.push(serde_json::from_str(&body).unwrap());
         return StatusCode::ACCEPTED.into_response();
     }
     loop {
@@ -109,6 +114,13 @@ impl Peer {
     /// Sets the response at a path or a URL.
     pub(super) fn serve(&self, at: &str, served: Served) {
         self.state.lock().unwrap().served.insert(at.trim_start_matches(&self.url("")).to_owned(), served);
+    }
+
+    /// Rejects all deliveries with 503 until `outage` returns.
+    pub(super) fn unavailable_during(&self, outage: impl FnOnce()) {
+        self.state.lock().unwrap().is_unavailable = true;
+        outage();
+        self.state.lock().unwrap().is_unavailable = false;
     }
 
     /// Serves a document at its id.
