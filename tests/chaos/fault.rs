@@ -18,19 +18,19 @@ use gaggle_testkit::processes::clock;
 use gaggle_testkit::processes::status::Host;
 use gaggle_testkit::processes::{Cluster, HOSTS, Status, Ups};
 
-/// How long a process is stopped, and how long a disk stays full after `status` has said so.
-const SHORT: Duration = Duration::from_secs(1);
-/// How long a network is broken: writes have long gone on with fewer copies then, and hosts are taken for down.
-const BROKEN: Duration = Duration::from_secs(2);
-/// How long a clock is wrong after every process has read it: a host that was killed has started with it.
-const WRONG: Duration = Duration::from_secs(2);
-/// By how much clocks are wrong, in seconds.
+/// How long a process stays stopped, and how long a disk stays full after `status` has reported it.
+const STALL_DURATION: Duration = Duration::from_secs(1);
+/// How long a network fault lasts: long enough that writes continue with fewer copies and hosts are considered down.
+const NETWORK_FAULT_DURATION: Duration = Duration::from_secs(2);
+/// How long a clock stays wrong after every process has read it: long enough for a killed host to restart with it.
+const CLOCK_FAULT_DURATION: Duration = Duration::from_secs(2);
+/// The offsets of wrong clocks, in seconds.
 const CLOCK_ERRORS: [i64; 6] = [2, -2, 60, -60, 3_600, -3_600];
-/// How many of a hundred packets are lost.
+/// The rates of packet loss, in percent.
 const LOSSES: [u32; 2] = [5, 20];
-/// How late packets are.
+/// The ranges of packet delay, in milliseconds.
 const DELAYS: [Delay; 2] = [Delay { from: 10, to: 30 }, Delay { from: 50, to: 150 }];
-/// Memory that a host's small disk takes when it is full.
+/// The size of a disk that can be filled. It is held in memory.
 const DISK_SIZE: &str = "512m";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -58,7 +58,7 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    /// Why this machine does not allow it, if it does not.
+    /// Returns the reason why this machine cannot inject the fault, if there is one.
     pub(crate) fn obstacle(self) -> Option<String> {
         let try_script = |script: &str| run_in_new_network(script).err();
         match self {
@@ -74,7 +74,7 @@ impl Fault {
         }
     }
 
-    /// Whether both can happen at the same time: two of one kind would undo each other.
+    /// Whether the two faults can be injected together. Two faults of the same kind would undo each other.
     pub(crate) fn can_join(self, other: Self) -> bool {
         let kind = |fault: Self| match fault {
             Self::Kill | Self::KillRelay | Self::KillDirector | Self::Stop | Self::Host => 0,
@@ -91,34 +91,34 @@ fn run_in_new_network(script: &str) -> Result<(), String> {
     sandbox::run(Command::new("unshare").args(["--net", "sh", "-c", script]), "")
 }
 
-/// A cluster, and what of its surroundings can be broken.
+/// A cluster, with the network and the disks that faults can break.
 #[derive(Debug)]
 pub(crate) struct Laboratory {
-    // In this order: processes end before their network goes.
+    // Fields are dropped in order, so the processes end before their network is removed.
     pub(crate) cluster: Cluster,
     network: Option<Network>,
     /// The hosts whose disks can be filled.
     disks: Vec<&'static str>,
-    /// Processes that were killed: a status that still names one of them is from before.
+    /// The pids of killed processes. A status that still lists one of them is stale.
     killed: Mutex<BTreeSet<i32>>,
 }
 
 impl Laboratory {
-    /// Starts a cluster that allows these faults.
+    /// Starts a cluster with the network, disks and clocks that these faults need.
     pub(crate) async fn start(faults: &[Fault]) -> Self {
         let needs_network = faults.iter().any(|fault| matches!(fault, Fault::Partition | Fault::Loss | Fault::Delay));
         let network = needs_network.then(Network::start);
-        let addresses = [0, 1, 2].map(|place| if needs_network { network::addr(place) } else { Ipv4Addr::LOCALHOST });
+        let addresses = [0, 1, 2].map(|index| if needs_network { network::addr(index) } else { Ipv4Addr::LOCALHOST });
         let mut cluster = Cluster::prepare_at(Ups::ForEachHost, addresses);
         let disks = match faults {
             [Fault::Disk] => HOSTS.to_vec(),
-            // Syncs of a small disk, which is memory, cost nothing: the other hosts keep their real disks.
+            // A small disk is in memory, where syncs cost nothing, so the other hosts keep their real disks.
             _ if faults.contains(&Fault::Disk) => vec![HOSTS[2]],
             _ => Vec::new(),
         };
-        for (place, host) in HOSTS.into_iter().enumerate() {
+        for (index, host) in HOSTS.into_iter().enumerate() {
             if let Some(network) = &network {
-                cluster.wrap(host, network.wrapper(place));
+                cluster.wrap(host, network.wrapper(index));
             }
             if disks.contains(&host) {
                 cluster.give_small_disk(host, DISK_SIZE).await.unwrap();
@@ -149,8 +149,8 @@ impl Laboratory {
         self.cluster.wait("healthy and busy", is_healthy).await
     }
 
-    /// Injects one fault, or two at the same time. Returns when it is over, and tells what it was; the cluster may need
-    /// some time to recover. The turn chooses whom it hits.
+    /// Injects one fault, or two at the same time, and returns a description once they have ended. The cluster may
+    /// still be recovering then. `turn` selects the victim.
     pub(crate) async fn inject(&self, faults: &[Fault], turn: usize) -> String {
         let status = self.wait_healthy().await;
         let other = async {
@@ -180,7 +180,7 @@ impl Laboratory {
             Fault::Stop => {
                 let id = busy.serving.as_deref().unwrap();
                 signal(status.process(id).pid, Signal::STOP);
-                sleep(SHORT).await;
+                sleep(STALL_DURATION).await;
                 signal(status.process(id).pid, Signal::CONT);
                 id.to_owned()
             }
@@ -192,7 +192,7 @@ impl Laboratory {
             Fault::Loss => self.drop_packets(Drops::Percent(LOSSES[turn % LOSSES.len()])).await,
             Fault::Delay => {
                 let delay = DELAYS[turn % DELAYS.len()];
-                self.network.as_ref().unwrap().delay(delay, BROKEN).await;
+                self.network.as_ref().unwrap().delay(delay, NETWORK_FAULT_DURATION).await;
                 format!("{} to {} ms", delay.from, delay.to)
             }
             Fault::Disk => self.fill_disk(status, turn).await,
@@ -203,7 +203,7 @@ impl Laboratory {
     fn kill(&self, status: &Status, ids: &[&str]) -> String {
         let pids: Vec<i32> = ids.iter().map(|id| status.process(id).pid).collect();
         self.killed.lock().unwrap().extend(&pids);
-        // As a power cut: stopped first, none of them sees another one die.
+        // Stop all processes first, so that none sees another one die, as in a power cut.
         pids.iter().for_each(|pid| signal(*pid, Signal::STOP));
         pids.iter().for_each(|pid| signal(*pid, Signal::KILL));
         ids.join(" ")
@@ -217,9 +217,9 @@ impl Laboratory {
     async fn drop_packets(&self, drops: Drops) -> String {
         let network = self.network.as_ref().unwrap();
         network.drop_only(&drops);
-        sleep(BROKEN).await;
+        sleep(NETWORK_FAULT_DURATION).await;
         network.drop_only(&Drops::Nothing);
-        let name = |place: usize| if place == CLIENTS { "clients" } else { HOSTS[place] };
+        let name = |index: usize| if index == CLIENTS { "clients" } else { HOSTS[index] };
         match drops {
             Drops::Links(links) => {
                 let links = links.iter().map(|(from, to)| format!("{}>{}", name(*from), name(*to)));
@@ -230,7 +230,8 @@ impl Laboratory {
         }
     }
 
-    /// In every second round, the host's processes start on a full disk.
+    /// Fills a host's disk until an alarm reports it. In every second pass over the disks, the host also restarts while
+    /// its disk is full.
     async fn fill_disk(&self, status: &Status, turn: usize) -> String {
         let host = self.disks[turn % self.disks.len()];
         let restarts = !(turn / self.disks.len()).is_multiple_of(2);
@@ -240,13 +241,13 @@ impl Laboratory {
         }
         let is_full = |status: &Status| status.alarms.iter().any(|alarm| alarm.contains(&format!("{host} is full")));
         self.cluster.wait("saying that the disk is full", is_full).await;
-        sleep(SHORT).await;
+        sleep(STALL_DURATION).await;
         std::fs::remove_file(ballast).unwrap();
         format!("{host}{}", if restarts { ", restarted" } else { "" })
     }
 
-    /// In the first round of all errors, and every second one after it, the host's processes start with the wrong clock:
-    /// those that run already go on from the time that they have reached.
+    /// Shifts a host's clock for a while. Running processes continue from the time that they have reached, so in every
+    /// second pass over [`CLOCK_ERRORS`], starting with the first, the host also restarts with the wrong clock.
     async fn change_clock(&self, status: &Status, turn: usize) -> String {
         let (host, seconds) = (HOSTS[turn % HOSTS.len()], CLOCK_ERRORS[turn % CLOCK_ERRORS.len()]);
         let restarts = (turn / CLOCK_ERRORS.len()).is_multiple_of(2);
@@ -256,19 +257,23 @@ impl Laboratory {
         if restarts {
             self.kill_host(status, host);
         }
-        sleep(WRONG).await;
+        sleep(CLOCK_FAULT_DURATION).await;
         clock::set(&file, 0);
         format!("{host} {seconds:+} s{}", if restarts { ", restarted" } else { "" })
     }
 }
 
-/// Of two faults at once, one may have killed this process already.
+/// Sends a signal and ignores errors, because a simultaneous fault may have killed the process already.
 fn signal(pid: i32, signal: Signal) {
     let _ = kill_process(Pid::from_raw(pid).unwrap(), signal);
 }
 
-/// What is cut the nth time: a host from the others; the way from one host to another, but not back; a busy host from
-/// everything, clients included; the other hosts from each other.
+/// The directed links to cut in this turn. Four kinds of partition alternate:
+///
+/// 1. One host is cut off from the other hosts.
+/// 2. One link between hosts is cut in one direction only.
+/// 3. The `busy` host is cut off from the other hosts and from the clients.
+/// 4. Two hosts are cut off from each other, but both reach the third.
 fn links_to_cut(turn: usize, busy: usize) -> Vec<(usize, usize)> {
     let both = |one: usize, other: usize| [(one, other), (other, one)];
     let host = if turn % 4 == 2 { busy } else { (turn + turn / 4) % 3 };

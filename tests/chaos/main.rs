@@ -1,15 +1,15 @@
-//! Faults that need a network, disks and clocks of their own, while people post and read: partitions, lost and late
-//! packets, full disks, wrong clocks, and two faults at once.
+//! Injects faults into a cluster of real processes while users post and read: partitions, packet loss and delay, full
+//! disks, wrong clocks, and two faults at once.
 //!
-//! Without arguments every fault comes once; this is what `.ci/run` does. A developer says more:
+//! Without arguments, each fault is injected once, which is what `.ci/run` does. Arguments select longer runs:
 //!
 //! ```text
 //! cargo test --release --test chaos -- partition --times 50
 //! cargo test --release --test chaos -- random --times 1000 --seed 7
 //! ```
 //!
-//! The program runs itself again in a network and a mount namespace, so that it can neither harm nor leave behind
-//! anything on this machine. What the machine does not allow is skipped, and named. `docs/design/testing.md` tells more.
+//! The program re-executes itself in its own network and mount namespaces, so it cannot harm the machine or leave
+//! anything behind. Faults that the machine does not support are reported as skipped. See `docs/design/testing.md`.
 
 #![expect(clippy::unwrap_used, reason = "test code: what fails here fails the test")]
 #![expect(clippy::expect_used, reason = "test code: what fails here fails the test")]
@@ -33,17 +33,17 @@ use fault::{Fault, Laboratory};
 use gaggle_testkit::processes::{History, Load};
 use reader::Readers;
 
-/// People who post.
-const PEOPLE: usize = 16;
-/// Between two steps; `random` draws a part of it.
+/// The number of users who post.
+const AUTHORS: usize = 16;
+/// The pause between two steps. The `random` plan uses a random fraction of it.
 const REST: Duration = Duration::from_millis(500);
-/// In `random`, one step of so many has two faults.
+/// The `random` plan tries to combine two faults in one of this many steps.
 const TWO_AT_ONCE: usize = 4;
 
-/// What cargo says to every test program.
+/// Flags that test runners pass to every test binary. They are ignored here.
 const TEST_FLAGS: [&str; 2] = ["--exact", "--nocapture"];
 
-/// What to do.
+/// Which faults to inject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Plan {
     /// Every fault in turn
@@ -123,11 +123,11 @@ fn is_possible(fault: Fault) -> bool {
     }
 }
 
-/// Faults at the same time, after a rest.
+/// A pause, followed by one or two simultaneous faults.
 struct Step {
     rest: Duration,
     faults: Vec<Fault>,
-    /// Chooses whom they hit, and how.
+    /// Selects the victim and the variant of each fault.
     turn: usize,
 }
 
@@ -150,30 +150,30 @@ fn schedule(plan: Plan, arguments: &Arguments, faults: &[Fault]) -> Vec<Step> {
 
 async fn run(steps: Vec<Step>, faults: &[Fault]) {
     let laboratory = Laboratory::start(faults).await;
-    let load = Load::start(&laboratory.cluster, PEOPLE).await;
-    let readers = Readers::start(&laboratory.cluster, PEOPLE);
+    let load = Load::start(&laboratory.cluster, AUTHORS).await;
+    let readers = Readers::start(&laboratory.cluster, AUTHORS);
     let times = steps.len();
     let mut injected = Vec::new();
     for (number, Step { rest, faults, turn }) in (1..).zip(steps) {
         sleep(rest).await;
-        load.wait_for_posts(2 * PEOPLE).await;
+        load.wait_for_posts(2 * AUTHORS).await;
         let from = Instant::now();
         let what = laboratory.inject(&faults, turn).await;
         laboratory.wait_healthy().await;
         println!("{number}/{times} {what}: healthy after {:.1?}", from.elapsed());
-        // A pause counts when it has ended.
-        load.wait_for_posts(2 * PEOPLE).await;
+        // A client's pause can be measured only once it has ended, so wait for new posts.
+        load.wait_for_posts(2 * AUTHORS).await;
         injected.push(Injected { faults, from, until: Instant::now() });
     }
     let reads = readers.finish().await;
-    let (history, people) = load.stop().await;
+    let (history, authors) = load.stop().await;
     print_pauses(&history, &injected);
-    reader::check_hosts(&laboratory.cluster, &history, &people).await;
+    reader::check_hosts(&laboratory.cluster, &history, &authors).await;
     let posts = history.0.len();
-    println!("{posts} posts, each told once by a feed and shown once by every host; {reads} reads missed nothing");
+    println!("{posts} posts, each delivered once by a feed and shown once by every host; {reads} reads missed nothing");
 }
 
-/// The longest time that anybody waited for an answer, for each kind of fault.
+/// Prints, for each kind of fault, percentiles of the longest time that a client waited for a response.
 fn print_pauses(history: &History, injected: &[Injected]) {
     println!("{:<28} {:>5} {:>9} {:>9} {:>9}", "FAULT", "TIMES", "P50 ms", "P99 ms", "WORST ms");
     let kinds: BTreeSet<&Vec<Fault>> = injected.iter().map(|injected| &injected.faults).collect();

@@ -1,5 +1,5 @@
-//! A network that can be broken: a namespace for each host, and one for a switch that joins them and the clients, which
-//! stay in the namespace of this program. The switch drops or delays what it is told to.
+//! A virtual network whose links can fail. Each host has a network namespace, and the clients stay in this program's. A
+//! bridge in one more namespace, the switch, connects them all, and drops or delays packets on request.
 
 use std::fmt::Write as _;
 use std::io::Read;
@@ -14,25 +14,25 @@ use crate::delay::{self, Delay, DelayDevice};
 use crate::sandbox::run;
 use gaggle_testkit::processes::HOSTS;
 
-/// The end of a link for clients, beside the places of the hosts in [`HOSTS`].
+/// The index of the clients' link. Each host's link has the index of the host in [`HOSTS`].
 pub(crate) const CLIENTS: usize = HOSTS.len();
-/// What the end of a link is called outside the switch.
+/// The name of a link's interface on the side of the host or the clients.
 const LINK: &str = "link0";
-/// The switch drops what stands in this chain, and for now nothing.
+/// The switch's nftables table. Its `drops` chain starts empty, so all packets pass.
 const TABLE: &str = "table bridge chaos { chain drops { type filter hook forward priority 0; policy accept; }; }\n";
 
 /// What the switch drops.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Drops {
     Nothing,
-    /// What goes from the first to the second.
+    /// The packets between these `(from, to)` pairs of link indexes.
     Links(Vec<(usize, usize)>),
-    /// So many of a hundred packets.
+    /// This percentage of all UDP packets, at random.
     Percent(u32),
 }
 
-/// A network namespace that lives as long as this. Its process ends when its standard input does, so it ends with this
-/// program, even if that is killed.
+/// A network namespace, which a child process keeps alive until this value is dropped. The child exits when its
+/// standard input closes, so it also ends if this program is killed.
 #[derive(Debug)]
 struct Namespace(Child);
 
@@ -40,9 +40,9 @@ impl Namespace {
     fn new() -> Self {
         let mut command = Command::new("unshare");
         command.args(["--net", "sh", "-c", "echo && exec cat"]).stdin(Stdio::piped()).stdout(Stdio::piped());
-        // Ctrl-C is not for it: hosts need their network to say goodbye.
+        // Its own process group shields it from Ctrl-C, because the hosts need their network to shut down cleanly.
         let mut child = command.process_group(0).spawn().unwrap();
-        // It speaks as soon as it is in its namespace.
+        // The child prints a newline once it is in the new namespace.
         child.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
         Self(child)
     }
@@ -75,33 +75,33 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    /// Makes it. Only in a sandbox: the namespace of this program becomes the clients'.
+    /// Creates the network. This requires the sandbox, because it adds the clients' link to this program's namespace.
     pub(crate) fn start() -> Self {
         assert!(crate::sandbox::is_inside(), "no network but our own may be touched");
         let switch = Namespace::new();
         switch.run(&["ip", "link", "add", "name", "switch", "up", "type", "bridge"], "");
         switch.run(&["nft", "-f", "-"], TABLE);
         let hosts: Vec<Namespace> = HOSTS.iter().map(|_| Namespace::new()).collect();
-        for (place, host) in hosts.iter().enumerate() {
-            connect(&switch, &host.pid(), place);
-            host.run(&["ip", "-batch", "-"], &setup(place));
+        for (index, host) in hosts.iter().enumerate() {
+            connect(&switch, &host.pid(), index);
+            host.run(&["ip", "-batch", "-"], &setup(index));
         }
         connect(&switch, &std::process::id().to_string(), CLIENTS);
         run(Command::new("ip").args(["-batch", "-"]), &setup(CLIENTS)).unwrap();
         Self { switch, hosts }
     }
 
-    /// Words before the commands of a host.
-    pub(crate) fn wrapper(&self, place: usize) -> Vec<String> {
-        self.hosts[place].wrapper()
+    /// The command prefix that runs a program in a host's namespace.
+    pub(crate) fn wrapper(&self, index: usize) -> Vec<String> {
+        self.hosts[index].wrapper()
     }
 
-    /// Drops this, and nothing else, from now on.
+    /// Replaces the switch's drop rules.
     pub(crate) fn drop_only(&self, drops: &Drops) {
         self.switch.run(&["nft", "-f", "-"], &rules(drops));
     }
 
-    /// Makes every packet late for so long.
+    /// Delays every packet until `lasting` has passed.
     pub(crate) async fn delay(&self, delay: Delay, lasting: Duration) {
         let device = DelayDevice::start(delay).await;
         run(Command::new("ip").args(["link", "set", delay::DEVICE, "netns", &self.switch.pid()]), "").unwrap();
@@ -115,30 +115,30 @@ impl Network {
 }
 
 /// The name of the switch's end of a link.
-fn port(place: usize) -> String {
-    format!("port{place}")
+fn port(index: usize) -> String {
+    format!("port{index}")
 }
 
 /// The address of a host, or of the clients.
-pub(crate) fn addr(place: usize) -> Ipv4Addr {
-    Ipv4Addr::new(10, 77, 0, u8::try_from(place + 1).unwrap())
+pub(crate) fn addr(index: usize) -> Ipv4Addr {
+    Ipv4Addr::new(10, 77, 0, u8::try_from(index + 1).unwrap())
 }
 
 /// Makes a link between the switch and the namespace of a process.
-fn connect(switch: &Namespace, pid: &str, place: usize) {
-    let port = port(place);
+fn connect(switch: &Namespace, pid: &str, index: usize) {
+    let port = port(index);
     switch.run(&["ip", "link", "add", "name", &port, "type", "veth", "peer", "name", LINK, "netns", pid], "");
     switch.run(&["ip", "link", "set", &port, "master", "switch", "up"], "");
 }
 
-/// Commands of `ip` for the other end. Without segmentation offload a loss is of one packet, as on a real wire, and not
-/// of a burst that QUIC hands to the kernel as a whole.
-fn setup(place: usize) -> String {
-    let addr = addr(place);
+/// The `ip` commands that configure a link's end outside the switch. Segmentation offload is turned off, so that a loss
+/// hits one packet, as on a real wire, and not a whole burst that QUIC passed to the kernel.
+fn setup(index: usize) -> String {
+    let addr = addr(index);
     format!("link set lo up\naddr add {addr}/24 dev {LINK}\nlink set {LINK} gso_max_segs 1\nlink set {LINK} up\n")
 }
 
-/// Commands of `nft`, which it carries out together or not at all.
+/// The script that replaces the drop rules. `nft` applies it atomically.
 fn rules(drops: &Drops) -> String {
     let mut text = "flush chain bridge chaos drops\n".to_owned();
     let mut rule = |what: String| writeln!(text, "add rule bridge chaos drops {what} drop").unwrap();

@@ -1,5 +1,5 @@
-//! People who read while others post: what somebody has seen once is there at every later look, at the same host and at
-//! any other one to which the session's token is taken.
+//! Checks monotonic reads (P3) while other users post. Once a reader has seen a post, every later read must include it,
+//! both in the same session and at any other host that is given the session token.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,14 +15,14 @@ use gaggle_testkit::processes::load::{author_name, is_missing_something, wait_sh
 use gaggle_testkit::processes::{Cluster, HOSTS, History, User};
 
 const READERS: usize = 2;
-/// Between two looks.
+/// The pause between two reads.
 const PAUSE: Duration = Duration::from_millis(200);
-/// How long another host may take to answer, the way there included.
-const PATIENCE: Duration = Duration::from_secs(2);
-/// Posts that a look asks for.
+/// The timeout for connecting to another host and reading there.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+/// The number of posts that each read requests.
 const POSTS: u32 = 5;
 
-/// Some readers, until [`Readers::finish`].
+/// Readers that run in the background until [`Readers::finish`].
 #[derive(Debug)]
 pub(crate) struct Readers {
     stop: CancellationToken,
@@ -38,7 +38,7 @@ impl Readers {
         Self { stop, reading }
     }
 
-    /// Stops them, and tells how many looks were judged.
+    /// Stops the readers, and returns the number of reads that were checked.
     pub(crate) async fn finish(self) -> usize {
         self.stop.cancel();
         self.reading.join_all().await.into_iter().sum()
@@ -46,59 +46,60 @@ impl Readers {
 }
 
 async fn read_until(stop: CancellationToken, options: ClientOptions, reader: usize, authors: usize) -> usize {
-    let mut judged = 0;
+    let mut checked = 0;
     for name in (0..).map(|number| format!("reader-{reader}-{number}")) {
-        let person = User::login_with(options.clone(), &name).await;
-        let mut notices = person.client.notices();
-        // The newest post of each author that this person has seen.
+        let user = User::login_with(options.clone(), &name).await;
+        let mut notices = user.client.notices();
+        // The newest post of each author that this user has seen.
         let mut known = BTreeMap::<String, usize>::new();
-        // Whoever was told that something is missing may miss it again after each move: another person goes on.
+        // After a notice that entries are missing, the session may miss them again after any failover. Its reads can no
+        // longer be checked, so continue as a new user.
         while !is_missing_something(&mut notices) {
             if stop.is_cancelled() {
-                return judged;
+                return checked;
             }
             sleep(PAUSE).await;
-            let whose = author_name((judged * 7 + reader) % authors);
-            let before = known.get(&whose).copied();
-            let shown: Vec<usize> = person.newest_of(&whose, POSTS).await.iter().map(number_of).collect();
+            let author = author_name((checked * 7 + reader) % authors);
+            let before = known.get(&author).copied();
+            let shown: Vec<usize> = user.newest_of(&author, POSTS).await.iter().map(number_of).collect();
             if is_missing_something(&mut notices) {
                 break;
             }
-            check(&whose, before, &shown);
-            known.extend(shown.last().map(|newest| (whose.clone(), *newest)));
-            let host = HOSTS[judged % HOSTS.len()];
-            if let Some(shown) = read_at(host, options.clone(), person.client.token(), &whose).await {
-                check(&whose, known.get(&whose).copied(), &shown);
+            check(&author, before, &shown);
+            known.extend(shown.last().map(|newest| (author.clone(), *newest)));
+            let host = HOSTS[checked % HOSTS.len()];
+            if let Some(shown) = read_at(host, options.clone(), user.client.token(), &author).await {
+                check(&author, known.get(&author).copied(), &shown);
             }
-            judged += 1;
+            checked += 1;
         }
     }
     unreachable!("there is always another name")
 }
 
-/// Which of its author's posts this is, from 0.
+/// The index of a post among its author's posts, which is the last word of its text.
 fn number_of(post: &ShownPost) -> usize {
     post.text.rsplit(' ').next().unwrap().parse().unwrap()
 }
 
-/// What is known is there, unless so much came after it that it no longer fits.
-fn check(whose: &str, known: Option<usize>, shown: &[usize]) {
+/// Asserts that the post `known` is still shown, unless newer posts have pushed it off the page.
+fn check(author: &str, known: Option<usize>, shown: &[usize]) {
     let Some(known) = known else { return };
     let is_there = shown.contains(&known) || shown.first().is_some_and(|first| *first > known);
-    assert!(is_there, "post {known} of {whose} was seen before, and now only {shown:?}");
+    assert!(is_there, "post {known} of {author} was seen before, and now only {shown:?}");
 }
 
-/// Reads at this host, in a new session that brings along what was seen. None if the host cannot be reached, or says that
-/// it lacks something of that.
-async fn read_at(host: &str, options: ClientOptions, seen: SessionToken, whose: &str) -> Option<Vec<usize>> {
+/// Reads an author's newest posts at `host`, in a new session with the token `seen`. Returns `None` if the host is
+/// unreachable, or reports that it lacks entries that the token covers.
+async fn read_at(host: &str, options: ClientOptions, seen: SessionToken, author: &str) -> Option<Vec<usize>> {
     let host: HostId = host.parse().unwrap();
-    let options = options.identity(Identity::generate().unwrap()).via(host).token(seen).timeout(PATIENCE);
+    let options = options.identity(Identity::generate().unwrap()).via(host).token(seen).timeout(READ_TIMEOUT);
     let client = match Client::connect(options).await {
         Err(ClientError::Unreachable { .. }) => return None,
         client => client.unwrap(),
     };
     let mut notices = client.notices();
-    let page = client.timeline().of(whose).limit(POSTS).await;
+    let page = client.timeline().of(author).limit(POSTS).await;
     let is_missing = is_missing_something(&mut notices);
     client.close().await;
     match page {
@@ -107,7 +108,7 @@ async fn read_at(host: &str, options: ClientOptions, seen: SessionToken, whose: 
     }
 }
 
-/// Every host must come to show each author's posts.
+/// Waits until every host shows each author's posts.
 pub(crate) async fn check_hosts(cluster: &Cluster, history: &History, authors: &[User]) {
     cluster.wait_converged(&history.vector()).await;
     for host in HOSTS {
@@ -119,7 +120,7 @@ pub(crate) async fn check_hosts(cluster: &Cluster, history: &History, authors: &
     }
 }
 
-/// All posts of one author: they may be too many for one answer.
+/// Reads all posts of one author, page by page.
 async fn all_posts(client: &Client, author: &str) -> Vec<ShownPost> {
     let (mut posts, mut since) = (Vec::new(), VersionVector::new());
     loop {

@@ -1,23 +1,31 @@
-//! One host: an election that may be wrong at any time, and the store's fence that makes that harmless (P6).
+//! A model of one host, which shows that the store's fence makes a wrong election harmless (P6).
 //!
-//! The election itself is left out on purpose. `src/engine/core/cluster/election.rs` decides who works, never what is true, so here any
-//! process may believe at any time that it has won: every run of the real election is one of these. What the model
-//! keeps is what the truth hangs on, step by step:
+//! The bully election (`src/engine/core/cluster/election.rs`) is left out on purpose, because safety must not depend on
+//! it. Instead, any process may believe at any time that it has won, which covers every outcome of the real election.
+//!
+//! A winner locks the store and increments its epoch, which acts as a fencing token (`Standby`, `WaitingForLock`,
+//! `TakingEpoch`, `Serving`). For each write it locks the store again, compares epochs, commits and acknowledges
+//! (`Opened`, `Checked`, `Committed`, `Serving`). If it finds a newer epoch, it returns to `Standby`.
+//!
+//! The checked invariants are that each epoch has one writer, that a deposed primary commits nothing, that no
+//! acknowledged write is overwritten, and that running processes are never stuck without a primary.
+//!
+//! Each action of the model corresponds to a step of the implementation:
 //!
 //! | action | code |
 //! |---|---|
-//! | `Win` | `Election::evaluate` says `Won`, `Serving::take_epoch` gives `Output::TakeEpoch` out |
+//! | `Win` | `Election::evaluate` returns `Won`, and `Serving::take_epoch` emits `Output::TakeEpoch` |
 //! | `Lock` | the writer thread (`src/node/runtime/writer.rs`) gets the store's write lock, without a timeout |
 //! | `TakeEpoch` | `commit::take_epoch` in that transaction, and its commit; `Node::on_epoch_taken` |
 //! | `Check`, `Commit` | `commit::commit`: the fence inside the transaction, then the batch with its sync |
-//! | `Answer` | `Primary::on_admission` and `Primary::acknowledge` |
-//! | `Hear` | `Node::on_deposed`, by a `Coordinator` or a heartbeat of the newer epoch |
+//! | `Acknowledge` | `Primary::on_admission` and `Primary::acknowledge` |
+//! | `StepDown` | `Node::on_deposed`, by a `Coordinator` or a heartbeat of the newer epoch |
 //! | `KillHolder` | `Serving::handle_timeout` kills a stopped sibling while it waits for the lock |
 //! | `Die`, `Stop`, `Continue`, `Restart` | SIGKILL, SIGSTOP, SIGCONT, the supervisor |
 //!
-//! A primary remembers its next seq from the transaction that gave it the epoch. The real one reads it in every
-//! transaction; the model asks for more, so that the fence alone must carry the weight. The kill of a holder that runs
-//! but hangs is `Die`.
+//! In the model, a primary reads its next sequence number only when it takes the epoch. The real one reads it in every
+//! transaction. The model omits that protection to show that the fence alone is enough. Killing a lock holder that runs
+//! but hangs is modelled as `Die`.
 
 use stateright::{Model, Property};
 
@@ -26,19 +34,19 @@ use crate::{breaks, holds};
 const ONE_WRITER: &str = "one writer for each epoch";
 const DEPOSED: &str = "a deposed primary commits nothing";
 const KEPT: &str = "no acknowledged write is lost";
-const SERVED: &str = "it is quiet only when somebody serves";
+const SERVED: &str = "a running host is never stuck without a primary";
 
-/// How the protocol is broken, if it is.
+/// The real protocol, or a deliberate bug that the checker must find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Variant {
     Real,
-    /// `commit` does not look at the epoch.
+    /// A commit does not check the epoch.
     NoFence,
-    /// The epoch is looked at before the lock is waited for.
+    /// The epoch is checked before the lock is acquired.
     FenceOutside,
     /// The epoch is read, raised and written without the lock.
     LooseEpoch,
-    /// A stopped holder of the lock is left alone.
+    /// A stopped process that holds the lock is not killed.
     HolderSpared,
 }
 
@@ -49,11 +57,11 @@ enum Life {
     Dead,
 }
 
-/// What a primary knows of its time in office.
+/// What a primary keeps in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Term {
+struct PrimaryState {
     epoch: u8,
-    /// Where its next write goes.
+    /// The sequence number of its next write.
     seq: u8,
 }
 
@@ -61,20 +69,20 @@ struct Term {
 enum Step {
     Standby,
     /// Waits for the lock to take an epoch.
-    Wanting,
+    WaitingForLock,
     /// Has read this epoch without the lock (`LooseEpoch` only).
-    Guessed(u8),
+    ReadUnlocked(u8),
     /// Holds the lock, to take an epoch.
-    Taking,
-    Serving(Term),
-    /// Has looked at the epoch without the lock (`FenceOutside` only).
-    Looked(Term),
+    TakingEpoch,
+    Serving(PrimaryState),
+    /// Has checked the epoch without the lock (`FenceOutside` only).
+    CheckedUnlocked(PrimaryState),
     /// Holds the lock, to commit.
-    Opened(Term),
+    Opened(PrimaryState),
     /// Holds the lock, and the epoch is still its own.
-    Checked(Term),
-    /// Has committed this one of `commits`, and owes an answer.
-    Owing(Term, u8),
+    Checked(PrimaryState),
+    /// Has committed the batch at this index of `State::commits`, but has not acknowledged it.
+    Committed(PrimaryState, u8),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -83,36 +91,36 @@ struct Process {
     step: Step,
 }
 
-/// One batch that reached the disk, and what the store's epoch was then.
+/// A batch that reached the disk. `epoch` is its writer's epoch, and `store_epoch` is the store's at that moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Commit {
     seq: u8,
     writer: u8,
     epoch: u8,
-    newest: u8,
+    store_epoch: u8,
 }
 
-/// How much may still happen.
+/// How many more events of each kind may happen. These bounds keep the state space finite.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Budget {
     deaths: u8,
     stops: u8,
     restarts: u8,
-    /// Elections won although somebody serves and runs.
-    mistakes: u8,
+    /// Elections that are won although another running process leads.
+    wrong_elections: u8,
     writes: u8,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct State {
     processes: Vec<Process>,
-    /// The store's row; the lock's holder.
+    /// The epoch that is recorded in the store.
     epoch: u8,
     lock: Option<u8>,
-    /// All batches in order: the last with a seq is what the log holds there.
+    /// All batches in commit order. A batch overwrites any earlier one with the same sequence number.
     commits: Vec<Commit>,
-    /// Indices of commits that a client was told of.
-    answered: Vec<u8>,
+    /// The indexes of the commits that were acknowledged to a client.
+    acknowledged: Vec<u8>,
     left: Budget,
 }
 
@@ -126,11 +134,11 @@ enum Action {
     Read(u8),
     Lock(u8),
     TakeEpoch(u8),
-    Look(u8),
+    CheckUnlocked(u8),
     Check(u8),
     Commit(u8),
-    Answer(u8),
-    Hear(u8),
+    Acknowledge(u8),
+    StepDown(u8),
     KillHolder(u8),
 }
 
@@ -154,7 +162,7 @@ impl State {
         self.processes[usize::from(process)].step = step;
     }
 
-    /// Ends whatever the process was in the middle of: its transaction is rolled back and its lock is free.
+    /// Resets a process to `Standby`, rolling back its transaction and releasing its lock.
     fn end(&mut self, process: u8, life: Life) {
         self.processes[usize::from(process)] = Process { life, step: Step::Standby };
         if self.lock == Some(process) {
@@ -162,24 +170,24 @@ impl State {
         }
     }
 
-    /// Whether a process that runs is on its way to serve, or does, as far as its siblings can tell.
+    /// Whether a running process holds the current epoch or is about to take a new one.
     fn is_led(&self) -> bool {
         self.processes.iter().any(|process| {
             process.life == Life::Up
                 && match process.step {
                     Step::Standby => false,
-                    Step::Wanting | Step::Guessed(_) | Step::Taking => true,
-                    Step::Serving(term)
-                    | Step::Looked(term)
-                    | Step::Opened(term)
-                    | Step::Checked(term)
-                    | Step::Owing(term, _) => term.epoch == self.epoch,
+                    Step::WaitingForLock | Step::ReadUnlocked(_) | Step::TakingEpoch => true,
+                    Step::Serving(primary)
+                    | Step::CheckedUnlocked(primary)
+                    | Step::Opened(primary)
+                    | Step::Checked(primary)
+                    | Step::Committed(primary, _) => primary.epoch == self.epoch,
                 }
         })
     }
 
     fn has_primary(&self) -> bool {
-        let serves = |step| matches!(step, Step::Serving(term) if term.epoch == self.epoch);
+        let serves = |step| matches!(step, Step::Serving(primary) if primary.epoch == self.epoch);
         self.processes.iter().any(|process| process.life == Life::Up && serves(process.step))
     }
 }
@@ -189,27 +197,27 @@ impl Host {
         Self { processes, variant, budget }
     }
 
-    /// What a process does by itself; faults and mistakes are not among it.
+    /// Adds the steps that a process can take by following the protocol, without faults or wrong elections.
     fn own_actions(&self, state: &State, process: u8, actions: &mut Vec<Action>) {
         let free = state.lock.is_none();
         match state.step(process) {
             Step::Standby if !state.is_led() => actions.push(Action::Win(process)),
             Step::Standby => {}
-            Step::Wanting if self.variant == Variant::LooseEpoch => actions.push(Action::Read(process)),
-            Step::Wanting if free => actions.push(Action::Lock(process)),
-            Step::Wanting => {
+            Step::WaitingForLock if self.variant == Variant::LooseEpoch => actions.push(Action::Read(process)),
+            Step::WaitingForLock if free => actions.push(Action::Lock(process)),
+            Step::WaitingForLock => {
                 let stopped = state.lock.filter(|holder| !state.up(*holder));
                 let spared = self.variant == Variant::HolderSpared;
                 actions.extend(stopped.filter(|_| !spared).map(Action::KillHolder));
             }
-            Step::Guessed(_) | Step::Taking => actions.push(Action::TakeEpoch(process)),
-            Step::Serving(term) => {
-                if term.epoch < state.epoch {
-                    actions.push(Action::Hear(process));
+            Step::ReadUnlocked(_) | Step::TakingEpoch => actions.push(Action::TakeEpoch(process)),
+            Step::Serving(primary) => {
+                if primary.epoch < state.epoch {
+                    actions.push(Action::StepDown(process));
                 }
                 if state.left.writes > 0 {
                     match self.variant {
-                        Variant::FenceOutside => actions.push(Action::Look(process)),
+                        Variant::FenceOutside => actions.push(Action::CheckUnlocked(process)),
                         Variant::Real | Variant::NoFence | Variant::LooseEpoch | Variant::HolderSpared if free => {
                             actions.push(Action::Lock(process));
                         }
@@ -217,11 +225,11 @@ impl Host {
                     }
                 }
             }
-            Step::Looked(_) if free => actions.push(Action::Lock(process)),
-            Step::Looked(_) => {}
+            Step::CheckedUnlocked(_) if free => actions.push(Action::Lock(process)),
+            Step::CheckedUnlocked(_) => {}
             Step::Opened(_) => actions.push(Action::Check(process)),
             Step::Checked(_) => actions.push(Action::Commit(process)),
-            Step::Owing(..) => actions.push(Action::Answer(process)),
+            Step::Committed(..) => actions.push(Action::Acknowledge(process)),
         }
     }
 
@@ -235,7 +243,7 @@ impl Host {
                 if left.stops > 0 {
                     actions.push(Action::Stop(process));
                 }
-                if left.mistakes > 0 && state.step(process) == Step::Standby && state.is_led() {
+                if left.wrong_elections > 0 && state.step(process) == Step::Standby && state.is_led() {
                     actions.push(Action::Win(process));
                 }
             }
@@ -245,13 +253,13 @@ impl Host {
         }
     }
 
-    /// A look at the epoch, by one that wants to commit.
-    fn look(&self, state: &mut State, process: u8, term: Term, fine: Step) {
-        let fenced = term.epoch != state.epoch && self.variant != Variant::NoFence;
+    /// Moves the process to `next` if its epoch is current. Otherwise it releases the lock and steps down.
+    fn check_fence(&self, state: &mut State, process: u8, primary: PrimaryState, next: Step) {
+        let fenced = primary.epoch != state.epoch && self.variant != Variant::NoFence;
         if fenced && state.lock == Some(process) {
             state.lock = None;
         }
-        state.set(process, if fenced { Step::Standby } else { fine });
+        state.set(process, if fenced { Step::Standby } else { next });
     }
 
     fn perform(&self, state: &mut State, action: Action) {
@@ -271,36 +279,36 @@ impl Host {
             }
             Action::Win(process) => {
                 if state.is_led() {
-                    state.left.mistakes -= 1;
+                    state.left.wrong_elections -= 1;
                 }
-                state.set(process, Step::Wanting);
+                state.set(process, Step::WaitingForLock);
             }
             Action::KillHolder(holder) => state.end(holder, Life::Dead),
-            Action::Hear(process) => state.set(process, Step::Standby),
-            Action::Read(process) => state.set(process, Step::Guessed(state.epoch)),
+            Action::StepDown(process) => state.set(process, Step::Standby),
+            Action::Read(process) => state.set(process, Step::ReadUnlocked(state.epoch)),
             Action::Lock(process) => Self::lock(state, process),
             Action::TakeEpoch(process) => Self::take_epoch(state, process),
-            Action::Look(process) => {
-                let Step::Serving(term) = state.step(process) else { return };
-                self.look(state, process, term, Step::Looked(term));
+            Action::CheckUnlocked(process) => {
+                let Step::Serving(primary) = state.step(process) else { return };
+                self.check_fence(state, process, primary, Step::CheckedUnlocked(primary));
             }
             Action::Check(process) => {
-                let Step::Opened(term) = state.step(process) else { return };
-                self.look(state, process, term, Step::Checked(term));
+                let Step::Opened(primary) = state.step(process) else { return };
+                self.check_fence(state, process, primary, Step::Checked(primary));
             }
             Action::Commit(process) => {
-                let Step::Checked(Term { epoch, seq }) = state.step(process) else { return };
+                let Step::Checked(PrimaryState { epoch, seq }) = state.step(process) else { return };
                 state.left.writes = state.left.writes.saturating_sub(1);
-                state.commits.push(Commit { seq, writer: process, epoch, newest: state.epoch });
+                state.commits.push(Commit { seq, writer: process, epoch, store_epoch: state.epoch });
                 state.lock = None;
                 let index = u8::try_from(state.commits.len() - 1).unwrap();
-                state.set(process, Step::Owing(Term { epoch, seq: seq + 1 }, index));
+                state.set(process, Step::Committed(PrimaryState { epoch, seq: seq + 1 }, index));
             }
-            Action::Answer(process) => {
-                let Step::Owing(term, index) = state.step(process) else { return };
-                state.answered.push(index);
-                state.answered.sort_unstable();
-                state.set(process, Step::Serving(term));
+            Action::Acknowledge(process) => {
+                let Step::Committed(primary, index) = state.step(process) else { return };
+                state.acknowledged.push(index);
+                state.acknowledged.sort_unstable();
+                state.set(process, Step::Serving(primary));
             }
         }
     }
@@ -308,29 +316,29 @@ impl Host {
     fn lock(state: &mut State, process: u8) {
         state.lock = Some(process);
         let step = match state.step(process) {
-            Step::Serving(term) => Step::Opened(term),
-            // The look outside was the only one.
-            Step::Looked(term) => Step::Checked(term),
-            Step::Wanting => Step::Taking,
-            // Nobody else asks for the lock.
+            Step::Serving(primary) => Step::Opened(primary),
+            // This variant does not check the epoch again under the lock.
+            Step::CheckedUnlocked(primary) => Step::Checked(primary),
+            Step::WaitingForLock => Step::TakingEpoch,
+            // No other step requests the lock.
             other @ (Step::Standby
-            | Step::Guessed(_)
-            | Step::Taking
+            | Step::ReadUnlocked(_)
+            | Step::TakingEpoch
             | Step::Opened(_)
             | Step::Checked(_)
-            | Step::Owing(..)) => other,
+            | Step::Committed(..)) => other,
         };
         state.set(process, step);
     }
 
     fn take_epoch(state: &mut State, process: u8) {
-        let before = if let Step::Guessed(epoch) = state.step(process) { epoch } else { state.epoch };
+        let before = if let Step::ReadUnlocked(epoch) = state.step(process) { epoch } else { state.epoch };
         state.epoch = before + 1;
         if state.lock == Some(process) {
             state.lock = None;
         }
         let seq = state.commits.iter().map(|commit| commit.seq + 1).max().unwrap_or(0);
-        state.set(process, Step::Serving(Term { epoch: state.epoch, seq }));
+        state.set(process, Step::Serving(PrimaryState { epoch: state.epoch, seq }));
     }
 }
 
@@ -345,7 +353,7 @@ impl Model for Host {
             epoch: 0,
             lock: None,
             commits: Vec::new(),
-            answered: Vec::new(),
+            acknowledged: Vec::new(),
             left: self.budget,
         }]
     }
@@ -372,36 +380,37 @@ impl Model for Host {
                 pairs.into_iter().all(|(a, b)| a.epoch != b.epoch || a.writer == b.writer)
             }),
             Property::always(DEPOSED, |_, state: &State| {
-                state.commits.iter().all(|commit| commit.epoch == commit.newest)
+                state.commits.iter().all(|commit| commit.epoch == commit.store_epoch)
             }),
             Property::always(KEPT, |_, state: &State| {
-                state.answered.iter().all(|index| {
+                state.acknowledged.iter().all(|index| {
                     let after = &state.commits[usize::from(*index)..];
                     after[1..].iter().all(|later| later.seq != after[0].seq)
                 })
             }),
-            // The space has no cycle that costs nothing, so "never stuck without a primary" is "some time served".
+            // This checks liveness as an invariant. The budget rules out endless runs, so a host that is never stuck
+            // without a primary eventually has one.
             Property::always(SERVED, |model: &Host, state: &State| {
                 let mut own = Vec::new();
                 for process in (0..).take(model.processes).filter(|process| state.up(*process)) {
                     model.own_actions(state, process, &mut own);
                 }
-                let anybody = (0..).take(model.processes).any(|process| state.up(process));
-                !own.is_empty() || !anybody || state.has_primary()
+                let any_running = (0..).take(model.processes).any(|process| state.up(process));
+                !own.is_empty() || !any_running || state.has_primary()
             }),
-            Property::sometimes("a successor answers", |_, state: &State| {
+            Property::sometimes("a successor acknowledges a write", |_, state: &State| {
                 let writer = |index: &u8| state.commits[usize::from(*index)].writer;
-                state.answered.iter().any(|index| writer(index) != writer(&state.answered[0]))
+                state.acknowledged.iter().any(|index| writer(index) != writer(&state.acknowledged[0]))
             }),
             Property::sometimes("a primary wakes up fenced", |_, state: &State| {
-                let opened = |step| matches!(step, Step::Opened(term) if term.epoch < state.epoch);
+                let opened = |step| matches!(step, Step::Opened(primary) if primary.epoch < state.epoch);
                 state.processes.iter().any(|process| process.life == Life::Up && opened(process.step))
             }),
         ]
     }
 }
 
-const BUDGET: Budget = Budget { deaths: 1, stops: 2, restarts: 1, mistakes: 2, writes: 3 };
+const BUDGET: Budget = Budget { deaths: 1, stops: 2, restarts: 1, wrong_elections: 2, writes: 3 };
 
 #[test]
 fn two_processes_keep_the_fence() {
@@ -410,7 +419,7 @@ fn two_processes_keep_the_fence() {
 
 #[test]
 fn three_processes_keep_the_fence() {
-    holds("election, 3 processes", Host::new(Variant::Real, 3, Budget { mistakes: 1, writes: 2, ..BUDGET }));
+    holds("election, 3 processes", Host::new(Variant::Real, 3, Budget { wrong_elections: 1, writes: 2, ..BUDGET }));
 }
 
 #[test]
@@ -439,6 +448,6 @@ fn an_epoch_taken_without_a_transaction_has_two_writers() {
 }
 
 #[test]
-fn a_stopped_holder_that_is_spared_leaves_nobody_to_serve() {
+fn sparing_a_stopped_lock_holder_leaves_no_primary() {
     breaks("stopped holder spared", Host::new(Variant::HolderSpared, 2, BUDGET), SERVED, 4);
 }

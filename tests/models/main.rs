@@ -1,9 +1,9 @@
-//! Exhaustive models of the two protocols that keep the promises: who may write on a host ([`election`]) and what an
-//! acknowledgement, an answer and a name of an entry mean between hosts ([`replication`]).
+//! Stateright models of the two protocols behind the guarantees. [`election`] checks which process of a host may write.
+//! [`replication`] checks acknowledgements, reads and entry ids across hosts.
 //!
-//! Every state within the bounds is visited; each model also has variants that are wrong on purpose, and a test fails
-//! if the checker finds nothing wrong with them: a model that cannot fail proves nothing.
-//! `cargo test --test models -- --nocapture` prints the bounds, the sizes and the shortest counterexamples.
+//! The checker visits every state within the bounds. A model that cannot fail proves nothing, so each one also has
+//! variants with deliberate bugs, and a test fails if the checker misses one. `cargo test --test models -- --nocapture`
+//! prints the numbers of states and the shortest counterexamples.
 //!
 //! Both models omit time, merge rules, snapshots, retention, causal order between origins and `ack = "all"`.
 
@@ -17,7 +17,7 @@ use std::hash::Hash;
 
 use stateright::{Checker, HasDiscoveries, Model};
 
-/// Visits every state: what must always hold does, and what must be possible is.
+/// Visits every state, and asserts that each `always` property holds and each `sometimes` property is reached.
 fn holds<M>(name: &str, model: M)
 where
     M: Model + Send + Sync + 'static,
@@ -29,7 +29,7 @@ where
     checker.assert_properties();
 }
 
-/// Finds the shortest way to break this promise, which takes so many steps.
+/// Asserts that the model violates `property`, and that the shortest counterexample has `steps` actions.
 fn breaks<M>(name: &str, model: M, property: &'static str, steps: usize)
 where
     M: Model + Clone + Send + Sync + 'static,
@@ -40,8 +40,9 @@ where
     let mut states = 0;
     loop {
         let wanted = HasDiscoveries::AnyOf([property].into());
-        // The checker keeps the last counterexample of the block of states in which it found the first: ask again
-        // for a shorter one until there is none. (The first state has depth 1, and what has this depth is skipped.)
+        // The checker works in blocks of states and keeps the last counterexample of a block, which may not be the
+        // shortest. So search again with a lower depth limit until none is found. The initial state has depth 1, and
+        // states at the limit are skipped.
         let depth = shortest.as_ref().map_or(usize::MAX, |actions| actions.len() + 1);
         let checker = model.clone().checker().finish_when(wanted).target_max_depth(depth).spawn_bfs().join();
         states += checker.unique_state_count();

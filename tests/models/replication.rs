@@ -1,30 +1,32 @@
-//! Two or three hosts: what an acknowledgement, an answer and the name of an entry mean (P1, P3 and P5 of
-//! `docs/design/guarantees.md`, the high watermark and incarnations), while hosts lose power, disks and processes.
+//! A model of log replication between two or three hosts that lose power, disks and processes. It checks P1, P3 and P5
+//! of `docs/design/guarantees.md`, the high watermark and incarnations. [`promises`] lists the invariants.
+//!
+//! A host is down, starting (it collects its peers' vectors to decide on its incarnation), or serving.
 //!
 //! | action | code |
 //! |---|---|
-//! | `Write` | `Primary::write` gives `Output::Persist` out; the store's transaction is open, not synced |
+//! | `Write` | `Primary::write` emits `Output::Persist`; the store's transaction is open, not synced |
 //! | `Sync` | the transaction's sync; `Primary::on_persisted` and `ReplicationReceiver::on_persisted` |
 //! | `Refuse` | the disk is full: `Primary::on_full`, nothing was stored |
-//! | `Send` | `ReplicationSender` sends a `Batch` of what is committed: its own entries, and others that are lacked |
+//! | `Send` | `ReplicationSender` sends a `Batch` of committed entries, of any origin, that the receiver lacks |
 //! | `Deliver` | the receiver takes the `Batch`, and the store commits it |
 //! | `Held` | `Held` reaches the relay, and `ReplicaProgress` its primary: `Primary::on_held` |
 //! | `Miss` | `ACK_WAIT` is over: `Primary::on_copies_missed` |
-//! | `Answered` | `VectorRequest` there, `Serving::on_vector` here |
-//! | `Settle` | `Serving::settle_incarnation`, whoever has answered |
+//! | `Answered` | a peer responds to `VectorRequest`: `Serving::on_vector` |
+//! | `Settle` | `Serving::settle_incarnation`, with the responses that have arrived |
 //! | `TakeOver` | the primary's process dies and a sibling takes the next epoch (`Serving::lead`) |
 //! | `Crash`, `Start` | all processes of the host die; the first of them serves again |
 //! | `Lose` | the disk is empty |
-//! | `Restore` | an operator puts a backup back, with the command that says so: a new incarnation is due |
-//! | `RollBack` | a disk is put back to an older state by hand, or as a snapshot of a virtual machine: nothing says so |
+//! | `Restore` | an operator restores a backup with the restore command, which forces a new incarnation |
+//! | `RollBack` | a disk silently returns to an older state, by a manual copy or a virtual machine's snapshot |
 //!
-//! A host that was rolled back settles only when all others have answered. Without all responses the code begins a
-//! new incarnation, which the model leaves to the simulator.
+//! A rolled-back host settles only after all peers have responded. If a response is missing, the real code begins a new
+//! incarnation; the simulator covers that case.
 //!
-//! A `Batch` stays in flight until its receiver's process ends: so in some run it is lost, late, overtaken
-//! or taken twice. An answer (`Held`, `Answered`) is one step, since an older one says less of the same. Inside a host,
-//! processes are one: the fence is the other model's. A write is acknowledged, as in the code, in the same step that finds its
-//! copies.
+//! A `Batch` stays in flight until the receiving process ends, so the runs include loss, delay, reordering and
+//! duplicates. A response (`Held`, `Answered`) arrives in one step, because a stale one only reports fewer entries.
+//! Each host is a single process here, since the election model covers the fence. As in the real code, a write is
+//! acknowledged in the step that finds that it has enough copies.
 
 mod promises;
 
@@ -32,34 +34,34 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stateright::{Model, Property};
 
-/// How the protocol is broken, if it is.
+/// The real protocol, or a deliberate bug that the checker must find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Variant {
     Real,
-    /// A write is taken for durable before its sync.
+    /// A write counts as durable before it is synced.
     AcknowledgeEarly,
-    /// A receiver says that it holds what it has not synced.
+    /// A receiver reports entries that it has not synced.
     HeldEarly,
     /// A relay sends what its host has not synced.
     ServeEarly,
-    /// Whatever is committed here is shown.
+    /// Readers see an entry as soon as it is committed locally.
     ShowEarly,
-    /// A host has one origin for ever.
+    /// A host never begins a new incarnation.
     OneIncarnation,
-    /// Nobody is asked at a cold start.
-    NobodyAsked,
-    /// A restored backup is started as if nothing had happened.
-    RestoreUntold,
-    /// Siblings think that the incarnation is settled when the new one is asked for, not when it is stored.
+    /// A cold start ignores the peers' vectors.
+    PeersIgnored,
+    /// A restored backup does not force a new incarnation.
+    SilentRestore,
+    /// A host's processes consider a new incarnation settled when it is requested, before it is stored.
     SettledEarly,
-    /// A new incarnation that finds the disk full is forgotten.
+    /// A new incarnation is not retried after a full disk has rejected it.
     BeginForgotten,
 }
 
 type HostNo = u8;
 /// A host and its incarnation: `host * 8 + incarnation`.
 type Origin = u8;
-type Name = (Origin, u8);
+type EntryId = (Origin, u8);
 type VersionVector = BTreeMap<Origin, u8>;
 
 fn host_of(origin: Origin) -> HostNo {
@@ -70,11 +72,11 @@ fn held(vector: &VersionVector, origin: Origin) -> u8 {
     vector.get(&origin).copied().unwrap_or(0)
 }
 
-fn names(vector: &VersionVector) -> impl Iterator<Item = Name> {
+fn entry_ids(vector: &VersionVector) -> impl Iterator<Item = EntryId> {
     vector.iter().flat_map(|(origin, last)| (1..=*last).map(|seq| (*origin, seq)))
 }
 
-fn raise(vector: &mut VersionVector, (origin, seq): Name) {
+fn raise(vector: &mut VersionVector, (origin, seq): EntryId) {
     if held(vector, origin) < seq {
         vector.insert(origin, seq);
     }
@@ -83,7 +85,7 @@ fn raise(vector: &mut VersionVector, (origin, seq): Name) {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Disk {
     origin: Option<Origin>,
-    /// What each entry says, a different number for each write that anybody made.
+    /// The log of each origin. An entry's content is a number that is unique to its write.
     logs: BTreeMap<Origin, Vec<u8>>,
 }
 
@@ -96,12 +98,12 @@ impl Disk {
         self.logs.get(&origin).map_or(0, |log| u8::try_from(log.len()).unwrap())
     }
 
-    fn value(&self, (origin, seq): Name) -> Option<u8> {
+    fn value(&self, (origin, seq): EntryId) -> Option<u8> {
         self.logs.get(&origin)?.get(usize::from(seq) - 1).copied()
     }
 
-    /// `commit::commit` of one write. Returns the name of the entry that is new.
-    fn commit(&mut self, write: Write) -> Option<Name> {
+    /// Models `commit::commit` for one write. Returns the id of the appended entry, if there is one.
+    fn commit(&mut self, write: Write) -> Option<EntryId> {
         let (origin, value) = match write {
             Write::Begin(origin) => {
                 self.origin = Some(origin);
@@ -119,34 +121,34 @@ impl Disk {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 enum Write {
     Request(u8),
-    Batch(Name, u8),
+    Batch(EntryId, u8),
     Begin(Origin),
 }
 
 /// What a primary keeps in memory (`core::primary`, `core::replica_progress`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Leadership {
-    /// Who has answered, and whether one of them holds more of this host's origin; none once it is settled.
+    /// The vectors that peers have reported since a cold start. `None` once the incarnation is decided.
     answers: Option<BTreeMap<HostNo, VersionVector>>,
     others: BTreeMap<HostNo, VersionVector>,
     forced: VersionVector,
     high_watermark: VersionVector,
-    missed: Option<Name>,
-    pending: BTreeSet<Name>,
+    missed: Option<EntryId>,
+    pending: BTreeSet<EntryId>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Host {
     disk: Disk,
-    /// The disk as it was before the last write: the backup.
+    /// The disk as it was before the last client write.
     backup: Disk,
-    /// In the transaction that is open.
+    /// The write in the open transaction.
     unsynced: Option<Write>,
     /// None while the host is down.
     leadership: Option<Leadership>,
     /// Whether its processes know that the incarnation is settled.
     incarnation: Incarnation,
-    /// Its disk was put back, and nothing says so.
+    /// Whether the disk was rolled back without the host's knowledge.
     rolled_back: bool,
 }
 
@@ -157,36 +159,36 @@ enum Incarnation {
     Settled,
 }
 
-/// How much may still happen.
+/// How many more events of each kind may happen. These bounds keep the state space finite.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Budget {
     writes: u8,
-    /// Crashes, takeovers, and writes refused for want of room.
+    /// Crashes, takeovers, and writes that a full disk rejects.
     faults: u8,
     /// Disks lost, restored or rolled back.
     disks: u8,
     misses: u8,
 }
 
-/// What the checker remembers and no host knows.
+/// Facts that are recorded only to check the invariants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct History {
     /// Every entry that a disk ever held.
-    entries: BTreeMap<Name, u8>,
-    /// Two different entries had this name.
-    clash: Option<Name>,
-    /// With how many copies a write was acknowledged at most.
-    acknowledged: BTreeMap<Name, u8>,
-    /// Entries shown by a primary whose level was out of reach: whatever its host held then.
-    missed: BTreeSet<Name>,
+    entries: BTreeMap<EntryId, u8>,
+    /// An id that two different entries have had.
+    clash: Option<EntryId>,
+    /// The highest number of copies that each write was acknowledged with.
+    acknowledged: BTreeMap<EntryId, u8>,
+    /// Entries that a primary held while it could not reach its ack level. They may be shown with fewer copies.
+    missed: BTreeSet<EntryId>,
     incarnations: BTreeMap<HostNo, u8>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct State {
     hosts: Vec<Host>,
-    /// Batches of one entry: to whom, what.
-    flying: BTreeSet<(HostNo, Name, u8)>,
+    /// The batches in the network. Each has its receiver, and the id and content of one entry.
+    in_flight: BTreeSet<(HostNo, EntryId, u8)>,
     history: History,
     left: Budget,
     disks_lost: u8,
@@ -197,8 +199,8 @@ enum Action {
     Write(HostNo),
     Sync(HostNo),
     Refuse(HostNo),
-    Send { from: HostNo, to: HostNo, name: Name },
-    Deliver { to: HostNo, name: Name, value: u8 },
+    Send { from: HostNo, to: HostNo, id: EntryId },
+    Deliver { to: HostNo, id: EntryId, value: u8 },
     Held { from: HostNo, to: HostNo },
     Miss(HostNo),
     Answered { from: HostNo, to: HostNo },
@@ -214,25 +216,25 @@ enum Action {
 #[derive(Clone, Debug)]
 struct Cluster {
     hosts: u8,
-    /// Clients write at the first of the hosts only.
+    /// Clients write only at the first `writers` hosts.
     writers: u8,
     variant: Variant,
-    /// Copies that the level asks for.
+    /// The number of copies that the ack level requires.
     need: usize,
     budget: Budget,
 }
 
 impl Leadership {
-    /// `ReplicaProgress::count`.
-    fn count(&self, me: HostNo, own: &VersionVector, (origin, seq): Name) -> usize {
+    /// Counts the hosts that are known to hold an entry, like `ReplicaProgress::count`.
+    fn count(&self, me: HostNo, own: &VersionVector, (origin, seq): EntryId) -> usize {
         let holds = |vector: &VersionVector| held(vector, origin) >= seq;
         let others = self.others.values().filter(|vector| holds(vector)).count();
         let origin_holds = host_of(origin) == me || self.others.get(&host_of(origin)).is_some_and(holds);
         usize::from(holds(own)) + others + usize::from(!origin_holds)
     }
 
-    /// `ReplicaProgress::advance`.
-    fn reckon(&mut self, me: HostNo, own: &VersionVector, need: usize) {
+    /// Raises the high watermark over the entries that have enough copies, like `ReplicaProgress::advance`.
+    fn advance(&mut self, me: HostNo, own: &VersionVector, need: usize) {
         for (origin, last) in own {
             let enough = |seq: &u8| self.missed.is_some() || self.count(me, own, (*origin, *seq)) >= need;
             let seq = (1..=*last).rev().find(enough).unwrap_or(0);
@@ -247,39 +249,39 @@ impl State {
         &mut self.hosts[usize::from(host)]
     }
 
-    /// The process that served is gone: its transaction is rolled back, and what was on its way to it is lost.
+    /// Ends a host's primary. Its open transaction is rolled back, and the batches in flight to it are lost.
     fn end(&mut self, host: HostNo) {
-        self.flying.retain(|(to, ..)| *to != host);
+        self.in_flight.retain(|(to, ..)| *to != host);
         let host = self.host(host);
         host.unsynced = None;
         host.leadership = None;
     }
 
-    /// `Serving::lead`.
+    /// Starts a new primary on a host, like `Serving::lead`.
     fn begin_leadership(&mut self, host: HostNo, need: usize) {
         let Host { disk, leadership, incarnation, .. } = self.host(host);
         let mut fresh = Leadership {
             answers: (*incarnation == Incarnation::Unsettled).then(BTreeMap::new),
             ..Leadership::default()
         };
-        fresh.reckon(host, &disk.vector(), need);
+        fresh.advance(host, &disk.vector(), need);
         *leadership = Some(fresh);
     }
 
-    fn note(&mut self, name: Name, value: u8) {
-        if *self.history.entries.entry(name).or_insert(value) != value {
-            self.history.clash = Some(name);
+    fn note(&mut self, id: EntryId, value: u8) {
+        if *self.history.entries.entry(id).or_insert(value) != value {
+            self.history.clash = Some(id);
         }
     }
 
-    fn disks_with(&self, name: Name) -> usize {
-        let value = self.history.entries.get(&name);
-        self.hosts.iter().filter(|host| value.is_some() && host.disk.value(name).as_ref() == value).count()
+    fn disks_with(&self, id: EntryId) -> usize {
+        let value = self.history.entries.get(&id);
+        self.hosts.iter().filter(|host| value.is_some() && host.disk.value(id).as_ref() == value).count()
     }
 }
 
 impl Cluster {
-    /// What a primary takes for its host's own: the disk, or (broken) also what is not synced yet.
+    /// The entries that a primary considers durable on its host. `AcknowledgeEarly` includes the unsynced write.
     fn own(&self, host: &Host) -> VersionVector {
         let mut disk = host.disk.clone();
         if self.variant == Variant::AcknowledgeEarly {
@@ -288,25 +290,25 @@ impl Cluster {
         disk.vector()
     }
 
-    /// Acknowledges what has its copies, and shows what may be shown. Called wherever more is known.
+    /// Acknowledges the writes that have enough copies, and raises the high watermark. Runs whenever a vector changes.
     fn on_copies(&self, state: &mut State, me: HostNo) {
         let own = self.own(&state.hosts[usize::from(me)]);
         let need = self.need;
         let Some(leadership) = &mut state.hosts[usize::from(me)].leadership else { return };
-        leadership.missed = leadership.missed.filter(|name| leadership.count(me, &own, *name) < need);
-        leadership.reckon(me, &own, if self.variant == Variant::ShowEarly { 1 } else { need });
+        leadership.missed = leadership.missed.filter(|id| leadership.count(me, &own, *id) < need);
+        leadership.advance(me, &own, if self.variant == Variant::ShowEarly { 1 } else { need });
         if leadership.missed.is_some() {
-            state.history.missed.extend(names(&own));
+            state.history.missed.extend(entry_ids(&own));
         }
-        for name in std::mem::take(&mut leadership.pending) {
-            let count = leadership.count(me, &own, name);
+        for id in std::mem::take(&mut leadership.pending) {
+            let count = leadership.count(me, &own, id);
             if count < need && leadership.missed.is_none() {
-                leadership.pending.insert(name);
+                leadership.pending.insert(id);
                 continue;
             }
-            raise(&mut leadership.forced, name);
-            raise(&mut leadership.high_watermark, name);
-            let most = state.history.acknowledged.entry(name).or_default();
+            raise(&mut leadership.forced, id);
+            raise(&mut leadership.high_watermark, id);
+            let most = state.history.acknowledged.entry(id).or_default();
             *most = (*most).max(u8::try_from(count).unwrap());
         }
     }
@@ -321,18 +323,18 @@ impl Cluster {
         match write {
             Write::Begin(_) => (host.incarnation, host.rolled_back) = (Incarnation::Settled, false),
             Write::Request(value) | Write::Batch(_, value) => {
-                if let (Some(name), Some(leadership)) = (new, &mut host.leadership) {
+                if let (Some(id), Some(leadership)) = (new, &mut host.leadership) {
                     if matches!(write, Write::Request(_)) && self.variant != Variant::AcknowledgeEarly {
-                        leadership.pending.insert(name);
+                        leadership.pending.insert(id);
                     }
-                    state.note(name, value);
+                    state.note(id, value);
                 }
             }
         }
         self.on_copies(state, me);
     }
 
-    /// The disk is full: a write is handed back; a new incarnation is tried again when there is room.
+    /// Models a full disk. The open write fails, but a new incarnation stays pending and is retried.
     fn refuse(&self, state: &mut State, me: HostNo) {
         state.left.faults -= 1;
         let host = state.host(me);
@@ -350,9 +352,9 @@ impl Cluster {
         let host = state.host(me);
         host.unsynced = Some(Write::Request(value));
         if self.variant == Variant::AcknowledgeEarly {
-            let name = host.disk.clone().commit(Write::Request(value));
-            if let (Some(leadership), Some(name)) = (&mut host.leadership, name) {
-                leadership.pending.insert(name);
+            let id = host.disk.clone().commit(Write::Request(value));
+            if let (Some(leadership), Some(id)) = (&mut host.leadership, id) {
+                leadership.pending.insert(id);
             }
             self.on_copies(state, me);
         }
@@ -379,7 +381,7 @@ impl Cluster {
         let begin = match (host.disk.origin, answers) {
             (None, _) => true,
             (Some(_), None) => false,
-            (Some(_), Some(_)) if matches!(self.variant, Variant::NobodyAsked | Variant::OneIncarnation) => false,
+            (Some(_), Some(_)) if matches!(self.variant, Variant::PeersIgnored | Variant::OneIncarnation) => false,
             (Some(origin), Some(answers)) => {
                 let more = |answer: &VersionVector| held(answer, origin) > host.disk.held(origin);
                 answers.values().any(more)
@@ -403,26 +405,26 @@ impl Cluster {
         host.disk = disk;
     }
 
-    /// The backup, as the command that restores it leaves the disk: the next primary begins a new incarnation.
+    /// The disk after the restore command. It has no origin, so the next primary begins a new incarnation.
     fn restored(&self, host: &Host) -> Disk {
         match self.variant {
-            Variant::RestoreUntold | Variant::OneIncarnation => host.backup.clone(),
+            Variant::SilentRestore | Variant::OneIncarnation => host.backup.clone(),
             Variant::Real
             | Variant::AcknowledgeEarly
             | Variant::HeldEarly
             | Variant::ServeEarly
             | Variant::ShowEarly
-            | Variant::NobodyAsked
+            | Variant::PeersIgnored
             | Variant::SettledEarly
             | Variant::BeginForgotten => Disk { origin: None, ..host.backup.clone() },
         }
     }
 
-    /// Whether another disk holds whatever the backup lacks.
+    /// Whether every entry that a rollback would lose is also on another disk.
     fn is_elsewhere(state: &State, me: HostNo) -> bool {
         let host = &state.hosts[usize::from(me)];
-        let lacked = names(&host.disk.vector()).filter(|name| host.backup.value(*name).is_none()).collect::<Vec<_>>();
-        lacked.into_iter().all(|name| state.disks_with(name) > 1)
+        let lacked = entry_ids(&host.disk.vector()).filter(|id| host.backup.value(*id).is_none()).collect::<Vec<_>>();
+        lacked.into_iter().all(|id| state.disks_with(id) > 1)
     }
 
     fn down_actions(state: &State, me: HostNo, actions: &mut Vec<Action>) {
@@ -458,10 +460,10 @@ impl Cluster {
         if state.left.misses > 0 && (unshown || !leadership.pending.is_empty()) {
             actions.push(Action::Miss(me));
         }
-        for (to, name, value) in state.flying.iter().filter(|(to, ..)| *to == me) {
-            let next = host.disk.held(name.0) + 1 == name.1;
+        for (to, id, value) in state.in_flight.iter().filter(|(to, ..)| *to == me) {
+            let next = host.disk.held(id.0) + 1 == id.1;
             if settled && next && host.unsynced.is_none() {
-                actions.push(Action::Deliver { to: *to, name: *name, value: *value });
+                actions.push(Action::Deliver { to: *to, id: *id, value: *value });
             }
         }
     }
@@ -469,7 +471,7 @@ impl Cluster {
     fn pair_actions(&self, state: &State, from: HostNo, to: HostNo, actions: &mut Vec<Action>) {
         let (sender, receiver) = (&state.hosts[usize::from(from)], &state.hosts[usize::from(to)]);
         let (Some(_), Some(leadership)) = (&sender.leadership, &receiver.leadership) else { return };
-        let vector = self.told(sender);
+        let vector = self.reported(sender);
         if leadership.answers.as_ref().is_some_and(|answers| answers.get(&from) != Some(&vector)) {
             actions.push(Action::Answered { from, to });
         }
@@ -478,16 +480,16 @@ impl Cluster {
             actions.push(Action::Held { from, to });
         }
         let readable = self.readable(sender);
-        for name in names(&readable.vector()).filter(|(origin, seq)| *seq > receiver.disk.held(*origin)) {
-            let batch = (to, name, readable.value(name).unwrap());
-            if !state.flying.contains(&batch) {
-                actions.push(Action::Send { from, to, name });
+        for id in entry_ids(&readable.vector()).filter(|(origin, seq)| *seq > receiver.disk.held(*origin)) {
+            let batch = (to, id, readable.value(id).unwrap());
+            if !state.in_flight.contains(&batch) {
+                actions.push(Action::Send { from, to, id });
             }
         }
     }
 
-    /// What a host says that it holds.
-    fn told(&self, host: &Host) -> VersionVector {
+    /// The vector that a host reports to its peers. `HeldEarly` includes the unsynced write.
+    fn reported(&self, host: &Host) -> VersionVector {
         let mut disk = host.disk.clone();
         if self.variant == Variant::HeldEarly {
             host.unsynced.and_then(|write| disk.commit(write));
@@ -495,7 +497,7 @@ impl Cluster {
         disk.vector()
     }
 
-    /// What a relay reads.
+    /// The disk as the relay reads it. `ServeEarly` includes the unsynced write.
     fn readable(&self, host: &Host) -> Disk {
         let mut disk = host.disk.clone();
         if self.variant == Variant::ServeEarly {
@@ -526,7 +528,7 @@ impl Model for Cluster {
         }
         let incarnations = (0..self.hosts).map(|host| (host, 1)).collect();
         let history = History { incarnations, ..History::default() };
-        vec![State { hosts, flying: BTreeSet::new(), history, left: self.budget, disks_lost: 0 }]
+        vec![State { hosts, in_flight: BTreeSet::new(), history, left: self.budget, disks_lost: 0 }]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
@@ -547,19 +549,19 @@ impl Model for Cluster {
             Action::Write(me) => self.write(&mut next, me),
             Action::Sync(me) => self.sync(&mut next, me),
             Action::Refuse(me) => self.refuse(&mut next, me),
-            Action::Send { from, to, name } => {
-                let value = self.readable(&state.hosts[usize::from(from)]).value(name)?;
-                next.flying.insert((to, name, value));
+            Action::Send { from, to, id } => {
+                let value = self.readable(&state.hosts[usize::from(from)]).value(id)?;
+                next.in_flight.insert((to, id, value));
             }
-            Action::Deliver { to, name, value } => next.host(to).unsynced = Some(Write::Batch(name, value)),
+            Action::Deliver { to, id, value } => next.host(to).unsynced = Some(Write::Batch(id, value)),
             Action::Held { from, to } => {
-                let vector = self.told(next.host(from));
+                let vector = self.reported(next.host(from));
                 next.host(to).leadership.as_mut()?.others.insert(from, vector);
                 self.on_copies(&mut next, to);
             }
             Action::Miss(me) => self.miss(&mut next, me),
             Action::Answered { from, to } => {
-                let vector = self.told(next.host(from));
+                let vector = self.reported(next.host(from));
                 let leadership = next.host(to).leadership.as_mut()?;
                 leadership.others.insert(from, vector.clone());
                 leadership.answers.as_mut()?.insert(from, vector);
@@ -588,7 +590,7 @@ impl Model for Cluster {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let mut properties = promises::promises();
+        let mut properties = promises::invariants();
         properties.extend(promises::possibilities());
         properties
     }
