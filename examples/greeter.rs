@@ -1,6 +1,6 @@
-//! A bot that greets whoever joins it.
+//! A bot that greets each new follower.
 //!
-//! Run `gaggle up`, then `cargo run --example greeter`; then, as somebody else, `gaggle join greeter`.
+//! Run `gaggle up`, then `cargo run --example greeter`. Then, as another user, run `gaggle join greeter`.
 
 use std::{collections::BTreeSet, error::Error, path::Path, time::Duration};
 
@@ -21,7 +21,7 @@ pub(crate) async fn greet(topology: &Path, key: &Path) -> Result<(), Box<dyn Err
     loop {
         for name in client.list(ListPart::JoinedBy).await? {
             if greeted.insert(name.clone()) {
-                // The id makes this one post, even if the bot is restarted and greets everybody again.
+                // The fixed request id prevents a duplicate post if the bot restarts and greets its followers again.
                 client.post(&format!("Welcome, {name}!")).id(format!("welcome-{name}").parse()?).await?;
             }
         }

@@ -1,5 +1,5 @@
-//! Runs a session on QUIC. The driver performs what the session decides; a task for each connection and each feed's stream
-//! reads for it. One tracker owns all tasks, and one token ends them.
+//! Runs a [`Session`] over QUIC. The session makes all decisions, and the driver performs its outputs. Each connection
+//! and each feed's stream has a task that reads from it. One tracker owns all tasks, and one token cancels them.
 //!
 //! Every channel is bounded. The task of a feed's stream gets a permit for the feed's channel before it hands a frame to
 //! the driver. So the driver never waits for a feed's reader, and a slow reader stalls only its own feed.
@@ -31,23 +31,25 @@ use gaggle_net::tasks::Tracker;
 use gaggle_net::{ClientEndpoint, CloseCode, FrameSender, Identity, SendError};
 use gaggle_protocol::wire::client::{ClientFrame, Response, ServerFrame};
 
-/// Events handled between two looks at the clock and the timer.
+/// The most events that are handled before the timer is checked again.
 const EVENTS_AT_ONCE: usize = 256;
-/// The goodbye goes out at once. What takes longer (80 ms of every command) is QUIC's draining time, in which a packet
-/// that comes late would be answered once more; a goodbye that is lost ends at the server's idle time.
+/// How long closing waits for the endpoint. The close frame is sent at once. Waiting for QUIC's whole draining period
+/// would add 80 ms to every command, only to answer late packets. If the frame is lost, the server's idle timeout ends
+/// the connection.
 const CLOSE_WAIT: Duration = Duration::from_millis(10);
-/// A second connection is made when the first one has been good for this long, and the spread more.
+/// The standby connection is opened once the first connection has worked for this long, plus jitter.
 const STANDBY_AFTER: Duration = Duration::from_millis(200);
-/// See [`STANDBY_AFTER`]: a handshake costs both ends together 2 ms, so a thousand clients cost a host this long.
-const STANDBY_SPREAD: Duration = Duration::from_secs(1);
+/// The most jitter that is added to [`STANDBY_AFTER`]. A handshake costs both ends together 2 ms, so a host needs this
+/// long for a thousand clients.
+const STANDBY_JITTER: Duration = Duration::from_secs(1);
 
-/// How often the topology file is read while nobody answers.
+/// How often the topology file is reloaded while no process serves the session.
 const READ_SERVERS_EVERY: Duration = Duration::from_secs(1);
 
-/// Any time below this, so that what many clients do at once does not come at once.
-fn spread(below: Duration) -> Duration {
-    let (_, chance) = Uuid::now_v7().as_u64_pair();
-    Duration::from_millis(chance % u64::try_from(below.as_millis()).unwrap_or(u64::MAX).max(1))
+/// Returns a random duration less than `below`, so that many clients do not all act at the same moment.
+fn jitter(below: Duration) -> Duration {
+    let (_, random) = Uuid::now_v7().as_u64_pair();
+    Duration::from_millis(random % u64::try_from(below.as_millis()).unwrap_or(u64::MAX).max(1))
 }
 
 /// Starts the driver; cancelling `cancel` ends it.
@@ -73,11 +75,11 @@ pub(super) fn start(
         near: options.near,
         token: options.token,
         standby: options.standby,
-        standby_after: STANDBY_AFTER + spread(STANDBY_SPREAD),
+        standby_after: STANDBY_AFTER + jitter(STANDBY_JITTER),
         login: if options.identity.is_some() { Login::Person } else { Login::Anonymous },
     });
-    let (commands, commanded) = mpsc::channel(limits::CLIENT_REQUESTS_MAX);
-    let (events, happened) = mpsc::channel(limits::INPUTS_WAITING_MAX);
+    let (commands, command_receiver) = mpsc::channel(limits::CLIENT_REQUESTS_MAX);
+    let (events, event_receiver) = mpsc::channel(limits::INPUTS_WAITING_MAX);
     let tracker = Tracker::new();
     let driver = Driver {
         session,
@@ -96,7 +98,7 @@ pub(super) fn start(
         feeds: BTreeMap::new(),
         outputs: Vec::new(),
     };
-    tracker.spawn(driver.run(commanded, happened, owned));
+    tracker.spawn(driver.run(command_receiver, event_receiver, owned));
     tracker.close();
     Ok((commands, tracker))
 }
@@ -105,7 +107,7 @@ pub(super) fn start(
 #[derive(Debug)]
 struct ConnTask {
     process: ProcessId,
-    /// Ends its task, wherever it is.
+    /// Cancels the task, whether it is dialing or reading.
     stop: CancellationToken,
     open: Option<(Transport, FrameSender)>,
     inboxes: Inboxes,
@@ -117,9 +119,9 @@ struct ConnTask {
 #[derive(Debug)]
 struct FeedTask {
     batches: mpsc::Sender<FeedBatch>,
-    /// Cancelled when its reader is gone.
+    /// Cancelled when the application drops the feed.
     stop: CancellationToken,
-    /// The task of the present stream.
+    /// The current stream, and the token that cancels its task.
     stream: Option<(StreamId, CancellationToken)>,
 }
 
@@ -135,7 +137,7 @@ struct Driver {
     backend: Option<MemoryBackend>,
     identity: Option<Identity>,
     servers: BTreeMap<ProcessId, ServerAddr>,
-    /// The file that says who they are.
+    /// The topology file from which `servers` is reloaded.
     topology: Option<PathBuf>,
     conns: BTreeMap<ConnId, ConnTask>,
     calls: BTreeMap<CallId, (oneshot::Sender<Result<Response, ClientError>>, OwnedSemaphorePermit)>,
@@ -146,8 +148,8 @@ struct Driver {
 impl Driver {
     async fn run(
         mut self,
-        mut commanded: mpsc::Receiver<Command>,
-        mut happened: mpsc::Receiver<Event>,
+        mut command_receiver: mpsc::Receiver<Command>,
+        mut event_receiver: mpsc::Receiver<Event>,
         owned: Option<ClientEndpoint>,
     ) {
         let cancel = self.cancel.clone();
@@ -158,17 +160,17 @@ impl Driver {
         let (mut commands, mut events) = (Vec::new(), Vec::new());
         self.input(Input::Start, None);
         loop {
-            self.share();
+            self.publish_state();
             self.perform();
-            // Woken early, the session does nothing: so a timer that has only moved away is left as it is.
+            // An early wake-up is harmless, so a running timer is not reset when the deadline moves later.
             let due = self.session.poll_timeout().map(|at| self.start + Duration::from_micros(at.as_micros()));
             if let Some(due) = due.filter(|due| *due < timer.deadline() || timer.is_elapsed()) {
                 timer.as_mut().reset(due);
             }
             tokio::select! {
                 () = cancel.cancelled() => break,
-                _ = happened.recv_many(&mut events, EVENTS_AT_ONCE) => {}
-                count = commanded.recv_many(&mut commands, EVENTS_AT_ONCE) => if count == 0 { break },
+                _ = event_receiver.recv_many(&mut events, EVENTS_AT_ONCE) => {}
+                count = command_receiver.recv_many(&mut commands, EVENTS_AT_ONCE) => if count == 0 { break },
                 () = &mut timer, if due.is_some() => {
                     let now = self.now();
                     self.session.handle_timeout(now, &mut self.outputs);
@@ -185,7 +187,7 @@ impl Driver {
         self.end(owned).await;
     }
 
-    /// Says goodbye; whoever still waits for an answer learns of the end by the dropped channels.
+    /// Closes all connections. Callers that still wait for a response see their channels close.
     async fn end(mut self, owned: Option<ClientEndpoint>) {
         self.cancel.cancel();
         self.calls.clear();
@@ -218,12 +220,12 @@ impl Driver {
         let first = self.outputs.len();
         self.session.handle_input(now, input, &mut self.outputs);
         let Some(permit) = permit else { return };
-        // The permit is for what this frame brings; at most one batch comes of it.
+        // The permit reserves a slot for this frame's items. A frame yields at most one batch.
         let items = self.outputs[first..].iter().position(|output| matches!(output, Output::FeedItems { .. }));
         if let Some(index) = items
             && let Output::FeedItems { items, cursor, .. } = self.outputs.remove(first + index)
         {
-            self.share();
+            self.publish_state();
             permit.send(FeedBatch::Items { items, cursor });
         }
     }
@@ -271,7 +273,7 @@ impl Driver {
         }
     }
 
-    /// Takes over what the topology file and the keys say now. A server that they do not name stays as it is.
+    /// Reloads the servers' addresses and keys. Servers that the files no longer list are kept.
     fn read_servers(&mut self) {
         let Some(Ok(read)) = self.topology.as_ref().map(ClientOptions::from_topology) else { return };
         let is_new = |server: &ServerAddr| self.servers.get(&server.id) != Some(server);
@@ -283,24 +285,25 @@ impl Driver {
         }
     }
 
-    /// The servers are others now. Who proved a key that counts no more is left at once.
+    /// Replaces the list of servers, and closes each connection whose server's key is no longer trusted.
     fn on_servers(&mut self, servers: Vec<ServerAddr>) {
         let addrs = servers.iter().map(|server| (server.id, server.addr)).collect();
         let before = std::mem::replace(&mut self.servers, servers.into_iter().map(|one| (one.id, one)).collect());
         self.input(Input::Servers { servers: addrs }, None);
-        let is_left = |task: &ConnTask| {
+        let has_stale_key = |task: &ConnTask| {
             let [then, now] =
                 [&before, &self.servers].map(|servers| servers.get(&task.process).map(|server| server.key));
             then != now
         };
-        let left: Vec<_> = self.conns.iter().filter(|(_, task)| is_left(task)).map(|(conn, _)| *conn).collect();
-        for conn in left {
-            self.break_off(conn, CloseCode::Goodbye, TroubleKind::Identity, "its key is no longer trusted".into());
+        let stale: Vec<_> = self.conns.iter().filter(|(_, task)| has_stale_key(task)).map(|(conn, _)| *conn).collect();
+        for conn in stale {
+            self.disconnect(conn, CloseCode::Goodbye, TroubleKind::Identity, "its key is no longer trusted".into());
         }
     }
 
-    /// Shows the outside what has been seen, before any answer that saw it is given.
-    fn share(&self) {
+    /// Publishes the session's state to the client handles. This runs before responses are delivered, so that a
+    /// caller's session token always covers what the caller has seen.
+    fn publish_state(&self) {
         let session = &self.session;
         self.shared.update(|snapshot| {
             if snapshot.token != *session.token() {
@@ -312,7 +315,7 @@ impl Driver {
     }
 
     fn perform(&mut self) {
-        // Performing may bring on more: a connection whose queue is full has ended.
+        // An output can cause more outputs: a send to a full queue disconnects, and the session reacts to that.
         while !self.outputs.is_empty() {
             for output in std::mem::take(&mut self.outputs) {
                 self.perform_one(output);
@@ -341,22 +344,22 @@ impl Driver {
                     stop.cancel();
                 }
             }
-            // Those of a frame with a permit have been taken out before; no others are made.
+            // `input` has already delivered all items, using the permit of their frame.
             Output::FeedItems { .. } => {}
             Output::FeedRefused { feed, error } => {
                 if let Some(task) = self.feeds.remove(&feed) {
-                    // A reader that is so far behind learns of the end by the dropped channel.
+                    // If the channel is full, the reader misses the error but still sees the channel close.
                     let _ = task.batches.try_send(FeedBatch::Refused(error));
                 }
             }
             Output::Answer { call, result } => {
                 if let Some((reply, _permit)) = self.calls.remove(&call) {
-                    // A caller that has gone wants no answer.
+                    // The caller may have stopped waiting.
                     let _ = reply.send(result);
                 }
             }
             Output::Notice(notice) => {
-                // Without listeners nobody is told.
+                // Sending fails only if there are no subscribers.
                 let _ = self.shared.notices.send(notice);
             }
         }
@@ -380,7 +383,7 @@ impl Driver {
         };
         let tracker = self.tracker.clone();
         self.tracker.spawn(async move {
-            // Dropping the task's parts ends the connection: nothing is left behind.
+            // Cancelling drops the future, and with it the task's handles to the connection.
             stop.run_until_cancelled(Connection::run(dialing, tracker)).await;
         });
     }
@@ -389,15 +392,15 @@ impl Driver {
         let Some((_, frames)) = self.conns.get(&conn).and_then(|task| task.open.as_ref()) else { return };
         let why = match frames.try_send(frame) {
             Ok(()) => return,
-            // Its reader tells of the end, and why.
+            // The connection's task will report the disconnect and its reason.
             Err(SendError::Closed) => return,
             Err(error @ (SendError::Full | SendError::Frame(_))) => error.to_string(),
         };
-        self.break_off(conn, CloseCode::TooSlow, TroubleKind::Network, why);
+        self.disconnect(conn, CloseCode::TooSlow, TroubleKind::Network, why);
     }
 
-    /// Ends a connection of which the session still thinks well.
-    fn break_off(&mut self, conn: ConnId, code: CloseCode, kind: TroubleKind, why: String) {
+    /// Closes a connection that the session considers healthy, and reports the disconnect to the session.
+    fn disconnect(&mut self, conn: ConnId, code: CloseCode, kind: TroubleKind, why: String) {
         let Some(task) = self.conns.remove(&conn) else { return };
         if let Some((link, _)) = task.open {
             link.close(code, &why);

@@ -1,4 +1,4 @@
-//! The tasks that read: one for each connection's request stream, one for each feed's stream.
+//! The tasks that read frames for the driver: one for each connection's request stream, and one for each feed's stream.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -19,17 +19,18 @@ use gaggle_net::tasks::Tracker;
 use gaggle_net::{ClientEndpoint, CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Identity, ReadError};
 use gaggle_protocol::wire::client::{ClientFrame, FeedFrame, ServerFrame};
 
-/// Frames that wait to be written: all that may be under way, twice over, for requests are asked again.
+/// The capacity of the send queue. It is twice the limit of outstanding requests, to leave space for retries.
 const FRAMES_WAITING_MAX: usize = 2 * limits::CLIENT_REQUESTS_MAX;
-/// How long a feed's stream waits for a reader who is behind. Then it is closed, and another one goes on at the cursor later: what has
-/// arrived and is not read counts against the window of the whole connection, and a few such streams would stop all answers.
-const READER_PATIENCE: Duration = Duration::from_millis(25);
-/// The same for multiplexed frames.
-const INBOX_PATIENCE: Duration = Duration::from_secs(2);
-/// So often the session is told that a long answer is still arriving.
-const PARTS_TOLD: Duration = Duration::from_millis(50);
+/// How long a feed's stream waits for a slow reader. Then the stream is closed, and a new one resumes from the cursor
+/// later. Unread data counts against the whole connection's flow control window, so a few stalled streams would block
+/// all responses.
+const READER_WAIT: Duration = Duration::from_millis(25);
+/// Like [`READER_WAIT`], for multiplexed frames.
+const INBOX_WAIT: Duration = Duration::from_secs(2);
+/// How often the session is notified that a long response is still arriving.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What a connection is made of.
+/// What a connection's task needs to dial a server.
 #[derive(Debug)]
 pub(super) struct Dialing {
     pub(super) conn: ConnId,
@@ -42,7 +43,8 @@ pub(super) struct Dialing {
     pub(super) events: mpsc::Sender<Event>,
 }
 
-/// A connection's task: dials, then reads until the end. It tells of exactly one end, unless it is cancelled.
+/// A connection's task, which dials and then reads responses. Unless it is cancelled, it reports exactly one
+/// `ConnectFailed` or `Disconnected`.
 #[derive(Debug)]
 pub(super) struct Connection;
 
@@ -53,19 +55,19 @@ impl Connection {
             return match backend.connect(identity.map(|identity| identity.public_key())).await {
                 Some((link, pipe)) => Self::read(conn, link, split(pipe), events, tracker).await,
                 None => {
-                    tell(&events, Input::ConnectFailed { conn, trouble: network("it has stopped".to_owned()) }).await
+                    report(&events, Input::ConnectFailed { conn, trouble: network("it has stopped".to_owned()) }).await
                 }
             };
         }
         let link = match endpoint.dial_queued(addr, key, identity.as_ref()).await {
             Ok(link) => link,
-            Err(error) => return tell(&events, Input::ConnectFailed { conn, trouble: dial_trouble(&error) }).await,
+            Err(error) => return report(&events, Input::ConnectFailed { conn, trouble: dial_trouble(&error) }).await,
         };
         let (send, receive) = match link.open_bi().await {
             Ok(streams) => streams,
             Err(error) => {
                 let trouble = network(error.to_string());
-                return tell(&events, Input::ConnectFailed { conn, trouble }).await;
+                return report(&events, Input::ConnectFailed { conn, trouble }).await;
             }
         };
         Self::read(conn, Transport::Quic(link), (receive, send), events, tracker).await;
@@ -84,34 +86,34 @@ impl Connection {
             return;
         }
         let mut reader = FrameReader::new(receive);
-        let mut told_at = Instant::now();
+        let mut reported_at = Instant::now();
         let mut on_part = || {
-            if told_at.elapsed() >= PARTS_TOLD {
-                told_at = Instant::now();
-                // The next part says the same.
+            if reported_at.elapsed() >= PROGRESS_INTERVAL {
+                reported_at = Instant::now();
+                // If the queue is full, a later part reports the progress.
                 let _ = events.try_send(Event::Input { input: Input::Receiving { conn }, permit: None });
             }
         };
         let trouble = loop {
             match reader.read_in_parts::<ServerFrame>(&mut on_part).await {
-                Ok(Some(frame)) => tell(&events, Input::Frame { conn, frame }).await,
+                Ok(Some(frame)) => report(&events, Input::Frame { conn, frame }).await,
                 Ok(None) => break network("it ended the stream".to_owned()),
                 Err(error) => break read_trouble(&link, &error),
             }
         };
         link.close(CloseCode::Goodbye, "");
-        tell(&events, Input::Disconnected { conn, trouble }).await;
+        report(&events, Input::Disconnected { conn, trouble }).await;
     }
 }
 
-/// Writes until the last sender is gone. If it cannot, the connection is of no use: its reader learns that.
+/// Writes frames until the last sender is dropped. An error closes the connection, which the reading task then reports.
 async fn write<W: AsyncWrite + Unpin>(link: Transport, writer: FrameWriter<W>) {
     if let Err(error) = writer.run().await {
         link.close(CloseCode::TooSlow, &error.to_string());
     }
 }
 
-/// What a feed's stream is made of.
+/// The task that reads one stream of a feed.
 #[derive(Debug)]
 pub(super) struct Following {
     pub(super) feed: FeedKey,
@@ -124,12 +126,12 @@ pub(super) struct Following {
 }
 
 impl Following {
-    /// Opens the stream, asks, and reads until the end or until nobody reads the feed.
+    /// Opens the stream, sends the subscription, and reads until the stream ends or the feed is dropped.
     pub(super) async fn run(self, frame: ClientFrame) {
         let (feed, stream) = (self.feed, self.stream);
         let follow = async {
             if self.read(frame).await == End::ReaderIsBehind {
-                // Until it has taken all that came, or is gone.
+                // Do not resubscribe until the reader has emptied the channel or dropped it.
                 drop(self.batches.reserve_many(self.batches.max_capacity()).await);
             }
         };
@@ -137,7 +139,7 @@ impl Following {
             Some(()) => Input::FeedBroken { feed, stream },
             None => Input::FeedDropped { feed },
         };
-        tell(&self.events, input).await;
+        report(&self.events, input).await;
     }
 
     async fn read(&self, frame: ClientFrame) -> End {
@@ -161,7 +163,7 @@ impl Following {
         (receive, send): (impl AsyncRead + Unpin, impl AsyncWrite + Unpin),
         inbox: Inbox,
     ) -> End {
-        // The sending half stays open for as long as we read: its end would tell that the feed is not wanted.
+        // Keep the sending half open while reading, because the server treats its end as an unsubscribe.
         let (frames, writer) = FrameWriter::new(send, 1);
         if frames.try_send(&frame).is_err() {
             return End::Broken;
@@ -177,14 +179,14 @@ impl Following {
     async fn forward<R: AsyncRead + Unpin>(&self, mut reader: FrameReader<R>, mut inbox: Inbox) -> End {
         loop {
             // An inbox has its own limit and holds up no other stream, so a short overload need not close thousands of them.
-            let (frame, patience) = tokio::select! {
+            let (frame, wait) = tokio::select! {
                 biased;
-                frame = inbox.next() => (frame, INBOX_PATIENCE),
-                frame = reader.read::<FeedFrame>() => (frame.ok().flatten(), READER_PATIENCE),
+                frame = inbox.next() => (frame, INBOX_WAIT),
+                frame = reader.read::<FeedFrame>() => (frame.ok().flatten(), READER_WAIT),
             };
             let Some(frame) = frame else { break };
-            // If its reader is gone, `dropped` is about to say so.
-            let Ok(Ok(permit)) = timeout(patience, self.batches.clone().reserve_owned()).await else {
+            // If the channel is closed instead of full, `dropped` is about to be cancelled.
+            let Ok(Ok(permit)) = timeout(wait, self.batches.clone().reserve_owned()).await else {
                 return End::ReaderIsBehind;
             };
             let input = Input::FeedFrame { feed: self.feed, stream: self.stream, frame };
@@ -203,8 +205,8 @@ enum End {
     ReaderIsBehind,
 }
 
-/// When the driver has ended, nobody need be told.
-async fn tell(events: &mpsc::Sender<Event>, input: Input) {
+/// Passes an input to the driver, or discards it if the driver has stopped.
+async fn report(events: &mpsc::Sender<Event>, input: Input) {
     let _ = events.send(Event::Input { input, permit: None }).await;
 }
 

@@ -1,4 +1,4 @@
-//! The client against small servers on real QUIC: each has a script of what it does with a request.
+//! Tests of the client against small scripted servers, over real QUIC.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -22,7 +22,7 @@ use gaggle_protocol::wire::client::{
 };
 use gaggle_protocol::wire::v1::read::{Answer, FeedItem, LiveList, Question};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const SLOW: Duration = Duration::from_millis(100);
 
 fn host(name: &str) -> HostId {
@@ -49,20 +49,20 @@ fn shown(seq: u64) -> ShownPost {
     }
 }
 
-/// What the servers share: one log, as if it were replicated at once.
+/// The state that all servers share, as if replication were instant.
 #[derive(Debug, Default)]
 struct World {
     assignment: Mutex<Option<Assignment>>,
     writes: Mutex<Vec<RequestId>>,
     posts: AtomicU64,
-    /// The time of the host.
+    /// The host's wall clock, in microseconds.
     clock: AtomicU64,
-    /// Whether an answer has only one post, and takes [`SLOW`].
+    /// Whether each response has only one post, and takes [`SLOW`].
     is_slow: AtomicBool,
 }
 
 impl World {
-    /// Takes a write once, however often it comes.
+    /// Records a write unless it is a retry, and returns its sequence number.
     fn write(&self, id: RequestId) -> u64 {
         let mut writes = self.writes.lock().unwrap();
         let place = writes.iter().position(|known| *known == id).unwrap_or_else(|| {
@@ -92,7 +92,7 @@ impl World {
                 Response::Answer(Answer::Names { names: vec![name.into()], next: next.map(str::to_owned) })
             }
             RequestBody::Ask(Question::Timeline { limit, since, before, .. }) => {
-                // As the service does: `more` means that the answer's own limit cut it short of what was asked for.
+                // As in the real service, `more` means that the response's size limit cut the result short.
                 let all = self.posts.load(Ordering::Relaxed);
                 let page = if self.is_slow.load(Ordering::Relaxed) { 1 } else { limits::ANSWER_POSTS_MAX };
                 let page = u64::from(limit.min(page));
@@ -139,7 +139,7 @@ impl Server {
         Self { id, endpoint, addr: server_addr, stop }
     }
 
-    /// Goes silent, as a stopped process does: its kernel still takes packets.
+    /// Stops responding to requests, but keeps the socket open, like a hung process.
     fn hang(&self) {
         self.stop.cancel();
     }
@@ -150,7 +150,7 @@ impl Server {
     }
 }
 
-/// Serves each stream of a connection, as what its first frame makes it.
+/// Serves the requests or the feed on each stream of a connection.
 async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
     let mut streams = JoinSet::new();
     while let Ok((send, receive)) = link.accept_bi().await {
@@ -171,23 +171,23 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
                             tokio::time::sleep(SLOW).await;
                         }
                         let revokes = WriteOp::revoke_device(UserId([0; 16]));
-                        let is_again = matches!(&request.body, RequestBody::Write { op, .. } if *op == revokes);
+                        let is_retry = matches!(&request.body, RequestBody::Write { op, .. } if *op == revokes);
                         let revoked = Refusal::new(ErrorCode::NotRegistered, "this device was revoked");
-                        let result = if is_again { Err(revoked) } else { Ok(world.answer(request.body)) };
+                        let result = if is_retry { Err(revoked) } else { Ok(world.answer(request.body)) };
                         let count = u64::try_from(world.writes.lock().unwrap().len()).unwrap();
                         let hlc = Hlc::at(Wall(world.clock.load(Ordering::Relaxed)));
                         let token = SessionToken { vector: vector(count), hlc };
                         ServerFrame::Response { number: request.number, token, result }
                     }
                     ClientFrame::Follow { since, .. } => {
-                        let mut told = since.get(origin()).0;
+                        let mut sent = since.get(origin()).0;
                         loop {
-                            while told < world.posts.load(Ordering::Relaxed) {
-                                told += 1;
-                                let token = SessionToken { vector: vector(told), hlc: Hlc(1) };
+                            while sent < world.posts.load(Ordering::Relaxed) {
+                                sent += 1;
+                                let token = SessionToken { vector: vector(sent), hlc: Hlc(1) };
                                 let frame = FeedFrame::Items {
-                                    items: vec![FeedItem::Post(shown(told))],
-                                    cursor: vector(told),
+                                    items: vec![FeedItem::Post(shown(sent))],
+                                    cursor: vector(sent),
                                     token,
                                 };
                                 if frames.try_send(&frame).is_err() {
@@ -206,7 +206,7 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
     }
 }
 
-/// Says that this process serves the only host.
+/// Makes `serving` the primary in the assignment that the servers return.
 fn assign(world: &World, serving: &Server, all: &[&Server], epoch: u64) {
     let processes = all.iter().map(|one| AssignedProcess { id: one.id, addr: one.addr.addr }).collect();
     let one = AssignedHost { host: host("h"), serving: Some(serving.id), epoch: Epoch(epoch), ready: true, processes };
@@ -215,11 +215,11 @@ fn assign(world: &World, serving: &Server, all: &[&Server], epoch: u64) {
 
 fn options(servers: &[&Server]) -> ClientOptions {
     let servers = servers.iter().map(|server| server.addr);
-    ClientOptions::new(servers).identity(Identity::generate().unwrap()).timeout(PATIENCE)
+    ClientOptions::new(servers).identity(Identity::generate().unwrap()).timeout(TIMEOUT)
 }
 
 #[tokio::test]
-async fn a_client_writes_and_reads_in_as_many_answers_as_it_takes() {
+async fn a_client_writes_and_pages_through_long_results() {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
@@ -241,13 +241,13 @@ async fn a_client_writes_and_reads_in_as_many_answers_as_it_takes() {
     assert_eq!(seqs, (5..=1_104).collect::<Vec<_>>());
     assert_eq!(page.cursor, vector(1_104));
     let mut notices = client.notices();
-    timeout(PATIENCE, client.clone().close()).await.unwrap();
-    while timeout(PATIENCE, notices.next()).await.expect("an end, though a clone lives").is_some() {}
+    timeout(TIMEOUT, client.clone().close()).await.unwrap();
+    while timeout(TIMEOUT, notices.next()).await.expect("an end, though a clone lives").is_some() {}
     server.end();
 }
 
 #[tokio::test]
-async fn a_long_list_may_take_longer_than_an_answer() {
+async fn the_timeout_applies_to_each_page_of_a_long_list() {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
@@ -259,10 +259,10 @@ async fn a_long_list_may_take_longer_than_an_answer() {
 }
 
 async fn next_seq(feed: &mut Feed) -> Seq {
-    timeout(PATIENCE, feed.next()).await.unwrap().unwrap().unwrap().into_post().unwrap().seq
+    timeout(TIMEOUT, feed.next()).await.unwrap().unwrap().unwrap().into_post().unwrap().seq
 }
 
-/// Writes under load, and a feed, over a change of the server; `fail` is how the first one goes.
+/// Checks that concurrent writes and a feed survive a failover. `fail` takes down the first server.
 async fn fail_over(standby: Standby, fail: fn(&Server)) {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let first = Server::start("A", &world, &tasks);
@@ -285,7 +285,7 @@ async fn fail_over(standby: Standby, fail: fn(&Server)) {
         writes.spawn(async move { client.post("hello").await });
     }
     world.posts.store(100, Ordering::Relaxed);
-    while let Some(done) = timeout(PATIENCE, writes.join_next()).await.unwrap() {
+    while let Some(done) = timeout(TIMEOUT, writes.join_next()).await.unwrap() {
         done.unwrap().unwrap();
     }
     assert_eq!(world.writes.lock().unwrap().len(), 101);
@@ -308,9 +308,9 @@ async fn a_server_that_hangs_is_replaced_and_nothing_is_lost() {
     fail_over(Standby::Next, Server::hang).await;
 }
 
-/// A door has all its people on one connection, and what has arrived on it and is not read has a limit.
+/// A gateway serves all its users over one connection, so unread feeds could fill the shared flow control window.
 #[tokio::test]
-async fn feeds_that_nobody_reads_are_not_in_the_way_of_others() {
+async fn unread_feeds_do_not_block_other_feeds() {
     const POSTS: u64 = 300;
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
@@ -321,7 +321,7 @@ async fn feeds_that_nobody_reads_are_not_in_the_way_of_others() {
     for _ in 0..limits::CLIENT_FEEDS_MAX {
         feeds.push(client.follow(LiveList::Home, VersionVector::new()).await);
     }
-    // The first ones have filled the window by the time that the last one is read, and go on when they are read after all.
+    // The unread feeds have filled the window by the time that the last one is read. They must still resume later.
     for place in [feeds.len() - 1, 0] {
         for seq in 1..=POSTS {
             assert_eq!(next_seq(&mut feeds[place]).await, Seq(seq));
@@ -330,13 +330,13 @@ async fn feeds_that_nobody_reads_are_not_in_the_way_of_others() {
     server.end();
 }
 
-/// Whoever asks a door and hangs up has given up a call. While nobody serves, that may be thousands.
+/// A gateway abandons a call whenever an HTTP client hangs up. During an outage that can happen thousands of times.
 #[tokio::test]
-async fn calls_that_were_given_up_are_not_in_the_way_of_others() {
+async fn abandoned_calls_do_not_block_other_calls() {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let (first, second) = (Server::start("A", &world, &tasks), Server::start("B", &world, &tasks));
     assign(&world, &first, &[&first, &second], 1);
-    let client = Client::connect(options(&[&first, &second]).timeout(PATIENCE * 2)).await.unwrap();
+    let client = Client::connect(options(&[&first, &second]).timeout(TIMEOUT * 2)).await.unwrap();
     client.post("hello").await.unwrap();
     first.hang();
     for _ in 0..4 * limits::CLIENT_REQUESTS_MAX {
@@ -347,12 +347,12 @@ async fn calls_that_were_given_up_are_not_in_the_way_of_others() {
         }
     }
     assign(&world, &second, &[&first, &second], 2);
-    timeout(PATIENCE, client.post("hello").into_future()).await.unwrap().unwrap();
+    timeout(TIMEOUT, client.post("hello").into_future()).await.unwrap().unwrap();
     second.end();
 }
 
 #[tokio::test]
-async fn a_feed_goes_on_when_all_keys_were_replaced() {
+async fn a_feed_resumes_after_all_server_keys_are_replaced() {
     let (world, tasks, folder) = (Arc::new(World::default()), Tracker::new(), tempfile::tempdir().unwrap());
     let (first, second) = (Server::start("A", &world, &tasks), Server::start("B", &world, &tasks));
     let process = |server: &Server| {
@@ -379,7 +379,7 @@ async fn a_feed_goes_on_when_all_keys_were_replaced() {
 }
 
 #[tokio::test]
-async fn a_client_whose_clock_is_behind_goes_by_that_of_the_host() {
+async fn a_client_whose_clock_is_behind_uses_the_hosts_clock() {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
@@ -397,9 +397,10 @@ async fn a_client_whose_clock_is_behind_goes_by_that_of_the_host() {
     server.end();
 }
 
-/// The server died before it answered, and to its successor the key is nobody's.
+/// Simulates a server that revokes the key and dies before it responds. Its successor rejects the retry, because the
+/// key is no longer registered.
 #[tokio::test]
-async fn whoever_revokes_the_own_key_need_not_see_the_first_answer() {
+async fn revoking_the_clients_own_key_succeeds_if_the_first_response_is_lost() {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
@@ -409,7 +410,7 @@ async fn whoever_revokes_the_own_key_need_not_see_the_first_answer() {
 }
 
 #[tokio::test]
-async fn nobody_there_is_said_in_time() {
+async fn connecting_to_a_stopped_server_reports_unreachable() {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     let options = options(&[&server]).timeout(Duration::from_millis(300));
@@ -419,7 +420,7 @@ async fn nobody_there_is_said_in_time() {
 }
 
 #[tokio::test]
-async fn a_thief_at_a_processs_address_is_named() {
+async fn a_server_with_the_wrong_key_causes_an_identity_error() {
     let (world, tasks) = (Arc::new(World::default()), Tracker::new());
     let server = Server::start("A", &world, &tasks);
     let key = Identity::generate().unwrap().public_key();

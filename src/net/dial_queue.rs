@@ -1,7 +1,8 @@
 //! Limits the handshakes that the sessions of one endpoint run at a time.
 //!
-//! A session that hears nothing dials more processes. If a thousand do so at once, their handshakes share the CPU until
-//! all time out, and then all start again. An attempt that waits here costs nothing, and neither does giving it up.
+//! A session that gets no response dials more processes. If a thousand do so at once, their handshakes share the CPU
+//! until all time out, and then all start again. An attempt that waits here costs nothing, and neither does cancelling
+//! it.
 //!
 //! Each address has its own queue, so a dead process delays no other. The newest attempt goes first, because in a long
 //! queue the oldest is about to time out.
@@ -12,7 +13,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot;
 
-/// Handshakes with one address at a time. At 2 ms each, those with ten processes end before a session loses patience.
+/// The most concurrent handshakes per address. At 2 ms each, those with ten processes finish before a session times
+/// out.
 const RUNNING_MAX: usize = 8;
 
 /// The queues of one endpoint. Clones share them. The mutex is never held across an await.
@@ -22,7 +24,7 @@ pub(crate) struct DialQueues(Arc<Mutex<BTreeMap<SocketAddr, Queue>>>);
 #[derive(Debug, Default)]
 struct Queue {
     running: usize,
-    /// Oldest first. Callers wait with a timeout, which bounds it.
+    /// The waiting attempts, oldest first. The callers' timeouts bound the queue's length.
     waiting: VecDeque<oneshot::Sender<DialPermit>>,
 }
 
@@ -34,7 +36,7 @@ pub(crate) struct DialPermit {
 }
 
 impl DialQueues {
-    /// Queues an attempt. Dropping the receiver gives it up.
+    /// Queues an attempt. Dropping the receiver cancels it.
     pub(crate) fn enqueue(&self, addr: SocketAddr) -> oneshot::Receiver<DialPermit> {
         let (sender, receiver) = oneshot::channel();
         self.update(addr, |queue| queue.waiting.push_back(sender));
@@ -46,7 +48,7 @@ impl DialQueues {
         let mut queues = self.lock();
         let queue = queues.entry(addr).or_default();
         change(queue);
-        // Only at the ends, because a scan would make a storm cost the square of its size.
+        // Remove cancelled attempts only at the ends. A full scan would make a reconnection storm take quadratic time.
         while queue.waiting.pop_front_if(|attempt| attempt.is_closed()).is_some() {}
         while queue.waiting.pop_back_if(|attempt| attempt.is_closed()).is_some() {}
         let next = if queue.running < RUNNING_MAX { queue.waiting.pop_back() } else { None };
@@ -56,7 +58,7 @@ impl DialQueues {
         }
         drop(queues);
         if let Some(next) = next {
-            // If it was given up just now, the permit is dropped, which takes the lock again.
+            // The lock must be released by now: if the attempt was just cancelled, dropping its permit locks again.
             let _ = next.send(DialPermit { queues: self.clone(), addr });
         }
     }
@@ -87,7 +89,7 @@ mod tests {
 
         running.pop();
         assert!(oldest.try_recv().is_err());
-        // It has its permit, but is given up before it uses it.
+        // This attempt has received a permit, but is cancelled before it uses it.
         drop(newer);
         drop((oldest.try_recv().unwrap(), running));
         assert!(queues.lock().is_empty());

@@ -38,7 +38,7 @@ impl Alpn {
 /// Why a datagram was not sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DatagramError {
-    /// It is too long. That is our own mistake.
+    /// The datagram exceeds the size limit, which is a bug in the sender.
     #[error("a datagram of {length} bytes exceeds the limit of {max}")]
     TooLong {
         /// Its length in bytes.
@@ -54,11 +54,12 @@ pub enum DatagramError {
     Closed(CloseReason),
 }
 
-/// A closed connection is kept for three timeouts, each of up to ten round trips.
+/// QUIC keeps a closed connection for three probe timeouts, each of up to ten round trips.
 const DRAIN_ROUND_TRIPS: u32 = 30;
-/// An honest client retires an id when its address changes.
+/// The limit of retired connection ids. A well-behaved client retires one when its address changes.
 const RETIRED_IDS_MAX: u64 = 1_000;
-/// So many frames may wait while nothing is read from one check to the next. The window holds fewer full ones.
+/// The most frames that may stay buffered while nothing is read between two checks. The receive window holds fewer
+/// full-sized frames than this.
 const STALLED_FRAMES_MAX: usize = 256;
 /// The interval at which a client's connection is checked for these limits.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -80,7 +81,7 @@ pub struct Link {
     meter: Arc<Meter>,
     alpn: Alpn,
     peer_key: Option<PublicKey>,
-    /// Counts the connections of clients.
+    /// The slot that a client's connection occupies in the connection limit.
     place: Option<Arc<Place<IpAddr>>>,
 }
 
@@ -121,14 +122,15 @@ impl Link {
         SocketAddr::new(addr.ip().to_canonical(), addr.port())
     }
 
-    /// Whom a client is counted for: the address of its handshake. A later one may be forged.
+    /// The network whose limits this client counts against. It comes from the address of the handshake, because a later
+    /// address may be forged.
     #[doc(hidden)]
     pub fn network(&self) -> IpAddr {
         self.place.as_ref().map_or_else(|| convert::network(self.remote_addr().ip()), |place| *place.user())
     }
 
-    /// Waits after the end, for as long as QUIC keeps a connection with this round trip. The other side can make that hours, by
-    /// acknowledging late, so its place must last as long.
+    /// Waits for as long as QUIC keeps this connection's state after it closes. The peer can stretch that to hours by
+    /// acknowledging late, so the connection must keep its slot until then.
     #[doc(hidden)]
     pub async fn drained(&self) {
         sleep(self.meter.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
@@ -152,32 +154,32 @@ impl Link {
         }
     }
 
-    /// What the connection is charged for.
+    /// The account of the memory that this connection uses.
     #[doc(hidden)]
     pub fn usage(&self) -> Arc<Usage> {
         Arc::clone(&self.meter.usage)
     }
 
-    /// Credits what is read from a stream of this connection. Frames of other streams stay charged.
+    /// Wraps a stream so that reading from it reduces the connection's usage. Frames of unwrapped streams stay charged.
     #[doc(hidden)]
     pub fn metered(&self, stream: RecvStream) -> MeteredStream {
         MeteredStream { stream, usage: self.usage() }
     }
 
-    /// Has at most so many bytes on their way to the other side: each connection keeps them until they have arrived.
+    /// Limits the unacknowledged bytes, which the connection must buffer until the peer has received them.
     #[doc(hidden)]
     pub fn limit_sent(&self, bytes: u64) {
         self.meter.connection.set_send_window(bytes);
     }
 
-    /// Lets a process of the cluster send more at a time than anybody else may, and stops charging it for memory.
+    /// Trusts the peer as a process of the cluster: enlarges the receive window, and stops charging it for memory.
     #[doc(hidden)]
     pub fn widen(&self) {
         self.meter.usage.on_process();
         self.meter.connection.set_receive_window(super::transport::RECEIVE_WINDOW_BYTES.into());
     }
 
-    /// Lets the other side open so many bidirectional streams.
+    /// Lets the other side have `count` bidirectional streams open at a time.
     #[doc(hidden)]
     pub fn allow_streams(&self, count: usize) {
         self.meter.connection.set_max_concurrent_bi_streams(u32::try_from(count).unwrap_or(u32::MAX).into());

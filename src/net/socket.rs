@@ -35,7 +35,7 @@ pub enum BindError {
     Refused {
         /// The address.
         addr: SocketAddr,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
     /// TLS cannot use this key.
@@ -57,14 +57,16 @@ pub fn bind(addr: SocketAddr) -> Result<Arc<dyn AsyncUdpSocket>, BindError> {
     })
 }
 
-/// Makes the socket one of quinn's, without its look at the marks of congested networks. At each mark it answers at once, even if the
-/// packet is a mere answer. If both directions mark all packets, the two ends of an idle connection would answer each other for ever:
-/// 112,000 times a second were measured. Without marks, lost packets tell of congestion.
+/// Wraps a socket for quinn, and turns off the reception of ECN (explicit congestion notification) marks.
+///
+/// quinn acknowledges a marked packet at once, even if that packet is only an acknowledgement. On a path that marks all
+/// packets in both directions, the ends of an idle connection would acknowledge each other forever (measured at 112,000
+/// times a second). Without ECN, packet loss still signals congestion.
 fn wrap(socket: UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
     let same = socket.try_clone()?;
     let wrapped = TokioRuntime.wrap_udp_socket(socket)?;
     let same = SockRef::from(&same);
-    // Each kind of socket has one of them, or both.
+    // Depending on the address family, one of these options may not exist.
     let _ = (same.set_recv_tos_v4(false), same.set_recv_tclass_v6(false));
     Ok(wrapped)
 }
@@ -76,7 +78,7 @@ pub(crate) fn endpoint(
     server: Option<ServerConfig>,
 ) -> Result<Endpoint, BindError> {
     let addr = socket.local_addr().unwrap_or(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
-    // Anybody can flood a server, whose heartbeats must not wait for that.
+    // Only clients give priority to receiving. On a server, that would let a flood of packets delay heartbeats.
     let runtime: Arc<dyn Runtime> =
         if server.is_some() { Arc::new(TokioRuntime) } else { Arc::new(ReceiveFirst::default()) };
     Endpoint::new_with_abstract_socket(config, server, socket, runtime)

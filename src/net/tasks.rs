@@ -1,7 +1,7 @@
-//! Spawns tasks in boxes.
+//! Spawns boxed tasks, to reduce the amount of generated code.
 //!
-//! tokio compiles its task machinery anew for each type of future or closure. Boxed ones share one copy per result type,
-//! for one more allocation per task.
+//! tokio's task machinery is compiled separately for each type of future or closure. Boxed tasks share one copy per
+//! result type, at the cost of one more allocation per task.
 
 use std::pin::Pin;
 
@@ -13,12 +13,12 @@ pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     tokio::task::spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
 }
 
-/// The tasks of one owner, which can wait for their end. Clones share them.
+/// A set of tasks whose owner can wait for them to finish. Clones share the set.
 #[derive(Debug, Clone, Default)]
 pub struct Tracker(TaskTracker);
 
 impl Tracker {
-    /// One without tasks.
+    /// Creates an empty tracker.
     pub fn new() -> Self {
         Self::default()
     }
@@ -38,7 +38,7 @@ impl Tracker {
         self.0.close();
     }
 
-    /// Waits until it is closed and all tasks have ended.
+    /// Waits until the tracker is closed and all tasks have ended.
     pub async fn wait(&self) {
         self.0.wait().await;
     }

@@ -1,4 +1,4 @@
-//! Connections on this machine: honest, wrong and hostile ones.
+//! Tests of connections, framing and key files, with well-behaved, misconfigured and hostile peers on loopback.
 
 #![expect(clippy::disallowed_methods, reason = "each test owns its tasks and threads, and bounds its own time")]
 
@@ -72,7 +72,7 @@ async fn both_ends_prove_their_keys() {
 }
 
 #[tokio::test]
-async fn a_stranger_cannot_have_much_kept_that_nobody_reads() {
+async fn an_untrusted_peer_gets_a_small_receive_window() {
     let ((a, ..), (b, addr, key)) = (node(), node());
     let (dialed, taken) = (a.dial_peer(addr, key).await.unwrap(), accept(&b).await);
     let (mut stream, bytes) = (dialed.open_uni().await.unwrap(), vec![0; 512 << 10]);
@@ -82,14 +82,14 @@ async fn a_stranger_cannot_have_much_kept_that_nobody_reads() {
 }
 
 #[tokio::test]
-async fn one_client_endpoint_serves_several_people_and_anonymous_clients() {
+async fn one_client_endpoint_serves_several_users_and_anonymous_clients() {
     let (node, addr, key) = node();
     let client = ClientEndpoint::bind().unwrap();
     let (ann, bob) = (Identity::generate().unwrap(), Identity::generate().unwrap());
-    for person in [Some(&ann), Some(&bob), None] {
-        let link = client.dial(addr, Some(key), person).await.unwrap();
+    for user in [Some(&ann), Some(&bob), None] {
+        let link = client.dial(addr, Some(key), user).await.unwrap();
         let taken = accept(&node).await;
-        assert_eq!((taken.alpn(), taken.peer_key()), (Alpn::Client, person.map(Identity::public_key)));
+        assert_eq!((taken.alpn(), taken.peer_key()), (Alpn::Client, user.map(Identity::public_key)));
         assert_eq!(link.remote_addr(), addr);
     }
     let unpinned = client.dial(addr, None, None).await.unwrap();
@@ -97,7 +97,7 @@ async fn one_client_endpoint_serves_several_people_and_anonymous_clients() {
 }
 
 #[tokio::test]
-async fn another_key_than_the_pinned_one_is_refused() {
+async fn a_key_other_than_the_pinned_one_is_rejected() {
     let (a, _, a_key) = node();
     let (b, b_addr, _) = node();
     let error = a.dial_peer(b_addr, a_key).await.unwrap_err();
@@ -241,7 +241,7 @@ async fn pulses_arrive_with_their_own_connection() {
     }
 }
 
-/// Tells a child process which key file to use.
+/// The environment variable that names the child process's key file.
 const CHILD_KEY: &str = "GAGGLE_TEST_CHILD_KEY";
 /// What a child prints before its address.
 const CHILD_MARK: &str = "listens on ";
@@ -255,7 +255,7 @@ async fn child_that_listens() {
     println!("\n{CHILD_MARK}{}", node.local_addr().unwrap());
     let mut links = Vec::new();
     while let Some(link) = node.accept().await {
-        // An answer, so that the other side knows that its handshake has arrived.
+        // Respond, so that the parent knows that the handshake is complete on this side too.
         match link.alpn() {
             Alpn::Peer => link.send_datagram(vec![0]).unwrap(),
             Alpn::Client => link.accept_bi().await.unwrap().0.write_all(&[0]).await.unwrap(),
@@ -270,7 +270,7 @@ async fn a_restarted_process_resets_its_former_connections() {
     let path = folder.path().join("old.key");
     let identity = Identity::load_or_make(&path).unwrap();
     let key = identity.public_key();
-    // It must be killed: a process that ends by itself closes its connections.
+    // The server is a child process so that it can be killed. A clean exit would close its connections.
     let mut old = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "tests::child_that_listens", "--ignored", "--nocapture"])
         .env(CHILD_KEY, &path)
@@ -283,9 +283,9 @@ async fn a_restarted_process_resets_its_former_connections() {
     let (a, _, _) = node();
     let peer = a.dial_peer(addr, key).await.unwrap();
     let client = client();
-    let person = client.dial(addr, Some(key), None).await.unwrap();
+    let user = client.dial(addr, Some(key), None).await.unwrap();
     peer.read_datagram().await.unwrap();
-    let (mut ask, mut answer) = person.open_bi().await.unwrap();
+    let (mut ask, mut answer) = user.open_bi().await.unwrap();
     ask.write_all(&[0]).await.unwrap();
     answer.read_exact(&mut [0]).await.unwrap();
     old.kill().unwrap();
@@ -293,10 +293,10 @@ async fn a_restarted_process_resets_its_former_connections() {
     let _new = NodeEndpoint::bind(addr, identity.clone()).unwrap();
     let started = Instant::now();
     peer.send_datagram(vec![1; 100]).unwrap();
-    let (mut request, _answer) = person.open_bi().await.unwrap();
+    let (mut request, _answer) = user.open_bi().await.unwrap();
     request.write_all(&[1; 100]).await.unwrap();
     assert_eq!(end(&peer).await, CloseReason::Reset);
-    assert_eq!(end(&person).await, CloseReason::Reset);
+    assert_eq!(end(&user).await, CloseReason::Reset);
     assert!(started.elapsed() < limits::PEER_IDLE_TIMEOUT / 4, "{:?}", started.elapsed());
 }
 
@@ -315,7 +315,7 @@ async fn frames_cross_a_real_stream_in_order() {
         while let Some(frame) = reader.read::<Vec<u8>>().await.unwrap() {
             got.push(frame);
         }
-        // Dropping it closes the connection, so it must live until all is read.
+        // Dropping the link closes the connection, so it must live until all frames are read.
         drop(taken);
         got
     });
@@ -475,7 +475,7 @@ fn published_keys_are_found_and_never_replaced() {
     assert!(!keyring.refresh() && keyring.faults().is_empty());
 }
 
-/// A slip of the hand in one file stops nobody whose file is right.
+/// A mistake in one key file must not lock out the processes whose files are correct.
 #[test]
 fn a_bad_public_key_changes_nothing() {
     let folder = tempfile::tempdir().unwrap();
@@ -488,13 +488,13 @@ fn a_bad_public_key_changes_nothing() {
     let all = [(n1, one), (n2, two), (n3, three)];
     assert_eq!((keyring.iter().collect::<Vec<_>>(), keyring.faults().len()), (all.to_vec(), 0));
 
-    // Half copied, and copied from another process.
+    // One file is truncated, and another holds the key of a different process.
     fs::write(folder.path().join("n1.pub"), "# only a remark\n").unwrap();
     fs::write(folder.path().join("n2.pub"), format!("{three}\n")).unwrap();
     std::thread::sleep(Duration::from_millis(210));
     assert!(!keyring.refresh());
     assert_eq!((keyring.iter().collect::<Vec<_>>(), keyring.faults().len()), (all.to_vec(), 2));
-    // Nobody knows what was there before, so whose the third key is remains open.
+    // A new keyring has no earlier state, so it cannot decide which process owns the duplicated key.
     let new = Keyring::load(folder.path()).unwrap();
     assert_eq!((new.iter().count(), new.faults().len()), (0, 2), "{new:?}");
 
@@ -505,7 +505,7 @@ fn a_bad_public_key_changes_nothing() {
 }
 
 #[test]
-fn a_public_key_that_could_not_be_used_is_looked_at_again() {
+fn an_invalid_public_key_file_is_read_again() {
     let folder = tempfile::tempdir().unwrap();
     let (n1, one): (ProcessId, _) = ("n1".parse().unwrap(), PublicKey([1; 32]));
     let write = |text: String| {
@@ -522,7 +522,7 @@ fn a_public_key_that_could_not_be_used_is_looked_at_again() {
 }
 
 #[test]
-fn close_codes_are_used_once() {
+fn close_codes_are_unique() {
     for code in CloseCode::ALL {
         assert_eq!(CloseCode::from_number(u64::from(code.number())), Some(*code));
     }
@@ -530,7 +530,7 @@ fn close_codes_are_used_once() {
 }
 
 #[tokio::test]
-async fn marks_of_a_congested_network_are_not_seen() {
+async fn ecn_marks_are_not_received() {
     let (socket, sender) = (socket::bind(here()).unwrap(), std::net::UdpSocket::bind(here()).unwrap());
     SockRef::from(&sender).set_tos_v4(EcnCodepoint::Ce as u32).unwrap();
     sender.send_to(b"hello", socket.local_addr().unwrap()).unwrap();

@@ -65,7 +65,7 @@ pub(crate) fn key_of(certificate: &CertificateDer<'_>) -> Option<PublicKey> {
     Some(PublicKey(key.try_into().ok()?))
 }
 
-/// For the accepting side. It speaks both protocols, and asks for a certificate but does not require one.
+/// The server's configuration. It offers the peer, client and file protocols, and client certificates are optional.
 pub(crate) fn accepting(key: Arc<CertifiedKey>) -> Result<QuicServerConfig, ConfigError> {
     let mut config = rustls::ServerConfig::builder_with_provider(Arc::clone(&PROVIDER))
         .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -79,7 +79,8 @@ pub(crate) fn accepting(key: Arc<CertifiedKey>) -> Result<QuicServerConfig, Conf
     Ok(QuicServerConfig::try_from(config)?)
 }
 
-/// For the connecting side. The server must have the key `pinned`, if that is given. `key` is our own, if we show one.
+/// The client's configuration. The server must prove the key `pinned`, if one is given. Without `key`, the client is
+/// anonymous.
 pub(crate) fn dialing(
     alpn: Alpn,
     pinned: Option<PublicKey>,
