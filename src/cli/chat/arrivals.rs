@@ -1,4 +1,4 @@
-//! What arrives for CHAT and the prompt: answers, and what the feed of the timeline tells.
+//! Handles what the cluster sends to CHAT and the prompt: responses to requests, and the events of the live feed.
 
 use crate::chat::completion::POSTS_MAX;
 use crate::chat::{Bell, Chat, Effect, Place, Until};
@@ -11,46 +11,47 @@ use gaggle_base::id::RequestId;
 use gaggle_client::PostId;
 use gaggle_client::v2::{NotificationKind, PostView, StreamEvent};
 
-/// People of whom the live area may tell that they posted.
-const LATELY_MAX: usize = 20;
-/// Printed posts of which a change is told.
+/// The most recent authors that are remembered for the live area's status line.
+const RECENT_AUTHORS_MAX: usize = 20;
+/// The most printed posts that are remembered, so that their edits and deletions can be reported.
 const PRINTED_MAX: usize = 500;
 
 impl Chat {
-    /// Takes the answer to a post or a command, with what it printed.
+    /// Handles the result of a post or a command. On success, `answer` is the text to print.
     pub(crate) fn handle_answer(&mut self, id: &RequestId, answer: Result<String, Failure>) -> Vec<Effect> {
         let at = self.pending.iter().position(|pending| pending.id == *id);
         match answer {
             Ok(printed) => {
-                self.unsure.retain(|_, unsure| unsure != id);
+                self.retry_ids.retain(|_, retry_id| retry_id != id);
                 if let Some(at) = at {
                     self.pending[at].is_answered = true;
                     self.drop_done();
                 }
                 let printed = printed.trim_end();
-                // The feed need not tell it again.
+                // If this reports a deletion, forget the post, so that the feed does not report it again.
                 self.printed.retain(|(post, _)| !printed.starts_with(&told_deleted(post.request.as_str())));
                 if printed.is_empty() { Vec::new() } else { vec![Effect::Print(printed.to_owned())] }
             }
             Err(failure) => {
                 let pending = at.map(|at| self.pending.remove(at));
                 let (typed, until) = pending.map_or_else(Default::default, |pending| (pending.typed, pending.until));
-                // Other commands do no harm twice, and typed again later they may mean something else.
+                // Only posts keep their request id for a retry. Other commands are harmless to repeat, and the same
+                // line may mean something else later.
                 let verb = typed.trim_start_matches('/').split_whitespace().next().unwrap_or_default().to_lowercase();
                 let is_post = until == Until::Shown || ["post", "reply", "dm"].contains(&verb.as_str());
                 if is_post && failure.kind == Kind::OutcomeUnknown {
-                    self.unsure.insert(typed.clone(), id.clone());
+                    self.retry_ids.insert(typed.clone(), id.clone());
                 }
                 match until {
-                    Until::Shown => self.give_back(&typed, &failure),
-                    // The Up key brings a command back.
+                    Until::Shown => self.restore_input(&typed, &failure),
+                    // A command is not restored to the input, because the Up key recalls it.
                     Until::Answered => vec![self.refused(&typed, &failure)],
                 }
             }
         }
     }
 
-    /// Offers these posts to Tab: commands have shown them.
+    /// Adds posts that a command has shown to the candidates for Tab completion.
     pub(crate) fn add_posts(&mut self, posts: &[KnownPost]) {
         for post in &posts[posts.len().saturating_sub(POSTS_MAX)..] {
             let about = format!("{}: {}", escape(&post.author), escape(&post.text));
@@ -58,13 +59,13 @@ impl Chat {
         }
     }
 
-    /// Leaves out what is no longer on its way. At the prompt there is no feed that would show a post.
+    /// Removes finished requests. In CHAT, a post stays pending until the feed shows it. The prompt has no feed.
     pub(super) fn drop_done(&mut self) {
         let has_feed = self.place == Place::Chat;
         self.pending.retain(|pending| !pending.is_answered || (has_feed && pending.until == Until::Shown));
     }
 
-    /// Takes what the feed of the timeline and the notifications tells.
+    /// Handles an event of the live feed, which carries the home timeline and notifications.
     pub(crate) fn handle_item(&mut self, item: &StreamEvent) -> Vec<Effect> {
         match item {
             StreamEvent::Post(post) => self.handle_post(post),
@@ -74,7 +75,7 @@ impl Chat {
             }
             StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => Vec::new(),
             StreamEvent::Notification { notification, .. } => match (notification.kind, &notification.post) {
-                // It may be somebody's whom the person has not joined.
+                // Print the post itself, because the user may not follow its author.
                 (NotificationKind::Mention | NotificationKind::Reply, Some(post)) => self.handle_post(post),
                 _ => {
                     self.known.people.insert(notification.by.clone());
@@ -96,18 +97,19 @@ impl Chat {
         self.printed.truncate(PRINTED_MAX);
     }
 
-    /// Whether a command that was typed here, and has no answer yet, will tell that one's own post is gone.
+    /// Whether the post is the user's own and a `delete` command is pending, whose response will report the deletion.
     fn is_deleting(&self, post: &PostId) -> bool {
         let is_delete = |typed: &str| typed.trim_start_matches([' ', '/']).to_ascii_lowercase().starts_with("delete");
         let mut commands = self.pending.iter().filter(|pending| pending.until == Until::Answered);
         post.author == self.me.user && commands.any(|command| is_delete(&command.typed))
     }
 
-    /// After a pause, the feed tells a post with its newest text, and then the edits.
+    /// Prints an edited post, unless this revision was already printed. That happens after a pause, when the feed
+    /// delivers a post with its latest text and then its edits.
     fn handle_edit(&mut self, post: &PostView) -> Vec<Effect> {
         let id = post.post_id();
         let known = self.printed.iter().find(|(printed, _)| *printed == id).map(|(_, edited)| *edited);
-        // Of one's own posts, an older one may be edited, too.
+        // Edits of the user's own posts are shown even if the original was never printed.
         let is_news = known.map_or(post.details.user == self.me.user, |edited| edited != post.details.edited);
         if !is_news {
             return Vec::new();
@@ -119,9 +121,9 @@ impl Chat {
 
     pub(super) fn handle_post(&mut self, post: &PostView) -> Vec<Effect> {
         self.pending.retain(|pending| pending.id != post.id);
-        self.unsure.retain(|_, unsure| *unsure != post.id);
+        self.retry_ids.retain(|_, retry_id| *retry_id != post.id);
         if self.is_printed(&post.post_id()) && post.details.boosted_by.is_none() {
-            // It came as a notification, too.
+            // A post can arrive twice: in the timeline and as a notification.
             return Vec::new();
         }
         self.note_printed(post);
@@ -132,9 +134,9 @@ impl Chat {
         let at = post.listed_at();
         let author = post.details.boosted_by.as_ref().unwrap_or(&post.author);
         if *author != self.me.name {
-            self.lately.retain(|(name, _)| name != author);
-            self.lately.insert(0, (author.clone(), at));
-            self.lately.truncate(LATELY_MAX);
+            self.recent_authors.retain(|(name, _)| name != author);
+            self.recent_authors.insert(0, (author.clone(), at));
+            self.recent_authors.truncate(RECENT_AUTHORS_MAX);
             self.known.people.insert(author.clone());
         }
         let mut effects = Vec::new();

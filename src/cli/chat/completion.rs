@@ -1,11 +1,11 @@
-//! What Tab offers: names, commands, and the ids of posts that were shown.
+//! Tab completion of user names, commands, and the ids of posts that were shown.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 
 use crate::output::{Output, Paint};
 
-/// Posts whose ids are offered.
+/// The most post ids that are kept for completion.
 pub(super) const POSTS_MAX: usize = 100;
 
 /// A command, as HELP shows it and Tab completes it.
@@ -35,7 +35,7 @@ impl CommandHelp {
         }
     }
 
-    /// The line of HELP, where people write this before a command.
+    /// The command's line in HELP. `prefix` is what users type before a command.
     pub(crate) fn line(&self, prefix: &str, output: Output) -> String {
         let usage = format!("{prefix}{} {}", self.name, self.arguments);
         format!("{usage:<16} {}", output.paint(Paint::Dim, &self.about))
@@ -45,7 +45,7 @@ impl CommandHelp {
 /// What an argument names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Names {
-    /// A person.
+    /// A user.
     Person,
     /// A post.
     Post,
@@ -53,12 +53,12 @@ pub(crate) enum Names {
     Other,
 }
 
-/// All that can be offered.
+/// Everything that can be completed.
 #[derive(Debug, Default)]
 pub(super) struct Known {
     pub(super) commands: Vec<CommandHelp>,
     pub(super) people: BTreeSet<String>,
-    /// The short ids of posts, the newest first, and what tells one from another.
+    /// The short ids of posts, newest first, each with its author and text as a description.
     posts: VecDeque<Candidate>,
 }
 
@@ -69,13 +69,13 @@ pub(super) struct Candidate {
     pub(super) about: String,
 }
 
-/// What Tab has offered; the next Tab takes the next candidate.
+/// A completion in progress. Each further Tab selects the next candidate.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Completion {
     pub(super) candidates: Vec<Candidate>,
-    /// The one that was taken.
+    /// The index of the selected candidate.
     pub(super) taken: usize,
-    /// The part of the text where it stands, with a space behind it.
+    /// The range of the input that holds the selected candidate and the space after it.
     pub(super) part: Range<usize>,
 }
 
@@ -86,12 +86,12 @@ impl Known {
         self.posts.truncate(POSTS_MAX);
     }
 
-    /// Whether a post that was shown is named so, or `last`, as Tab offers them.
+    /// Whether `id` is `last` or the short id of a post that was shown.
     pub(super) fn has_post(&self, id: &str) -> bool {
         id == "last" || self.posts.iter().any(|post| post.text == id)
     }
 
-    /// Completes the last word of a text. Commands begin with this prefix.
+    /// Completes the last word of `text`. Commands begin with `prefix`.
     pub(super) fn complete(&self, text: &str, prefix: &str) -> Option<Completion> {
         let space = text.char_indices().rfind(|(_, char)| char.is_whitespace());
         let start = space.map_or(0, |(at, space)| at + space.len_utf8());
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tab_offers_what_fits_the_place() {
+    fn candidates_depend_on_the_position_in_the_line() {
         let command = |name: &str, names| CommandHelp {
             options: Vec::new(),
             name: name.into(),

@@ -1,4 +1,5 @@
-//! What was typed before, for the arrow keys. The profile keeps it in a file, a line each, with line breaks written as `\n`.
+//! The input history, which the arrow keys browse. It is stored in a file of the profile, one entry per line, with line
+//! breaks escaped as `\n`.
 
 use std::fs;
 use std::path::Path;
@@ -6,21 +7,21 @@ use std::path::Path;
 use crate::chat::editor::Way;
 use crate::posts;
 
-/// Texts that are kept. The file may have twice as many before the oldest leave it.
+/// The number of entries that are kept when the file is trimmed, which happens once it has more than twice as many.
 const KEPT: usize = 1_000;
 
-/// The texts, the oldest first, and where the person stands among them.
+/// The entries, oldest first, and the user's position among them.
 #[derive(Debug, Default)]
 pub(crate) struct History {
     texts: Vec<String>,
-    /// The text that is shown; none: the new one.
+    /// The index of the entry in the input, or `None` while the user edits a new line.
     at: Option<usize>,
-    /// The new text, while an old one is shown.
+    /// The unsent line, which is saved while the user browses older entries.
     draft: String,
 }
 
 impl History {
-    /// Reads the file. Without one there is no history, and a lost one is no reason to stop.
+    /// Reads the history file. A missing or unreadable file gives an empty history, because chat works without one.
     pub(crate) fn read(path: &Path) -> Self {
         let text = fs::read_to_string(path).unwrap_or_default();
         let mut texts: Vec<String> = text.lines().map(unescape).collect();
@@ -36,7 +37,7 @@ impl History {
         posts::append(path, &line(text));
     }
 
-    /// Adds a text. Returns whether it is another one than the last.
+    /// Adds an entry unless it repeats the last one, and returns whether it was added.
     pub(super) fn add(&mut self, text: &str) -> bool {
         self.at = None;
         let is_new = self.texts.last().is_none_or(|last| last != text);
@@ -46,18 +47,18 @@ impl History {
         is_new
     }
 
-    /// The new text, if it was left for an old one.
+    /// Takes the unsent line that the user left to browse the history, if there is one.
     pub(super) fn take_draft(&mut self) -> Option<String> {
         Some(std::mem::take(&mut self.draft)).filter(|draft| !draft.trim().is_empty())
     }
 
-    /// The text before or after the one that is shown; `shown` is kept if it is the new one.
+    /// Moves to the previous or next entry and returns it. The current input, `shown`, is saved if it is a new line.
     pub(super) fn step(&mut self, way: Way, shown: &str) -> Option<String> {
         let at = match way {
             Way::Up => self.at.unwrap_or(self.texts.len()).checked_sub(1)?,
             Way::Down => self.at? + 1,
         };
-        // Somebody may have written over an old one.
+        // An old entry that the user has edited also becomes the draft, unless there already is one.
         if self.at.is_none_or(|at| self.draft.is_empty() && self.texts.get(at).is_some_and(|old| old != shown)) {
             shown.clone_into(&mut self.draft);
         }
@@ -87,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_gives_back_what_was_typed() {
+    fn the_file_round_trips_and_is_trimmed() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("history");
         let texts = ["one", "two\nlines \\n", "\\"];
@@ -99,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn the_new_text_comes_back() {
+    fn browsing_preserves_the_draft() {
         let mut history = History::default();
         assert_eq!(history.step(Way::Up, "new"), None);
         assert!(history.add("one") && history.add("two") && !history.add("two"));

@@ -1,15 +1,14 @@
 //! Draws the live area at the bottom of the terminal, and prints above it, into the terminal's own scrollback.
 //!
-//! All moves of the cursor are relative to the place where it stood last, and the terminal is never asked for anything: its
-//! answer could be lost or late, most of all while somebody resizes it. A terminal that becomes narrower wraps the rows of the
-//! live area before this program knows. So the rows that the old live area takes now are counted from what was drawn
+//! All cursor movements are relative, and the cursor's position is never queried, because the terminal's response could
+//! be late or lost, especially during a resize. A terminal that becomes narrower rewraps the live area before this
+//! program notices. The height of the old live area is therefore computed from what was drawn
 //! ([`View::rows_above_cursor`]).
 //!
-//! A copy of the input may stay in the scrollback:
-//! - if something is drawn in the moment between the change of the terminal and the signal that tells it, and the input was wider
-//!   than the terminal is then;
-//! - if the live area stands at the top of the screen. A terminal that wraps it moves its first rows into the scrollback, where
-//!   nothing can clear them.
+//! A stale copy of the input can remain in the scrollback in two cases:
+//! - The area is drawn between a resize and its SIGWINCH, and the input is wider than the resized terminal.
+//! - The area is at the top of the screen. Rewrapping then pushes its first rows into the scrollback, where they cannot
+//!   be cleared.
 
 use std::io::{self, Write, stdin, stdout};
 use std::os::fd::{AsFd, OwnedFd};
@@ -34,15 +33,15 @@ use crate::chat::view::View;
 use crate::failure::Kind;
 use crate::wrap::{cut, painted_rows, size};
 
-/// The size of a terminal has settled when it has not changed for so long. While somebody drags its border, what we know of the
-/// size is old: tmux tells it every 250 ms.
+/// How long drawing pauses after a resize. While the user drags the window's border, the known size is stale, because
+/// tmux reports it only every 250 ms.
 const RESIZE_WAIT: Duration = Duration::from_millis(300);
-/// After Ctrl-Z, nothing is drawn for so long, unless the signal to go on comes.
+/// How long drawing pauses after Ctrl-Z, unless SIGCONT arrives first.
 const CONTINUE_WAIT: Duration = Duration::from_millis(100);
 /// How long this process may take to end after its terminal was closed.
 const END_WAIT: Duration = Duration::from_secs(2);
 
-/// The live area of a terminal. Dropping it gives the terminal back as it was.
+/// The live area of a terminal. Dropping it restores the terminal's modes.
 pub(crate) struct LiveArea {
     /// What was drawn last.
     view: View,
@@ -53,19 +52,19 @@ pub(crate) struct LiveArea {
 }
 
 impl LiveArea {
-    /// Takes the terminal: keys come one by one from now on.
+    /// Puts the terminal into raw mode, so that keys arrive one by one.
     pub(crate) fn open() -> io::Result<Self> {
-        give_back_at_a_panic();
+        restore_terminal_on_panic();
         end_with_terminal(stdin().as_fd().try_clone_to_owned()?)?;
         let keys = watch(stdin().as_fd().try_clone_to_owned()?)?;
         let resized = signal(SignalKind::window_change())?;
         let continued = signal(SignalKind::from_raw(ProcessSignal::CONT.as_raw()))?;
-        take()?;
+        enter_raw_mode()?;
         Ok(Self { view: View::default(), keys, resized, continued, settled_at: Instant::now() })
     }
 
-    /// Waits for keys, for what is pasted, and for another size of the terminal. Takes the terminal again when this process goes on
-    /// after it was stopped. Cancel-safe.
+    /// Waits for keys or pasted text. Returns no events after a resize or SIGCONT, so that the caller redraws. SIGCONT
+    /// also re-enters raw mode. Cancel-safe.
     pub(crate) async fn events(&mut self) -> io::Result<Vec<Event>> {
         loop {
             let events = waiting_events(self.keys.get_ref())?;
@@ -79,11 +78,11 @@ impl LiveArea {
                     return Ok(Vec::new());
                 }
                 _ = self.continued.recv() => {
-                    // A shell had the terminal meanwhile. What it wrote there stays.
+                    // The shell has used the terminal meanwhile. Forget the old view, so that its output is not erased.
                     self.view = View::default();
                     self.settled_at = Instant::now();
-                    give_back();
-                    take()?;
+                    restore_terminal();
+                    enter_raw_mode()?;
                     return Ok(Vec::new());
                 }
             }
@@ -100,7 +99,7 @@ impl LiveArea {
         let (rows, columns) = size();
         let view = view.fit(rows);
         let mut bytes = Vec::new();
-        // Terminals that know this show all changes at once.
+        // Terminals that support synchronized updates show all changes at once.
         queue!(bytes, BeginSynchronizedUpdate)?;
         self.clear(&mut bytes, columns)?;
         for row in printed.iter().flat_map(|text| painted_rows(text, columns)) {
@@ -109,7 +108,7 @@ impl LiveArea {
         write!(bytes, "{}", view.rows.join("\r\n"))?;
         let (row, column) = view.cursor;
         move_up(&mut bytes, view.rows.len().saturating_sub(row + 1))?;
-        // Writes again what stands before the cursor: how many columns it takes, each terminal knows best.
+        // Position the cursor by rewriting the text before it, because terminals disagree about character widths.
         let before = view.rows.get(row).map(|row| cut(row, column)).unwrap_or_default();
         write!(bytes, "\r{before}")?;
         queue!(bytes, EndSynchronizedUpdate)?;
@@ -124,44 +123,45 @@ impl LiveArea {
     /// Stops this process as Ctrl-Z does.
     pub(crate) fn suspend(&mut self) -> io::Result<()> {
         self.leave()?;
-        // The shell waits for all processes that it started for this command.
+        // Stop the whole process group, because the shell waits for every process of the job.
         kill_current_process_group(ProcessSignal::TSTP)?;
-        // The signal to go on comes soon, or never where no shell could have sent it.
+        // SIGCONT arrives soon, or never if there is no shell with job control.
         self.settled_at = Instant::now() + CONTINUE_WAIT;
-        take()
+        enter_raw_mode()
     }
 
-    /// Clears the live area, and gives the terminal back.
+    /// Clears the live area and restores the terminal.
     fn leave(&mut self) -> io::Result<()> {
         let mut bytes = Vec::new();
         self.clear(&mut bytes, size().1)?;
         self.view = View::default();
         let printed = print(&bytes);
-        give_back();
+        restore_terminal();
         printed
     }
 
-    /// Sets the cursor to the beginning of the live area, and clears all from there on.
+    /// Moves the cursor to the start of the live area, and clears everything after it.
     fn clear(&self, bytes: &mut Vec<u8>, columns: usize) -> io::Result<()> {
         move_up(bytes, self.view.rows_above_cursor(columns))?;
-        // What is cleared from the first character of the screen on, tmux moves into the scrollback.
+        // Clear in two steps, because tmux copies the screen into the scrollback when it is cleared from its first
+        // cell.
         queue!(bytes, MoveToColumn(1), Clear(ClearType::FromCursorDown), MoveToColumn(0), Clear(ClearType::CurrentLine))
     }
 }
 
 impl Drop for LiveArea {
     fn drop(&mut self) {
-        // If the terminal is gone, there is nothing to give back.
+        // If the terminal is gone, there is nothing to restore.
         let _ = self.leave();
     }
 }
 
-/// Terminals move by one row if they are told to move by none.
+/// Moves the cursor up. Zero rows are skipped, because terminals treat a count of 0 as 1.
 fn move_up(bytes: &mut Vec<u8>, rows: usize) -> io::Result<()> {
     if rows > 0 { queue!(bytes, MoveUp(cells(rows))) } else { Ok(()) }
 }
 
-/// A number of rows or columns, as terminals count them.
+/// Converts a number of rows or columns to the terminal's type, saturating.
 fn cells(count: usize) -> u16 {
     u16::try_from(count).unwrap_or(u16::MAX)
 }
@@ -177,15 +177,16 @@ fn watch(keys: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     AsyncFd::with_interest(keys, Interest::READABLE)
 }
 
-/// What has arrived, without waiting.
+/// Reads the events that have already arrived, without blocking.
 fn waiting_events(keys: &OwnedFd) -> io::Result<Vec<Event>> {
     let mut events = Vec::new();
     loop {
         let has_keys = has_keys(keys)?;
         if !event::poll(Duration::ZERO)? {
             if has_keys {
-                // crossterm is told of keys once, and forgets them if a signal comes with them, or more than it reads at once. They would wait
-                // for the next key. Setting the terminal's modes makes the kernel tell of them again.
+                // crossterm is notified of input only once. It misses input that arrives with a signal or exceeds one
+                // read, which would then wait for the next key. Setting the terminal's modes makes the kernel notify it
+                // again.
                 tcsetattr(keys, OptionalActions::Now, &tcgetattr(keys)?)?;
             }
             return Ok(events);
@@ -194,10 +195,10 @@ fn waiting_events(keys: &OwnedFd) -> io::Result<Vec<Event>> {
     }
 }
 
-/// Whether keys can be read. Fails when the terminal is closed: crossterm would read its end again and again, and never return.
+/// Whether input is ready. Fails if the terminal is closed, because crossterm would then loop forever on end-of-file.
 fn has_keys(keys: &OwnedFd) -> io::Result<bool> {
     let mut state = [PollFd::new(keys, PollFlags::IN)];
-    // A signal may come meanwhile, such as that of another size.
+    // A signal such as SIGWINCH may interrupt the call.
     retry_on_intr(|| rustix::event::poll(&mut state, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })))?;
     if state[0].revents().intersects(PollFlags::HUP | PollFlags::ERR) {
         return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "closed"));
@@ -205,8 +206,8 @@ fn has_keys(keys: &OwnedFd) -> io::Result<bool> {
     Ok(state[0].revents().contains(PollFlags::IN))
 }
 
-/// Ends this process some time after the terminal was closed. If that happens just before crossterm reads, it does so again
-/// and again, and nothing else runs.
+/// Starts a thread that exits the process [`END_WAIT`] after the terminal closes. If the terminal closes just before
+/// crossterm reads, crossterm loops forever and blocks the normal shutdown.
 fn end_with_terminal(keys: OwnedFd) -> io::Result<()> {
     let wait = move || {
         while rustix::event::poll(&mut [PollFd::new(&keys, PollFlags::empty())], None).is_err() {}
@@ -216,26 +217,27 @@ fn end_with_terminal(keys: OwnedFd) -> io::Result<()> {
     std::thread::Builder::new().name("terminal".into()).spawn(wait).map(drop)
 }
 
-fn take() -> io::Result<()> {
+fn enter_raw_mode() -> io::Result<()> {
     terminal::enable_raw_mode()?;
-    execute!(stdout(), EnableBracketedPaste).inspect_err(|_| give_back())
+    execute!(stdout(), EnableBracketedPaste).inspect_err(|_| restore_terminal())
 }
 
-/// Ends what [`take`] began.
-fn give_back() {
+/// Undoes [`enter_raw_mode`].
+fn restore_terminal() {
     let _ = execute!(stdout(), DisableBracketedPaste, Show);
     let _ = terminal::disable_raw_mode();
 }
 
-/// A panic may end this process at once, and its message needs a sane terminal.
-fn give_back_at_a_panic() {
+/// Installs a panic hook that restores the terminal. A panic may abort without running destructors, and raw mode would
+/// garble its message.
+fn restore_terminal_on_panic() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let print = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             if terminal::is_raw_mode_enabled().unwrap_or_default() {
                 let _ = execute!(stdout(), MoveToColumn(0), Clear(ClearType::FromCursorDown));
-                give_back();
+                restore_terminal();
             }
             print(panic);
         }));

@@ -1,8 +1,15 @@
-//! The prompt of `gaggle`, where a line is a command, and CHAT, where it is a post.
+//! The interactive interface: the `gaggle` prompt, where a line is a command, and CHAT, where a line is a post.
 //!
-//! Posts and answers go into the terminal's own scrollback. Below them is a live area of a few rows: what is typed, and a line
-//! about the place. [`Chat`] decides: it takes keys, and in [`arrivals`] posts and answers, and returns [`Effect`]s. [`view`] says
-//! what the live area shows, and [`live_area`] draws it. [`prompt`](crate::commands::interactive::prompt) connects them with the session.
+//! Posts and command output go into the terminal's own scrollback. Below them, a live area of a few rows shows the
+//! input and a status line. [`Chat`] is a state machine that takes keys, responses and feed events ([`arrivals`]), and
+//! returns [`Effect`]s. [`view`] lays out the live area, [`live_area`] draws it, and
+//! [`prompt`](crate::commands::interactive::prompt) connects them to the session.
+//!
+//! The two modes are the variants of [`Place`]. The `chat` command switches from the prompt to CHAT. Quitting returns
+//! to the mode in which the program started, or exits if it is already there.
+//!
+//! A rejected post is never lost: it returns to the input, or is printed with its error. A post whose outcome is
+//! unknown keeps its request id, so sending it again cannot duplicate it.
 
 mod arrivals;
 mod completion;
@@ -34,19 +41,19 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::{HostId, Notice, PostId, ProcessId};
 use mistakes::{is_private, needs_confirmation, not_a_post, recipient};
 
-/// What the help of CHAT ends with.
-const ELSE_IN_CHAT: &str = "Any other line is posted. Alt-Enter inserts a line break, // starts a post with a slash, and Tab completes @names, commands and post ids.";
+/// The last line of the help in CHAT.
+const CHAT_HELP_FOOTER: &str = "Any other line is posted. Alt-Enter inserts a line break, // starts a post with a slash, and Tab completes @names, commands and post ids.";
 
-/// Where the person is.
+/// The mode, which decides how a line is interpreted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Place {
     /// The prompt of `gaggle`: a line is a command.
     Prompt,
-    /// CHAT: a line is a post, or a command behind a slash.
+    /// CHAT: a line is a post, or a command if it starts with a slash.
     Chat,
 }
 
-/// What a line of CHAT is.
+/// A parsed line of CHAT.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Said<'a> {
     /// A post with this text.
@@ -56,7 +63,7 @@ pub(crate) enum Said<'a> {
 }
 
 impl<'a> Said<'a> {
-    /// A slash begins a command, and two begin a post with one.
+    /// Parses a line. One slash starts a command, and two start a post that begins with a slash.
     pub(crate) fn of(line: &'a str) -> Self {
         match line.trim_start().strip_prefix('/') {
             Some(rest) if rest.starts_with('/') => Self::Post(rest),
@@ -69,7 +76,7 @@ impl<'a> Said<'a> {
 /// The question before a post that [`needs_confirmation`].
 const MEANT_AS_POST: &str = "commands start with /; press Enter again to post this";
 
-/// How the person left.
+/// How the user quit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Left {
     /// By QUIT, or the end of the input.
@@ -78,10 +85,10 @@ pub(crate) enum Left {
     ByInterrupt,
 }
 
-/// What is to be done.
+/// An action that [`Chat`] asks its caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// Print this above the live area. It is escaped, and may be painted.
+    /// Print this text above the live area. It is already escaped, and may contain colours.
     Print(String),
     /// Make a post.
     Post(RequestId, PostText),
@@ -91,33 +98,33 @@ pub(crate) enum Effect {
     Remember(String),
     /// Ring the terminal's bell.
     Ring,
-    /// Give the terminal back to the shell until the person returns.
+    /// Suspend the process and return to the shell, as Ctrl-Z does.
     Suspend,
     /// CHAT begins: read the timeline, and follow it.
     Follow,
     /// CHAT has ended, and the prompt is back.
     Unfollow,
-    /// The end.
+    /// Exit the program.
     Leave(Left),
 }
 
-/// Whether the bell rings for what concerns the person.
+/// Whether the bell rings for mentions, replies and direct messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Bell {
     On,
     Off,
 }
 
-/// Who the person is.
+/// The logged-in user.
 #[derive(Debug, Clone)]
 pub(crate) struct Me {
     /// The name as it is shown.
     pub(crate) name: String,
-    /// The id.
+    /// The account's id.
     pub(crate) user: UserId,
 }
 
-/// A post or a command on its way.
+/// A post or a command that was sent and has not finished.
 #[derive(Debug)]
 struct Pending {
     id: RequestId,
@@ -127,13 +134,13 @@ struct Pending {
     is_answered: bool,
 }
 
-/// When something is no longer on its way.
+/// The event that finishes a pending request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Until {
-    /// A command: when it was answered.
+    /// A command is finished when its response arrives.
     #[default]
     Answered,
-    /// A post: when the feed has shown it, so that it is always in one place.
+    /// A post is finished when the feed shows it, so that it moves from the live area to the scrollback without a gap.
     Shown,
 }
 
@@ -141,7 +148,7 @@ enum Until {
 pub(crate) struct Chat {
     me: Me,
     output: Output,
-    /// Where it began, and where the person is now.
+    /// The mode in which the program started.
     first: Place,
     place: Place,
     new_id: Box<dyn FnMut() -> RequestId>,
@@ -152,20 +159,21 @@ pub(crate) struct Chat {
     history: History,
     known: Known,
     completion: Option<Completion>,
-    /// Several lines that were pasted: the person is asked what they are.
+    /// A multi-line paste, held while the user chooses how to send it.
     pasted: Option<String>,
-    /// Why the last line was refused.
+    /// Why the last line was not sent, or was rejected.
     refusal: Option<String>,
     pending: Vec<Pending>,
-    /// Posts, as they were typed, that failed and may be stored all the same. Sent again, each has its first id, and so takes effect once.
-    unsure: BTreeMap<String, RequestId>,
-    /// Who posted, and when; the last one first.
-    lately: Vec<(String, Wall)>,
-    /// Posts that were printed, the last one first, and when their texts were edited.
+    /// The request ids of posts whose outcome is unknown, by their typed text. Sending the same text again reuses the
+    /// id, so the post takes effect once.
+    retry_ids: BTreeMap<String, RequestId>,
+    /// Other users who posted recently, with the time of their latest post, newest first.
+    recent_authors: Vec<(String, Wall)>,
+    /// The printed posts, newest first, each with the edit time of the revision that was printed.
     printed: VecDeque<(PostId, Option<Hlc>)>,
     /// The day of the last post that was printed.
     day: String,
-    /// Nobody during a failover.
+    /// The host and process that serve the session, or `None` during a failover.
     served_by: Option<(HostId, ProcessId)>,
 }
 
@@ -193,8 +201,8 @@ impl Chat {
             pasted: None,
             refusal: None,
             pending: Vec::new(),
-            unsure: BTreeMap::new(),
-            lately: Vec::new(),
+            retry_ids: BTreeMap::new(),
+            recent_authors: Vec::new(),
             printed: VecDeque::new(),
             day: String::new(),
             served_by,
@@ -205,7 +213,7 @@ impl Chat {
         self.bell = bell;
     }
 
-    /// The commands that there are besides those of the place itself.
+    /// Sets the commands for help and completion, and adds the built-in ones.
     pub(crate) fn set_commands(&mut self, commands: Vec<CommandHelp>) {
         let own = [
             ("chat", "Read and post live"),
@@ -217,12 +225,13 @@ impl Chat {
         self.known.commands = commands.into_iter().chain(own).collect();
     }
 
-    /// Names that Tab completes.
+    /// Sets the user names for Tab completion.
     pub(crate) fn set_people(&mut self, people: Vec<String>) {
         self.known.people = people.into_iter().collect();
     }
 
-    /// Takes what happens to the connection. The live area tells who serves; only a loss needs a line.
+    /// Handles a notice about the connection. A failover only updates the status line, but missing entries are reported
+    /// in the scrollback.
     pub(crate) fn handle_notice(&mut self, notice: &Notice) -> Vec<Effect> {
         match notice {
             Notice::Reconnecting => self.served_by = None,
@@ -234,13 +243,13 @@ impl Chat {
         Vec::new()
     }
 
-    /// What was typed and has no answer.
+    /// The typed lines of the requests that have no response yet.
     pub(crate) fn unanswered(&self) -> BTreeMap<RequestId, String> {
         let left = self.pending.iter().filter(|pending| !pending.is_answered);
         left.map(|pending| (pending.id.clone(), pending.typed.clone())).collect()
     }
 
-    /// What stands in the input, such as a post that was refused.
+    /// The unsent input, such as a rejected post.
     pub(crate) fn typed(&self) -> Option<&str> {
         Some(self.input.text()).filter(|text| !text.is_empty())
     }
@@ -249,7 +258,7 @@ impl Chat {
         self.columns = columns;
     }
 
-    /// The person's name.
+    /// The user's name.
     pub(crate) fn name(&self) -> &str {
         &self.me.name
     }
@@ -258,7 +267,7 @@ impl Chat {
         self.place
     }
 
-    /// What a command begins with.
+    /// The prefix of commands in the current mode.
     pub(crate) fn prefix(&self) -> &'static str {
         match self.place {
             Place::Prompt => "",
@@ -266,10 +275,10 @@ impl Chat {
         }
     }
 
-    /// Takes a key.
+    /// Handles a key press.
     #[expect(clippy::wildcard_enum_match_arm, reason = "the editor knows the other keys")]
     pub(crate) fn handle_key(&mut self, key: KeyEvent, now: Wall) -> Vec<Effect> {
-        let was_asked = self.refusal.take().is_some_and(|told| told == MEANT_AS_POST);
+        let was_asked = self.refusal.take().is_some_and(|message| message == MEANT_AS_POST);
         if let Some(pasted) = self.pasted.take() {
             return self.handle_choice(key, &pasted, now);
         }
@@ -293,7 +302,7 @@ impl Chat {
             KeyCode::Down => self.step(Way::Down),
             _ if is_control('c') && self.input.text().is_empty() => return self.leave(Left::ByInterrupt),
             _ if is_control('c') => {
-                // The arrow key brings it back. But it may be a secret, so no file keeps it.
+                // The Up key can recall the discarded line. It may be a secret, so it is not written to the file.
                 let typed = self.input.take();
                 self.remember(&typed);
             }
@@ -309,8 +318,8 @@ impl Chat {
         self.place == Place::Chat && matches!(Said::of(typed), Said::Post(text) if is_doubtful(text))
     }
 
-    /// Takes what was pasted. Several lines may belong together, or each be a post or a command: unless they go on with what was typed,
-    /// the person is asked.
+    /// Handles pasted text. Several lines could be one text or one post or command each, so the user is asked, unless
+    /// they continue existing input.
     pub(crate) fn handle_paste(&mut self, text: &str) {
         let text = convert::plain(text);
         let text = text.trim_matches('\n');
@@ -324,7 +333,8 @@ impl Chat {
         }
     }
 
-    /// Takes the answer to what the pasted lines are. Who has not seen the question and types on, posts nothing.
+    /// Handles the key after a multi-line paste. Enter keeps the lines as one text, Tab sends each, and Esc discards
+    /// them. A user who misses the question and keeps typing only edits the text, and posts nothing.
     #[expect(clippy::wildcard_enum_match_arm, reason = "other keys are no answer")]
     fn handle_choice(&mut self, key: KeyEvent, pasted: &str, now: Wall) -> Vec<Effect> {
         match key.code {
@@ -363,7 +373,7 @@ impl Chat {
         self.completion = Some(completion).filter(|completion| completion.candidates.len() > 1);
     }
 
-    /// Moves a row, or beyond the first and the last one into the history.
+    /// Moves the cursor by one row, or browses the history if it is already on the first or last row.
     fn step(&mut self, way: Way) {
         if !self.input.move_row(way, self.input_columns())
             && let Some(text) = self.history.step(way, self.input.text())
@@ -377,14 +387,14 @@ impl Chat {
         texts.filter(|text| self.history.add(text) && !is_private(text)).map(Effect::Remember).collect()
     }
 
-    /// Does what was typed.
+    /// Runs or posts a finished line.
     fn submit(&mut self, typed: &str, now: Wall) -> Vec<Effect> {
         if typed.trim().is_empty() {
             return Vec::new();
         }
-        let verb = typed.split_whitespace().next().unwrap_or_default().trim_start_matches('/');
+        let first_word = typed.split_whitespace().next().unwrap_or_default().trim_start_matches('/');
         let is_command = self.place == Place::Prompt || matches!(Said::of(typed), Said::Command(_));
-        if is_command && verb.eq_ignore_ascii_case("password") {
+        if is_command && first_word.eq_ignore_ascii_case("password") {
             return vec![Effect::Print("to set a password, run `gaggle password` in a shell".into())];
         }
         let mut effects = self.remember(typed);
@@ -406,11 +416,11 @@ impl Chat {
         effects
     }
 
-    /// What to tell somebody whose post reads like a command, such as `join ann` or `delete last`.
+    /// Returns a hint if a post looks like a command without its slash, such as `join ann` or `delete last`.
     fn missed_slash(&self, typed: &str) -> Option<Effect> {
         let typed = typed.trim();
-        let (verb, rest) = typed.split_once(' ').unwrap_or((typed, ""));
-        let command = self.known.commands.iter().find(|known| known.name.eq_ignore_ascii_case(verb));
+        let (first_word, rest) = typed.split_once(' ').unwrap_or((typed, ""));
+        let command = self.known.commands.iter().find(|known| known.name.eq_ignore_ascii_case(first_word));
         let is_meant = match command.map(|command| (command.names, command.arguments.as_str())) {
             Some((Names::Person, _)) => self.known.people.iter().any(|known| known.eq_ignore_ascii_case(rest)),
             Some((Names::Post, "POST")) => self.known.has_post(rest),
@@ -424,10 +434,10 @@ impl Chat {
     fn command(&mut self, command: &str, typed: &str, now: Wall) -> Vec<Effect> {
         let line = command.to_ascii_lowercase();
         let mut words = line.split_whitespace();
-        // Words behind these do no harm: in other chats, people say goodbye behind /quit.
+        // Built-in commands ignore extra words, because users of other chats are used to adding a message to /quit.
         match (words.next().unwrap_or_default(), self.place) {
-            (verb, _) if matches!(words.clone().collect::<Vec<_>>()[..], ["--help" | "-h"]) => {
-                vec![Effect::Print(self.help(Some(verb)))]
+            (first_word, _) if matches!(words.clone().collect::<Vec<_>>()[..], ["--help" | "-h"]) => {
+                vec![Effect::Print(self.help(Some(first_word)))]
             }
             ("quit" | "exit", _) => self.leave(Left::ByCommand),
             ("help" | "?" | "", _) => vec![Effect::Print(self.help(words.next()))],
@@ -436,11 +446,11 @@ impl Chat {
                     (Some("off"), _) | (None, Bell::On) => Bell::Off,
                     (Some(_), _) | (None, Bell::Off) => Bell::On,
                 };
-                let told = match self.bell {
+                let message = match self.bell {
                     Bell::On => "the bell is on for mentions and replies",
                     Bell::Off => "the bell is off",
                 };
-                vec![Effect::Print(told.into())]
+                vec![Effect::Print(message.into())]
             }
             ("chat", Place::Prompt) => {
                 self.place = Place::Chat;
@@ -456,22 +466,23 @@ impl Chat {
 
     fn post(&mut self, text: &str, now: Wall) -> Vec<Effect> {
         if recipient(text).is_some() {
-            return self.give_back(text, &not_a_post());
+            return self.restore_input(text, &not_a_post());
         }
         match post_text(text.trim_end()) {
             Ok(post) => vec![Effect::Post(self.begin(text, Until::Shown, now), post)],
-            Err(failure) => self.give_back(text, &failure),
+            Err(failure) => self.restore_input(text, &failure),
         }
     }
 
     fn begin(&mut self, typed: &str, until: Until, now: Wall) -> RequestId {
-        let id = self.unsure.get(typed).cloned().unwrap_or_else(&mut self.new_id);
+        let id = self.retry_ids.get(typed).cloned().unwrap_or_else(&mut self.new_id);
         self.pending.push(Pending { id: id.clone(), typed: typed.to_owned(), since: now, until, is_answered: false });
         id
     }
 
-    /// Puts a post that was refused back into the input, or prints it if the next one is there already, or it would be a command.
-    fn give_back(&mut self, typed: &str, failure: &Failure) -> Vec<Effect> {
+    /// Puts a rejected post back into the input. Prints it instead if the input is not empty, or if the user is back at
+    /// the prompt, where it would run as a command.
+    fn restore_input(&mut self, typed: &str, failure: &Failure) -> Vec<Effect> {
         if self.input.text().is_empty() && self.place == Place::Chat {
             let slash = if typed.starts_with('/') { "/" } else { "" };
             self.input.set(format!("{slash}{typed}"));
@@ -491,13 +502,13 @@ impl Chat {
         }
         self.place = self.first;
         self.drop_done();
-        // CHAT begins anew with the last posts.
-        self.lately.clear();
+        // The next CHAT must print the latest posts again.
+        self.recent_authors.clear();
         self.printed.clear();
         vec![Effect::Unfollow]
     }
 
-    /// What the commands do; or only the one of this name, if there is one.
+    /// The help of the command `about`, or the list of all commands if there is no such command.
     fn help(&self, about: Option<&str>) -> String {
         let line = |command: &CommandHelp| command.line(self.prefix(), self.output);
         let is_meant = |command: &&CommandHelp| about.is_some_and(|name| name.trim_start_matches('/') == command.name);
@@ -512,7 +523,7 @@ impl Chat {
         lines.push(format!("To undo: {}.", undo.join(", ")));
         lines.push(match self.place {
             Place::Prompt => "POST is an id from `timeline`, or 'last' for your latest post.".into(),
-            Place::Chat => ELSE_IN_CHAT.into(),
+            Place::Chat => CHAT_HELP_FOOTER.into(),
         });
         lines.join("\n")
     }

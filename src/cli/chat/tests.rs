@@ -1,4 +1,4 @@
-//! What keys, pastes, posts and answers do, and how it looks.
+//! Tests of how [`Chat`] handles keys, pastes, posts and responses, and of what the live area shows.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
@@ -37,7 +37,7 @@ fn control(chat: &mut Chat, character: char) -> Vec<Effect> {
     chat.handle_key(KeyEvent::new(KeyCode::Char(character), KeyModifiers::CONTROL), NOON)
 }
 
-/// Types this and sends it.
+/// Types `text` and presses Enter.
 fn say(chat: &mut Chat, text: &str) -> Vec<Effect> {
     text.chars().for_each(|character| assert_eq!(press(chat, KeyCode::Char(character)), []));
     press(chat, KeyCode::Enter)
@@ -161,7 +161,7 @@ fn a_post_that_reads_like_a_command_has_a_hint() {
 }
 
 #[test]
-fn at_the_prompt_a_line_is_a_command_and_chat_leads_back_there() {
+fn the_prompt_runs_commands_and_leaving_chat_returns_to_it() {
     let mut chat = chat(Place::Prompt);
     let echo = Effect::Print("gaggle> LIST".into());
     assert_eq!(say(&mut chat, "LIST"), [Effect::Remember("LIST".into()), echo, Effect::Run(id("id-1"), "LIST".into())]);
@@ -173,7 +173,7 @@ fn at_the_prompt_a_line_is_a_command_and_chat_leads_back_there() {
 }
 
 #[test]
-fn words_behind_a_command_of_the_place_do_no_harm() {
+fn built_in_commands_accept_extra_words() {
     let mut chat = chat(Place::Prompt);
     assert!(matches!(say(&mut chat, "chat --help").last(), Some(Effect::Print(_))));
     assert_eq!(say(&mut chat, "CHAT now").last(), Some(&Effect::Follow));
@@ -205,7 +205,7 @@ fn nothing_typed_is_lost() {
 }
 
 #[test]
-fn a_post_that_may_be_stored_keeps_its_id_until_it_is() {
+fn a_post_with_an_unknown_outcome_keeps_its_id_until_it_succeeds() {
     let mut chat = chat(Place::Chat);
     let sent = |with| Effect::Post(id(with), "hello".parse().unwrap());
     say(&mut chat, "hello");
@@ -223,7 +223,7 @@ fn a_post_that_may_be_stored_keeps_its_id_until_it_is() {
 }
 
 #[test]
-fn a_post_that_is_given_back_does_not_become_a_command() {
+fn a_rejected_post_does_not_become_a_command() {
     let mut chat = chat(Place::Prompt);
     say(&mut chat, "chat");
     say(&mut chat, "//delete last");
@@ -235,7 +235,7 @@ fn a_post_that_is_given_back_does_not_become_a_command() {
 }
 
 #[test]
-fn a_post_is_always_in_one_place() {
+fn a_post_stays_in_the_live_area_until_the_feed_shows_it() {
     let mut chat = chat(Place::Chat);
     say(&mut chat, "hello");
     assert_eq!(drawn(&mut chat, 60, NOON).0[0], ">", "usually the feed is faster");
@@ -247,7 +247,7 @@ fn a_post_is_always_in_one_place() {
 }
 
 #[test]
-fn the_prompt_has_no_feed_that_would_show_what_was_posted() {
+fn leaving_chat_clears_acknowledged_posts_from_the_live_area() {
     let mut chat = chat(Place::Prompt);
     say(&mut chat, "chat");
     say(&mut chat, "hello");
@@ -275,7 +275,7 @@ fn pasted_lines_are_one_post_or_one_each() {
 }
 
 #[test]
-fn who_goes_on_typing_or_pasting_after_a_paste_posts_nothing_and_loses_nothing() {
+fn input_after_a_multi_line_paste_is_appended_and_not_posted() {
     let mut chat = chat(Place::Chat);
     chat.handle_paste("one\ntwo");
     for key in " see ".chars() {
@@ -287,7 +287,7 @@ fn who_goes_on_typing_or_pasting_after_a_paste_posts_nothing_and_loses_nothing()
 }
 
 #[test]
-fn what_is_pasted_at_the_prompt_does_nothing_by_itself() {
+fn lines_pasted_at_the_prompt_run_only_after_confirmation() {
     let mut chat = chat(Place::Prompt);
     chat.handle_paste("Post office\nDelete last");
     assert!(drawn(&mut chat, 90, NOON).0[1].contains("Tab runs each"));
@@ -296,7 +296,7 @@ fn what_is_pasted_at_the_prompt_does_nothing_by_itself() {
     chat.handle_paste("post ");
     chat.handle_paste("milk\nleave ann");
     assert_eq!(chat.input.text(), "post milk\nleave ann");
-    assert_eq!(control(&mut chat, 'j'), [], "so end the lines of a paste that came before the prompt was there");
+    assert_eq!(control(&mut chat, 'j'), [], "lines that were pasted before raw mode end with Ctrl-J");
 }
 
 #[test]
@@ -319,7 +319,7 @@ fn a_space_before_a_command_does_not_make_it_a_post() {
 }
 
 #[test]
-fn what_concerns_the_person_stands_out_and_rings() {
+fn mentions_and_replies_are_highlighted_and_ring_the_bell() {
     let mut chat = chat(Place::Chat);
     chat.set_bell(Bell::On);
     let mut printed = |post: &PostView| match chat.handle_post(post).as_slice() {
@@ -337,7 +337,7 @@ fn what_concerns_the_person_stands_out_and_rings() {
 }
 
 #[test]
-fn what_becomes_of_printed_posts_and_what_others_do_is_told() {
+fn edits_deletions_and_notifications_are_printed() {
     let mut chat = chat(Place::Chat);
     let mut bobs = post("id-a", "bob", "hi");
     let cursor = gaggle_base::id::VersionVector::new();
@@ -359,7 +359,7 @@ fn what_becomes_of_printed_posts_and_what_others_do_is_told() {
 }
 
 #[test]
-fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
+fn a_deletion_here_or_on_another_device_is_reported_once() {
     let mut chat = chat(Place::Chat);
     let deleted = |name: &str| {
         let post = post(name, "ann", "hello");
@@ -369,21 +369,21 @@ fn a_post_that_is_deleted_here_or_on_another_device_is_told_once() {
         chat.handle_post(&post(name, "ann", "hello"));
     }
     assert_eq!(chat.handle_item(&deleted("id-a")), [Effect::Print("id-a was deleted or hidden".into())]);
-    // The feed may be faster than the answer, or slower.
+    // The feed's event may arrive before or after the response.
     say(&mut chat, "/delete id-b");
     assert_eq!(chat.handle_item(&deleted("id-b")), []);
     chat.handle_answer(&id("id-1"), Ok("deleted id-b: hello".into()));
     say(&mut chat, "/delete id-c");
     chat.handle_answer(&id("id-2"), Ok("deleted id-c: hello".into()));
     assert_eq!(chat.handle_item(&deleted("id-c")), []);
-    // A post is no command, however it begins.
+    // A pending post that starts with "Delete" is not a delete command.
     chat.handle_post(&post("id-d", "ann", "hello"));
     say(&mut chat, "Deleted my branch, and all is well");
     assert_eq!(chat.handle_item(&deleted("id-d")), [Effect::Print("id-d was deleted or hidden".into())]);
 }
 
 #[test]
-fn a_warning_names_the_command_as_people_type_it_in_chat() {
+fn a_content_warning_suggests_the_command_with_its_slash() {
     let mut post = post("id-a", "bob", "It was the butler");
     let warning = Some("the end".parse().unwrap());
     post.details.presentation = Some(Box::new(gaggle_client::Presentation { warning, ..Default::default() }));
@@ -392,7 +392,7 @@ fn a_warning_names_the_command_as_people_type_it_in_chat() {
 }
 
 #[test]
-fn tab_goes_through_what_fits() {
+fn tab_cycles_through_the_candidates() {
     let mut chat = chat(Place::Chat);
     chat.set_people(vec!["bob".into(), "bo".into()]);
     "hi @b".chars().for_each(|character| drop(press(&mut chat, KeyCode::Char(character))));
@@ -435,9 +435,9 @@ fn the_rows_that_a_narrower_terminal_has_wrapped_are_counted() {
     say(&mut chat, &"long ".repeat(30));
     chat.set_columns(60);
     let above = |chat: &Chat, columns| chat.view(LATER).rows_above_cursor(columns);
-    assert_eq!([60, 80].map(|columns| above(&chat, columns)), [1, 1], "one more would be somebody's text");
+    assert_eq!([60, 80].map(|columns| above(&chat, columns)), [1, 1], "one more row would erase printed text");
     assert_eq!(above(&chat, 30), 2);
-    // With the text, the cursor goes to the next row.
+    // When the input wraps, the cursor moves to the next row with it.
     "x".repeat(28).chars().for_each(|character| drop(press(&mut chat, KeyCode::Char(character))));
     assert_eq!([31, 30, 29].map(|columns| above(&chat, columns)), [2, 3, 4]);
 }

@@ -134,11 +134,11 @@ impl Chat {
     /// Who posted lately, and how to learn what else can be done; on a narrow terminal one of them.
     fn who_is_there(&self, room: usize) -> String {
         let help = format!("{}help lists the commands", self.prefix());
-        let beside_help = self.lately(room.saturating_sub("; ".len() + help.width()));
+        let beside_help = self.recent_authors(room.saturating_sub("; ".len() + help.width()));
         if !beside_help.is_empty() {
             return format!("{beside_help}; {help}");
         }
-        let lately = self.lately(room);
+        let lately = self.recent_authors(room);
         let text = if lately.is_empty() { help } else { lately };
         if text.width() > room { String::new() } else { text }
     }
@@ -146,7 +146,7 @@ impl Chat {
     /// Who posted lately, as far as there is room.
     fn lately(&self, room: usize) -> String {
         let mut text = String::new();
-        for (name, at) in &self.lately {
+        for (name, at) in &self.recent_authors {
             let more = format!("{} {}", escape(name), minutes_text(*at));
             let longer = if text.is_empty() { format!("active: {more}") } else { format!("{text}, {more}") };
             if longer.width() > room {
