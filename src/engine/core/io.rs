@@ -1,4 +1,7 @@
-//! What goes into a node and what comes out of it: the whole border between decisions and effects.
+//! The inputs and outputs of a node. They are the only interface between its decisions and their effects.
+//!
+//! The shell (the runtime or the simulator) turns events into [`Input`]s and performs [`Output`]s in order. The node
+//! never blocks: an output that has a result, such as a read or a commit, names the input that later delivers it.
 
 use std::net::IpAddr;
 
@@ -25,16 +28,16 @@ use gaggle_base::topology::Readers;
 use gaggle_protocol::model::requests::query::StreamKind;
 use gaggle_protocol::model::requests::response::QueryResponse;
 
-/// A read under way, numbered by the node.
+/// Identifies a read of the store, so that the node can match the result to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ReadId(pub u64);
 
-/// How long a read may take.
+/// The expected duration of a read. Long reads have their own queue, so that they do not delay short ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Length {
-    /// Some milliseconds.
+    /// The read takes a few milliseconds.
     Short,
-    /// It may look at all that is stored, or is one of many.
+    /// The read may scan the whole store, or is one of many.
     Long,
 }
 
@@ -46,7 +49,8 @@ pub(crate) struct WriteSequencer {
 }
 
 impl WriteSequencer {
-    /// Nothing written yet. No epoch is taken twice, so a late answer is never taken for one of another epoch.
+    /// Starts numbering the writes of an epoch. The epoch is in the upper half of each id, so a late result from an
+    /// earlier epoch never matches one of these writes.
     pub(crate) fn new(epoch: Epoch) -> Self {
         Self { epoch, last: epoch.0 << 32 }
     }
@@ -55,6 +59,7 @@ impl WriteSequencer {
         self.epoch
     }
 
+    /// Emits a write, and returns the id under which the store will report its outcome.
     pub(crate) fn persist(&mut self, write: Write, out: &mut Outputs) -> WriteId {
         self.last += 1;
         let id = WriteId(self.last);
@@ -66,196 +71,197 @@ impl WriteSequencer {
 /// Why the store did not commit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CommitError {
-    /// A newer epoch was taken.
+    /// The store has a newer epoch, so the writer has been deposed.
     Fenced(Fenced),
-    /// No room, or a damaged row; nothing was stored.
+    /// The disk is full, or a row is damaged. Nothing was stored.
     Full,
-    /// The store cannot be believed any more.
+    /// The state of the store is unknown, so the process must exit.
     Failed(String),
 }
 
-/// What a client's key may do.
+/// The privileges of a client's key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rank {
-    /// Nothing but what everybody may.
+    /// An ordinary client.
     Person,
-    /// It is the key of one of the cluster's processes, so whoever proves it runs one of the cluster's machines.
+    /// The key belongs to a process of the cluster, so the client has access to one of the cluster's machines.
     Operator,
 }
 
-/// What happens to a node.
+/// An event that the shell passes to a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
-    /// Our connection to this process is proven and its `Hello` was read: `Send` reaches it from now on.
+    /// Our connection to a peer is authenticated and its `Hello` has arrived. `Send` reaches it from now on.
     PeerUp {
-        /// Who.
+        /// The process at the other end.
         peer: ProcessId,
-        /// What it said.
+        /// Its handshake message.
         hello: PeerHello,
     },
-    /// Our connection to this process broke; messages sent since the last answer may be lost.
+    /// Our connection to a peer broke. Messages that it has not responded to may be lost.
     PeerDown {
-        /// Who.
+        /// The process at the other end.
         peer: ProcessId,
     },
-    /// A message on a stream; each lane of each sender is in order.
+    /// A peer sent a message on a stream. One sender's messages on one lane arrive in order.
     Peer {
-        /// Who sent it: the proven key.
+        /// The sender, authenticated by its key.
         from: ProcessId,
-        /// What.
+        /// The message.
         message: PeerMessage,
     },
-    /// A datagram.
+    /// A heartbeat arrived. Heartbeats are datagrams, so they may be lost or reordered.
     Heartbeat {
-        /// Who sent it: the proven key.
+        /// The sender, authenticated by its key.
         from: ProcessId,
-        /// What.
+        /// The heartbeat.
         heartbeat: Heartbeat,
     },
-    /// The kernel tells of a process of this host. Every sibling that is found or not found at start is told once
-    /// before anything else, then every change.
+    /// The kernel reports the state of another process of this host. The shell reports every sibling once before any
+    /// other input, whether it is running or not, and then reports every change.
     Sibling {
-        /// Who.
+        /// The sibling.
         process: ProcessId,
-        /// How it is now.
+        /// Its current state.
         life: Life,
-        /// Its operating system's number, 0 if it has none.
+        /// Its process id in the operating system, or 0 if it has none.
         pid: u32,
     },
-    /// A client's connection is open; its key, if it showed one, is proven.
+    /// A client has connected.
     ClientOpened {
-        /// Which.
+        /// The new connection.
         client: ClientId,
-        /// Who.
+        /// The key that the client authenticated with, if any.
         key: Option<PublicKey>,
-        /// What that key may do.
+        /// The privileges of that key.
         rank: Rank,
-        /// Where it comes from. IPv6 addresses of one network count as one.
+        /// The client's address. IPv6 addresses of one network count as one.
         addr: IpAddr,
     },
-    /// Whom a client's key speaks for, as the store has it. This is told before its requests, and only decides for whom they count.
+    /// The shell has looked up the account of a client's key. This precedes the client's requests, and only decides
+    /// whose quota they count against.
     ClientIdentified {
-        /// Which.
+        /// The client.
         client: ClientId,
-        /// That person; the address if the key has no name, or speaks for nobody now.
+        /// The account, or the client's address if the key currently belongs to no account.
         share: Share,
     },
-    /// A request of a client.
+    /// A client sent a request.
     Client {
-        /// Which.
+        /// The client.
         client: ClientId,
-        /// What.
+        /// The request.
         request: Request,
     },
-    /// A client opened a feed.
+    /// A client opened a feed, which is a stream of protocol version 1.
     FeedOpened {
-        /// Whose.
+        /// The client.
         client: ClientId,
-        /// Numbered by the shell.
+        /// The feed, numbered by the shell.
         feed: FeedId,
-        /// What it tells.
+        /// What the feed delivers.
         list: Followed,
         /// What the client has seen.
         token: SessionToken,
         /// Where the feed begins.
         since: VersionVector,
     },
-    /// The feed's last frame was handed to the network: it can take another.
+    /// A feed's last frame was handed to the network, so the node may send the next one.
     FeedWritten {
-        /// Which.
+        /// The feed.
         feed: FeedId,
     },
     /// The client closed the feed, or its stream broke.
     FeedClosed {
-        /// Which.
+        /// The feed.
         feed: FeedId,
     },
-    /// A client's connection is gone, and its feeds with it.
+    /// A client's connection has closed, which also ends its feeds.
     ClientClosed {
-        /// Which.
+        /// The client.
         client: ClientId,
     },
-    /// The answer to `TakeEpoch`.
+    /// The result of `TakeEpoch`.
     EpochTaken(Result<StoreState, CommitError>),
-    /// The answer to one or more `Persist`, in order.
+    /// The result of one or more `Persist` outputs.
     Persisted {
-        /// Which.
+        /// The writes, in the order in which they were emitted.
         writes: Vec<WriteId>,
-        /// What became of them, all together.
+        /// The result of the transaction that contained them all.
         result: Result<Committed, CommitError>,
     },
-    /// The answer to `ReadLog`.
+    /// The result of `ReadLog`.
     LogRead {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// What was found.
+        /// The entries that were read.
         chunk: LogRead,
     },
-    /// The answer to `ReadStoreState`.
+    /// The result of `ReadStoreState`.
     StoreStateRead {
-        /// Who wants to know.
+        /// The process that requested the state.
         asker: ProcessId,
-        /// What was found.
+        /// The state of the store.
         store_state: StoreState,
     },
-    /// The answer to `ReadSnapshot`.
+    /// The result of `ReadSnapshot`.
     SnapshotRead {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// What was found.
+        /// The rows that were read.
         chunk: Chunk,
-        /// The state in the same transaction.
+        /// The state of the store in the same transaction.
         store_state: StoreState,
     },
-    /// The answer to `ReadLog` or `ReadSnapshot` if a row is damaged.
+    /// `ReadLog` or `ReadSnapshot` failed on a damaged row.
     ReadFailed {
-        /// Which.
+        /// The read.
         read: ReadId,
     },
-    /// The answer to `ReadDigests`.
+    /// The result of `ReadDigests`.
     DigestsRead {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// What was found.
+        /// The digests of the log's blocks.
         digests: Vec<LogDigest>,
     },
-    /// The answer to `CompareDigests`.
+    /// The result of `CompareDigests`.
     DigestsCompared {
-        /// Who told them.
+        /// The host that sent the digests.
         with: HostId,
-        /// What was found.
+        /// The result of the comparison.
         compared: Compared,
     },
-    /// The answer to `Query`.
+    /// The result of `Query`.
     QueryDone {
-        /// Whose.
+        /// The client.
         client: ClientId,
         /// The request's number.
         number: u64,
-        /// The epoch in the transaction that answered.
+        /// The epoch in the transaction that evaluated the query.
         epoch: Epoch,
-        /// The answer.
+        /// The response.
         result: QueryResult,
     },
-    /// The answer to `ReadFeeds`.
+    /// The result of `ReadFeeds`.
     FeedsRead {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// The epoch in the transaction that answered.
+        /// The epoch in the transaction that read the feeds.
         epoch: Epoch,
-        /// What each feed is told, and the cursor reached; or why all of them end.
+        /// The step of each feed and the cursor reached, or why all of them end.
         result: Result<(Vec<FeedStep>, VersionVector), Refusal>,
     },
-    /// The disk was looked at.
+    /// The shell has measured the disk.
     DiskSpace {
-        /// Bytes that are free.
+        /// The free space in bytes.
         free: u64,
-        /// All its bytes.
+        /// The capacity in bytes.
         size: u64,
     },
-    /// The data of this host is damaged. This is told again and again.
+    /// This host's data is damaged. The shell reports this repeatedly.
     Damaged,
-    /// SIGTERM: hand the duties over and leave.
+    /// The process received SIGTERM, and should hand over its duties and exit.
     Terminate,
     /// This process's report has changed.
     Reported(ProcessReport),
@@ -296,7 +302,7 @@ pub enum Input {
     },
     /// Another host's relay sent a pulse.
     Pulse {
-        /// The sender: the proven key.
+        /// The sender, authenticated by its key.
         from: ProcessId,
         /// The boot id in the `Hello` of its connection.
         boot_id: u64,
@@ -312,7 +318,7 @@ pub enum Input {
         /// The result.
         finding: Finding,
     },
-    /// News from the upkeep of the store.
+    /// The shell's maintenance of the store has something to report.
     Upkeep(Upkeep),
     /// A gateway sent a write of an app.
     Act {
@@ -325,121 +331,122 @@ pub enum Input {
     },
 }
 
-/// What a node wants done, in order.
+/// An effect that a node asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
-    /// Send a message, if there is a connection; start one if not (this message is then lost).
+    /// Send a message to a peer. If there is no connection, drop the message and start connecting.
     Send {
-        /// To whom.
+        /// The recipient.
         to: ProcessId,
-        /// What.
+        /// The message.
         message: PeerMessage,
     },
-    /// Send a datagram, if there is a connection; start one if not.
+    /// Send a heartbeat datagram. If there is no connection, start connecting instead.
     Heartbeat {
-        /// To whom.
+        /// The recipient.
         to: ProcessId,
-        /// What.
+        /// The heartbeat.
         heartbeat: Heartbeat,
     },
     /// Send a frame on a client's request stream.
     Reply {
-        /// To whom.
+        /// The client.
         client: ClientId,
-        /// What.
+        /// The frame.
         frame: ServerFrame,
     },
-    /// Send a frame on a feed's stream; `FeedWritten` tells when it can take another.
+    /// Send a frame on a feed's stream; followed by `FeedWritten` when the feed can take another.
     Feed {
-        /// To whom.
+        /// The feed.
         feed: FeedId,
-        /// What.
+        /// The frame.
         frame: FeedFrame,
     },
-    /// Take the store's next epoch (it may wait for the lock without a limit); answered by `EpochTaken`.
+    /// Increment the store's epoch, which fences off the previous primary; followed by `EpochTaken`. This may wait
+    /// indefinitely for the store's write lock.
     TakeEpoch,
-    /// Commit under this epoch; what waits together is committed together. Answered by `Persisted`.
+    /// Commit a write; followed by `Persisted`. Writes that are queued together share a transaction.
     Persist {
-        /// Which.
+        /// The id under which the outcome is reported.
         id: WriteId,
-        /// The fence.
+        /// The writer's epoch. The store rejects the commit if it has a newer one.
         epoch: Epoch,
-        /// What.
+        /// The write.
         write: Write,
     },
-    /// Date what is committed from now on by the machine's clock within these bounds.
+    /// Clamp the machine's clock to these bounds when timestamping future commits.
     BoundClock(ClockBounds),
-    /// Read entries after these places; answered by `LogRead`.
+    /// Read entries from the log; followed by `LogRead`.
     ReadLog {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// After which places, in order.
+        /// The origins to read, in order, each with the sequence number after which to start.
         after: Vec<(Origin, Seq)>,
-        /// At most so many bytes.
+        /// The size limit of the result.
         bytes_max: usize,
     },
-    /// Read how the store stands; answered by `StoreStateRead`.
+    /// Read the state of the store; followed by `StoreStateRead`.
     ReadStoreState {
-        /// Who wants to know.
+        /// The process that requested the state.
         asker: ProcessId,
     },
-    /// Read a chunk of the tables; answered by `SnapshotRead`.
+    /// Read a chunk of the tables; followed by `SnapshotRead`.
     ReadSnapshot {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// Where it begins.
+        /// The key at which the chunk begins.
         at: Vec<u8>,
-        /// It ends after so many bytes.
+        /// The size after which the chunk ends.
         bytes_max: usize,
     },
-    /// Read the digests of the log after these places; answered by `DigestsRead`.
+    /// Read the digests of the log's blocks; followed by `DigestsRead`.
     ReadDigests {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// After which places.
+        /// The origins to read, each with the sequence number after which to start.
         after: Vec<(Origin, Seq)>,
     },
-    /// Compare digests of the log with those that are here; answered by `DigestsCompared`.
+    /// Compare another host's log digests with the local ones; followed by `DigestsCompared`.
     CompareDigests {
-        /// Who told them.
+        /// The host that sent the digests.
         with: HostId,
-        /// The digests.
+        /// Its digests.
         told: Vec<LogDigest>,
     },
-    /// Answer a query; answered by `QueryDone`.
+    /// Evaluate a version 1 query; followed by `QueryDone`.
     Query {
-        /// Whose.
+        /// The client.
         client: ClientId,
         /// The request's number.
         number: u64,
-        /// Up to where it is answered.
+        /// The entries that the response may show.
         high_watermark: VersionVector,
         /// Who may read.
         readers: Readers,
-        /// What is asked.
+        /// The query.
         query: Query,
-        /// With which others it waits.
+        /// The queue that it waits in.
         length: Length,
     },
     /// Advance version 1 streams; followed by `FeedsRead`. A node emits `ReadStreams` instead.
     ReadFeeds {
-        /// Which.
+        /// The read.
         read: ReadId,
-        /// From where.
+        /// The cursor of all these feeds.
         from: VersionVector,
-        /// How far.
+        /// How far they may advance.
         high_watermark: VersionVector,
-        /// For whom.
+        /// The feeds.
         feeds: Vec<Subscription>,
     },
-    /// End a stopped or hung process of this host that holds the store's lock.
+    /// Kill a stopped or hung sibling that blocks the store.
     Kill {
-        /// Which.
+        /// The sibling.
         process: ProcessId,
     },
-    /// End this process: all is handed over, or it cannot go on.
+    /// End this process, because it has handed over its duties or cannot continue.
     Exit {
-        /// Why, if something is wrong.
+        /// The error, or `None` for an orderly exit.
         failure: Option<String>,
     },
     /// Evaluate a version 2 query; followed by `Evaluated`.
@@ -490,5 +497,5 @@ pub enum Output {
     },
 }
 
-/// The ordered list of what a node wants done.
+/// The effects that a node asks for, in the order in which the shell must perform them.
 pub type Outputs = Vec<Output>;

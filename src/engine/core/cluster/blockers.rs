@@ -1,5 +1,8 @@
-//! Siblings that block the store are killed: a stopped process may hold its lock, or a read that keeps freed pages from being used
-//! again. Whoever started them starts them again.
+//! Kills siblings (other processes of this host) that block the shared store.
+//!
+//! A stopped process keeps its locks. It may hold the write lock, which blocks the next primary, or a read transaction,
+//! which prevents the reuse of freed pages and so makes the file grow. Killing it releases both, and its supervisor
+//! restarts it.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +12,13 @@ use crate::wire::heartbeat::Life;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 
-/// Stopped siblings, and how many bytes the store had when each was first known to be stopped.
+/// The stopped siblings, each with the size of the store when its stop was first noticed.
 #[derive(Debug, Default)]
 pub(crate) struct StoppedReaders(BTreeMap<ProcessId, u64>);
 
 impl StoppedReaders {
-    /// The store has so many bytes now: kills siblings during whose stop it has grown by too many.
+    /// Kills each stopped sibling if the store has grown too much since it stopped. `bytes` is the store's current
+    /// size.
     pub(crate) fn kill(&mut self, bytes: u64, members: &Membership, out: &mut Outputs) {
         let since = std::mem::take(&mut self.0);
         for (process, _) in members.siblings().filter(|(_, life)| *life == Life::Stopped) {
@@ -30,7 +34,8 @@ impl StoppedReaders {
     }
 }
 
-/// This process waits for the store's lock: kills stopped siblings, which may hold it, and `suspect`, if that is up.
+/// Kills the siblings that may hold the write lock for which this process is waiting: all stopped ones, and `suspect`
+/// even if it is running.
 pub(crate) fn kill_lock_holders(members: &Membership, suspect: Option<ProcessId>, out: &mut Outputs) {
     for (process, life) in members.siblings() {
         if life == Life::Stopped || (life == Life::Up && Some(process) == suspect) {

@@ -1,75 +1,79 @@
-//! The detector of failures: who is silent for too long is taken for dead.
+//! The failure detector: suspects a peer whose heartbeat is overdue.
 //!
-//! A wrong suspicion costs milliseconds, never data, so the bound may be tight. But where machines have too much to do,
-//! wrong suspicions make more work: elections, handshakes, and then more silence. So it is remembered for a while how late
-//! heartbeats came, and only twice as much is suspicious again (as in Chandra and Toueg 1996, where the patience grows with
-//! each mistake).
+//! A peer is trusted until [`Detector::suspect_at`], suspected from then on, and trusted again as soon as a message
+//! from it arrives. A false suspicion costs milliseconds and never data, so the timeout can be short. On overloaded
+//! machines, however, false suspicions cause elections and handshakes, which delay heartbeats even more. The timeout
+//! therefore adapts to twice the worst recent delay.
+//!
+//! The idea comes from the eventually perfect detector of Chandra and Toueg (1996), which lengthens its timeout after
+//! every mistake. Unlike theirs, this timeout has an upper limit (`SILENCE_MAX`) and shrinks again (the remembered
+//! delay halves after every `SILENCE_MEMORY`), so that failovers are fast again after an overload.
 
 use std::time::Duration;
 
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
-/// How one other process, or whoever speaks for another host, sounds.
+/// Monitors the heartbeats of one process, or of whichever process is another host's relay.
 #[derive(Debug, Clone)]
 pub(crate) struct Detector {
-    /// The boot id of who was heard last.
-    speaker: Option<u64>,
-    /// When the next heartbeat should come, and how often they do.
+    /// The boot id of the last heartbeat's sender. A boot id is drawn at random whenever a process starts.
+    sender: Option<u64>,
+    /// When the next heartbeat is expected.
     due: Instant,
     interval: Duration,
-    /// By how much one came too late at most, of late, and when that was.
-    latest: (Duration, Instant),
-    /// One may always come so much too late.
-    least: Duration,
+    /// The worst recent delay of a heartbeat, and when that value was last set.
+    worst_delay: (Duration, Instant),
+    /// The delay that is always tolerated.
+    tolerance_min: Duration,
 }
 
 impl Detector {
-    /// One that begins to listen.
-    pub(crate) fn new(now: Instant, interval: Duration, least: Duration) -> Self {
-        Self { speaker: None, due: now + interval, interval, latest: (Duration::ZERO, now), least }
+    /// Creates a detector that expects the first heartbeat within `interval`.
+    pub(crate) fn new(now: Instant, interval: Duration, tolerance_min: Duration) -> Self {
+        Self { sender: None, due: now + interval, interval, worst_delay: (Duration::ZERO, now), tolerance_min }
     }
 
-    /// Whether the process with this boot id was heard last.
-    pub(crate) fn knows(&self, speaker: u64) -> bool {
-        self.speaker == Some(speaker)
+    /// Whether the last heartbeat came from the process with this boot id.
+    pub(crate) fn knows(&self, sender: u64) -> bool {
+        self.sender == Some(sender)
     }
 
-    /// A heartbeat came from a process with this boot id, which sends the next one after `interval`.
-    pub(crate) fn on_heard(&mut self, now: Instant, speaker: u64, interval: Duration) {
+    /// Records a heartbeat from the process with boot id `sender`, which will send the next one after `interval`.
+    pub(crate) fn on_heard(&mut self, now: Instant, sender: u64, interval: Duration) {
         let late = now.since(self.due);
-        // Between two speakers there was a death, and who was away for long was cut off or stopped: that is no rhythm.
-        if self.speaker.replace(speaker) == Some(speaker) && late < limits::SILENCE_MAX {
-            if now >= self.latest.1 + limits::SILENCE_MEMORY {
-                self.latest = (self.latest.0 / 2, now);
+        // Learn only from ordinary delays. A new sender means a failover, and a long gap means a partition or a stop.
+        if self.sender.replace(sender) == Some(sender) && late < limits::SILENCE_MAX {
+            if now >= self.worst_delay.1 + limits::SILENCE_MEMORY {
+                self.worst_delay = (self.worst_delay.0 / 2, now);
             }
-            if late >= self.latest.0 {
-                self.latest = (late, now);
+            if late >= self.worst_delay.0 {
+                self.worst_delay = (late, now);
             }
         }
         self.interval = interval;
-        self.listen_anew(now);
+        self.restart_timeout(now);
     }
 
-    /// Listens anew: something else than a heartbeat came, or the listener itself was away. That says nothing about the
-    /// rhythm.
-    pub(crate) fn listen_anew(&mut self, now: Instant) {
+    /// Restarts the timeout without recording a delay. Use this when another kind of message arrives, or after this
+    /// process was paused: neither shows how punctual the heartbeats are.
+    pub(crate) fn restart_timeout(&mut self, now: Instant) {
         self.due = now + self.interval;
     }
 
-    /// How long ago a heartbeat should have come.
+    /// How long the next heartbeat is overdue.
     pub(crate) fn lateness(&self, now: Instant) -> Duration {
         now.since(self.due)
     }
 
-    /// When the silence becomes suspicious, if nothing is heard until then.
+    /// When the peer becomes suspected, unless a message arrives first.
     pub(crate) fn suspect_at(&self) -> Instant {
-        // However rare heartbeats are, one that is lost is no death.
-        let lost = if self.speaker.is_some() { self.interval * 3 / 2 } else { Duration::ZERO };
-        self.due + (self.latest.0 * 2).max(lost).clamp(self.least, limits::SILENCE_MAX)
+        // Tolerate one lost heartbeat, even if the interval is long.
+        let lost = if self.sender.is_some() { self.interval * 3 / 2 } else { Duration::ZERO };
+        self.due + (self.worst_delay.0 * 2).max(lost).clamp(self.tolerance_min, limits::SILENCE_MAX)
     }
 
-    /// Whether the silence is suspicious.
+    /// Whether the peer is suspected of having failed.
     pub(crate) fn suspects(&self, now: Instant) -> bool {
         now >= self.suspect_at()
     }
@@ -82,31 +86,31 @@ mod tests {
     const BEAT: Duration = Duration::from_millis(25);
     const LEAST: Duration = limits::HOST_TIMEOUT_MIN;
 
-    /// Hears heartbeats that come so much too late, each with its speaker. Returns how late the next one may come.
-    fn hear(link: &mut Detector, now: &mut Instant, heartbeats: &[(Duration, u64)]) -> Duration {
-        for (late, speaker) in heartbeats {
+    /// Delivers heartbeats, each given as its delay and sender. Returns the delay that is tolerated afterwards.
+    fn deliver(link: &mut Detector, now: &mut Instant, heartbeats: &[(Duration, u64)]) -> Duration {
+        for (late, sender) in heartbeats {
             *now = link.due + *late;
-            link.on_heard(*now, *speaker, BEAT);
+            link.on_heard(*now, *sender, BEAT);
         }
         link.suspect_at().since(link.due)
     }
 
     #[test]
-    fn a_lateness_that_was_no_death_is_remembered_for_a_while() {
+    fn a_late_heartbeat_lengthens_the_timeout_for_a_while() {
         let mut now = Instant::from_micros(0);
         let mut link = Detector::new(now, BEAT, LEAST);
         let on_time = (Duration::ZERO, 1);
-        assert_eq!(hear(&mut link, &mut now, &[on_time; 100]), LEAST);
-        assert_eq!(hear(&mut link, &mut now, &[(LEAST * 3, 1)]), LEAST * 6);
+        assert_eq!(deliver(&mut link, &mut now, &[on_time; 100]), LEAST);
+        assert_eq!(deliver(&mut link, &mut now, &[(LEAST * 3, 1)]), LEAST * 6);
         let over = now + limits::SILENCE_MEMORY;
         while now < over + limits::SILENCE_MEMORY / 2 {
-            let patience = hear(&mut link, &mut now, &[on_time]);
-            assert_eq!(patience, LEAST * if now < over { 6 } else { 3 });
+            let tolerance = deliver(&mut link, &mut now, &[on_time]);
+            assert_eq!(tolerance, LEAST * if now < over { 6 } else { 3 });
         }
     }
 
     #[test]
-    fn one_lost_heartbeat_of_an_idle_host_is_no_death() {
+    fn one_lost_heartbeat_of_an_idle_host_is_tolerated() {
         let (now, rare) = (Instant::from_micros(0), limits::HEARTBEAT);
         let mut link = Detector::new(now, rare, LEAST);
         link.on_heard(now, 1, rare);
@@ -114,11 +118,11 @@ mod tests {
     }
 
     #[test]
-    fn deaths_and_long_absences_are_no_rhythm() {
+    fn failovers_and_long_gaps_do_not_lengthen_the_timeout() {
         let mut now = Instant::from_micros(0);
         let mut link = Detector::new(now, BEAT, LEAST);
         for heartbeat in [(Duration::ZERO, 1), (LEAST * 3, 2), (limits::SILENCE_MAX, 2), (Duration::ZERO, 2)] {
-            assert_eq!(hear(&mut link, &mut now, &[heartbeat]), LEAST);
+            assert_eq!(deliver(&mut link, &mut now, &[heartbeat]), LEAST);
         }
     }
 }

@@ -1,4 +1,12 @@
-//! Who holds which duty: this process's elections, and when a claim of another process is heeded.
+//! Runs this process's elections, one for each duty.
+//!
+//! - `Serve` makes a process the primary, and `Relay` makes it send the log to other hosts. Each host elects both among
+//!   its own processes.
+//! - `Direct` makes a process assign clients to primaries. The masters of all hosts compete for it. If the cluster has
+//!   no masters, each host elects its own director.
+//!
+//! [`Election`] is the algorithm. This module adds the rules that depend on [`Membership`]: a drained process takes a
+//! duty only as a last resort, and claims from processes that count as gone are ignored.
 
 use crate::core::cluster::election::{Claims, Election, Health, Verdict};
 use crate::core::cluster::membership::{self, Membership};
@@ -14,7 +22,7 @@ pub(crate) struct Duties {
     me: ProcessId,
     serve: Election,
     relay: Election,
-    /// None in a process that may not direct.
+    /// `None` if this process is not a candidate for director.
     direct: Option<Election>,
 }
 
@@ -52,27 +60,28 @@ impl Duties {
         [&self.serve, &self.relay].into_iter().chain(&self.direct)
     }
 
-    /// Who has a duty, as far as its election tells.
+    /// The process that holds a duty, as far as this one knows.
     pub(crate) fn leader(&self, duty: Duty) -> Option<ProcessId> {
         self.election(duty).and_then(Election::leader)
     }
 
-    /// Whether this process has a duty, or has won it and takes the epoch.
+    /// Whether this process holds a duty, or has won `Serve` and is still taking the epoch.
     pub(crate) fn leads(&self, duty: Duty) -> bool {
         self.election(duty).is_some_and(Election::leads)
     }
 
-    /// The newest epoch heard of.
+    /// The newest known epoch of this host.
     pub(crate) fn epoch(&self) -> Epoch {
         self.serve.epoch()
     }
 
-    /// Looks at who lives, and stands for a duty that is free.
+    /// Checks the health of a duty's leader, and campaigns if the duty is vacant.
     pub(crate) fn evaluate(&mut self, now: Instant, duty: Duty, members: &Membership, out: &mut Outputs) -> Verdict {
         let last_resort = self.is_last_resort(now, duty, members);
         let drained = members.is_drained(self.me) && !last_resort;
         let Some(election) = self.election_mut(duty) else { return Verdict::Same };
-        // A drained primary serves until its successor has the epoch: its clients see a pause of one commit.
+        // A drained process resigns at once, except as the primary. That serves until its successor has taken the
+        // epoch, so that clients pause for only one commit.
         if drained && duty != Duty::Serve && election.leads() {
             election.resign(now, Epoch::ZERO);
             return Verdict::Lost;
@@ -81,9 +90,11 @@ impl Duties {
         election.evaluate(now, &health, out)
     }
 
-    /// Whether this process was drained, and so was everybody else who could have the duty: then they take it again, which is
-    /// better than nobody. A master of another host that lives counts as not drained, because its word could not be kept up
-    /// to date over its starts. A client that finds nobody to direct it may ask any process.
+    /// Whether this process is drained, but no other candidate is available. It then competes anyway, because a drained
+    /// leader is better than none.
+    ///
+    /// A live master on another host always counts as available, because its drain cannot be tracked across its
+    /// restarts. If that leaves no director, clients can still ask any process.
     fn is_last_resort(&self, now: Instant, duty: Duty, members: &Membership) -> bool {
         if !members.is_drained(self.me) || members.is_leaving() {
             return false;
@@ -97,16 +108,19 @@ impl Duties {
         }
     }
 
-    /// Whether to act on a claim. That of a sibling which is not known to live yet, or is drained, is ignored: else its follower would
-    /// find it gone, claim the duty, and be answered with a claim, without end. It claims again once it is up. A primary always listens:
-    /// there the newer epoch decides.
-    fn heeds(&self, now: Instant, from: ProcessId, duty: Duty, members: &Membership) -> bool {
+    /// Whether to act on another process's claim to a duty.
+    ///
+    /// Claims from a sibling that is drained, or that the kernel has not reported yet, are ignored. Otherwise this
+    /// process would follow it, find it gone, claim the duty and receive its claim again, in an endless loop. The
+    /// sibling's heartbeats repeat the claim, so it is accepted later. A primary considers every claim to `Serve`,
+    /// because the epochs decide between them.
+    fn accepts_claim(&self, now: Instant, from: ProcessId, duty: Duty, members: &Membership) -> bool {
         let gone = members.is_down(from)
             || (from != self.me && members.is_drained(from) && !self.is_last_resort(now, duty, members));
         !gone || (duty == Duty::Serve && self.serve.leads())
     }
 
-    /// Another process stands for a duty.
+    /// Handles `Election`: another process is campaigning for a duty.
     pub(crate) fn on_election(
         &mut self,
         now: Instant,
@@ -121,14 +135,14 @@ impl Duties {
         }
     }
 
-    /// A better placed process lives.
+    /// Handles `Alive`: a higher-ranked candidate has responded to this process's campaign.
     pub(crate) fn on_alive(&mut self, now: Instant, from: ProcessId, duty: Duty) {
         if let Some(election) = self.election_mut(duty) {
             election.on_alive(now, from);
         }
     }
 
-    /// Another process says that it has a duty.
+    /// Handles `Coordinator`: another process claims a duty.
     pub(crate) fn on_coordinator(
         &mut self,
         now: Instant,
@@ -137,13 +151,13 @@ impl Duties {
         members: &Membership,
         out: &mut Outputs,
     ) -> Verdict {
-        let heeds = self.heeds(now, from, duty, members);
-        let election = self.election_mut(duty).filter(|_| heeds);
+        let accepts_claim = self.accepts_claim(now, from, duty, members);
+        let election = self.election_mut(duty).filter(|_| accepts_claim);
         let verdict = election.map_or(Verdict::Same, |election| election.on_coordinator(from, epoch, out));
-        self.follow(now, duty, verdict, members)
+        self.await_unseen_primary(now, duty, verdict, members)
     }
 
-    /// A heartbeat names the duties that its sender has. This heals lost claims.
+    /// Handles the duties that a heartbeat lists, which makes up for lost `Coordinator` messages.
     pub(crate) fn on_heartbeat(
         &mut self,
         now: Instant,
@@ -154,15 +168,15 @@ impl Duties {
     ) -> Verdict {
         let claims = if heartbeat.duties.contains(&duty) { Claims::Yes } else { Claims::No };
         let epoch = if duty == Duty::Serve { heartbeat.epoch } else { Epoch::ZERO };
-        let heeds = self.heeds(now, from, duty, members);
-        let election = self.election_mut(duty).filter(|_| heeds);
+        let accepts_claim = self.accepts_claim(now, from, duty, members);
+        let election = self.election_mut(duty).filter(|_| accepts_claim);
         let verdict = election.map_or(Verdict::Same, |election| election.on_heartbeat(from, claims, epoch, out));
-        self.follow(now, duty, verdict, members)
+        self.await_unseen_primary(now, duty, verdict, members)
     }
 
-    /// A primary that is deposed by a process that the kernel does not show yet waits for that, instead of taking the duty
-    /// back at once.
-    fn follow(&mut self, now: Instant, duty: Duty, verdict: Verdict, members: &Membership) -> Verdict {
+    /// If the kernel has not reported the new primary yet, waits for that instead of taking the duty back at once.
+    /// Returns `verdict` unchanged.
+    fn await_unseen_primary(&mut self, now: Instant, duty: Duty, verdict: Verdict, members: &Membership) -> Verdict {
         let unseen = self.serve.leader().is_some_and(|leader| members.is_down(leader));
         if duty == Duty::Serve && matches!(verdict, Verdict::Lost | Verdict::Follow) && unseen {
             self.serve.defer(now);
@@ -170,30 +184,30 @@ impl Duties {
         verdict
     }
 
-    /// This process has a duty now: tells the other candidates.
+    /// Announces to the other candidates that this process has won `Relay` or `Direct`.
     pub(crate) fn announce(&mut self, duty: Duty, out: &mut Outputs) {
         if let Some(election) = self.election_mut(duty) {
             election.announce(Epoch::ZERO, out);
         }
     }
 
-    /// This process holds the newest epoch, whoever announced itself meanwhile.
+    /// Announces this process as the primary. The epoch that it has just taken overrides claims received meanwhile.
     pub(crate) fn on_epoch_taken(&mut self, epoch: Epoch, out: &mut Outputs) {
         self.serve.seize();
         self.serve.announce(epoch, out);
     }
 
-    /// This process does not get, or loses, the epoch.
+    /// Gives up `Serve`, because this process could not take the epoch or has been fenced off.
     pub(crate) fn on_epoch_lost(&mut self, now: Instant, newest: Epoch) {
         self.serve.resign(now, newest);
     }
 
-    /// What this process says to one that has just connected.
+    /// Repeats this process's claims to a peer that has just connected.
     pub(crate) fn greet(&self, peer: ProcessId, out: &mut Outputs) {
         self.elections().for_each(|election| election.greet(peer, out));
     }
 
-    /// A process ended or gives up its duties: they are free.
+    /// Vacates the duties of a process that has ended or is giving them up.
     pub(crate) fn on_gone(&mut self, process: ProcessId) {
         for duty in Self::ALL {
             if let Some(election) = self.election_mut(duty) {
@@ -202,7 +216,7 @@ impl Duties {
         }
     }
 
-    /// When something is due.
+    /// The earliest timeout of any election.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.elections().filter_map(Election::poll_timeout).min()
     }

@@ -1,12 +1,45 @@
-//! The bully election of one duty (Garcia-Molina 1982), by place.
+//! The bully election (Garcia-Molina 1982) for one duty.
 //!
-//! An election decides who works, never what is true: the store's fence guards the truth, so a wrong suspicion costs
-//! milliseconds. Candidates stand in order of place, best first. Who finds the leader gone stands for the duty: it asks
-//! the better placed that live, and wins at once when there are none. Inside a host the kernel says who lives, so the
-//! usual election takes no message at all. A leader stays while it lives.
+//! All candidates derive the same ranking from the topology. A candidate that finds the leader gone *campaigns*: it
+//! sends `Election` to the live candidates that outrank it. They respond with `Alive`, and the candidate leaves the
+//! duty to them. If there are none, or none responds in time, it wins and announces that with `Coordinator`.
 //!
-//! What this leaves to others: who lives (the caller asks its membership), the epoch of `Serve` (the store), and
-//! carrying the duty out. Invariant: `Leading` only when `leader` is this process.
+//! # States
+//!
+//! ```text
+//! from       event                                           to
+//! Listening  timeout, or Election from a lower rank          (campaign)
+//! Following  the leader is gone or suspected                 (campaign)
+//! Deferring  timeout                                         (campaign)
+//! (campaign) a higher-ranked candidate is fit                Asking
+//! (campaign) no higher-ranked candidate is fit               (win)
+//! Asking     Alive                                           Deferring
+//! Asking     timeout, or no higher rank is fit any more      (win)
+//! (win)      the duty is Relay or Direct                     Leading
+//! (win)      the duty is Serve                               Elected
+//! Elected    the store grants the next epoch                 Leading
+//! Elected    this process resigns                            Deferring
+//! Leading    this process resigns or is fenced off           Deferring
+//! any        another candidate's Coordinator is accepted     Following
+//! ```
+//!
+//! # Differences from the published algorithm
+//!
+//! - A healthy leader keeps the duty when a higher-ranked process returns, which saves clients a second pause.
+//! - The kernel reports which processes of a host are alive, so the next in rank usually wins without a round trip.
+//! - Messages may be lost or late, so two processes may both believe that they lead. When one receives the other's
+//!   claim, the newer epoch keeps `Serve`, and the higher rank keeps any other duty.
+//! - A candidate campaigns against a leader that is merely suspected at most once per `DUTY_HOLD`, so that the duty
+//!   does not bounce between slow processes.
+//!
+//! # Invariants
+//!
+//! - In `Leading`, `leader` is this process. The known epoch never decreases.
+//! - A winner of `Serve` claims nothing until it has the epoch.
+//!
+//! Safety does not depend on there being one leader. The store rejects commits under an old epoch (guarantee P6), so a
+//! false suspicion costs only a short pause. The caller supplies the health of the candidates, takes the epoch and
+//! performs the duty.
 
 use crate::core::io::{Output, Outputs};
 use crate::wire::heartbeat::Duty;
@@ -15,42 +48,43 @@ use gaggle_base::id::{Epoch, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
-/// What is known of a candidate.
+/// A candidate's availability, as this process sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Health {
-    /// It lives and may hold the duty.
+    /// The candidate is alive and may hold the duty.
     Fit,
-    /// It is stopped or silent: it may come back, so the duty is not moved again at once.
+    /// The candidate is stopped or silent, and may recover.
     Suspect,
-    /// It is dead, gone, or drained.
+    /// The candidate is dead, has left, or is drained.
     Gone,
 }
 
-/// What changed for this process.
+/// How a step of the election affects this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// Nothing.
+    /// There is nothing to act on.
     Same,
     /// This process has won the duty.
     Won,
     /// This process has lost the duty to another.
     Lost,
-    /// Another process has the duty now, or the same one anew.
+    /// Another process has become the leader, or the same leader has taken a new epoch.
     Follow,
 }
 
+/// This candidate's state. The module documentation lists the transitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// Just started: somebody may have the duty already.
+    /// The process has just started, and waits for an existing leader to announce itself.
     Listening { until: Instant },
-    /// There is a leader, or this process may not stand.
+    /// Another process leads, or this one is not fit to campaign.
     Following,
-    /// Better placed processes were asked whether they live.
+    /// The process has sent `Election` to higher-ranked candidates, and waits for `Alive`.
     Asking { until: Instant },
-    /// This process has won, and takes the epoch: until it has that, it claims nothing. Clients would come and be sent
-    /// away, and what the relay tells a new primary would meet none.
+    /// The process has won `Serve` and is taking the epoch. It claims nothing yet, because it would have to reject the
+    /// clients and drop the progress report that the relay sends to a new primary.
     Elected,
-    /// A better placed process lives, and should take over.
+    /// The process expects another candidate to announce itself, and campaigns if none does.
     Deferring { until: Instant },
     /// This process has the duty.
     Leading,
@@ -61,44 +95,45 @@ enum State {
 pub(crate) struct Election {
     duty: Duty,
     me: ProcessId,
-    /// Best place first.
+    /// The candidates, highest rank first.
     order: Vec<ProcessId>,
     state: State,
     leader: Option<ProcessId>,
     epoch: Epoch,
-    /// When this process moved the duty away from a suspect, without a death, if that was so lately that it must not move again.
+    /// When this process last campaigned against a suspected leader, if that was within `DUTY_HOLD`.
     moved_at: Option<Instant>,
-    /// Heartbeats in a row in which the leader did not claim the duty.
+    /// The number of consecutive heartbeats in which the leader did not claim the duty.
     unclaimed: u32,
 }
 
 impl Election {
-    /// A candidate that listens first.
+    /// Creates a candidate in the `Listening` state. `order` lists all candidates, highest rank first.
     pub(crate) fn new(duty: Duty, me: ProcessId, order: Vec<ProcessId>, now: Instant) -> Self {
         let state = State::Listening { until: now + limits::ELECTION_WAIT };
         Self { duty, me, order, state, leader: None, epoch: Epoch::ZERO, moved_at: None, unclaimed: 0 }
     }
 
-    /// Who has the duty.
+    /// The process that holds the duty, if one is known.
     pub(crate) fn leader(&self) -> Option<ProcessId> {
         self.leader
     }
 
-    /// Whether this process has it, or has won it and takes the epoch.
+    /// Whether this process holds the duty, or has won it and is taking the epoch.
     pub(crate) fn leads(&self) -> bool {
         matches!(self.state, State::Elected | State::Leading)
     }
 
-    /// The newest epoch heard of.
+    /// The newest known epoch. Only `Serve` has epochs.
     pub(crate) fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// The candidates, best placed first.
+    /// The candidates, highest rank first.
     pub(crate) fn order(&self) -> &[ProcessId] {
         &self.order
     }
 
+    /// A process's position in the ranking: 0 is the highest rank, and `usize::MAX` means that it is no candidate.
     fn place(&self, process: ProcessId) -> usize {
         self.order.iter().position(|candidate| *candidate == process).unwrap_or(usize::MAX)
     }
@@ -107,7 +142,7 @@ impl Election {
         self.order.iter().copied().filter(|candidate| *candidate != self.me)
     }
 
-    /// Looks at who lives, and stands for the duty if it is free. Call after every change and timeout.
+    /// Checks the leader's health, and campaigns if the duty is vacant. Call this after every change and timeout.
     pub(crate) fn evaluate(
         &mut self,
         now: Instant,
@@ -115,7 +150,7 @@ impl Election {
         out: &mut Outputs,
     ) -> Verdict {
         self.moved_at.take_if(|at| now >= *at + limits::DUTY_HOLD);
-        let mut cause = Cause::Free;
+        let mut cause = Cause::Vacancy;
         if let Some(leader) = self.leader.filter(|leader| *leader != self.me) {
             match health(leader) {
                 Health::Fit => return Verdict::Same,
@@ -137,22 +172,23 @@ impl Election {
             State::Listening { until } if now < until && !self.alone(health) => Verdict::Same,
             State::Asking { until } if now >= until => self.win(),
             State::Deferring { until } if now < until => Verdict::Same,
-            State::Asking { .. } if !self.better(health).is_empty() => Verdict::Same,
+            State::Asking { .. } if !self.higher_ranked(health).is_empty() => Verdict::Same,
             State::Listening { .. }
             | State::Following
             | State::Asking { .. }
             | State::Deferring { .. }
             | State::Elected
-            | State::Leading => self.stand(now, health, cause, out),
+            | State::Leading => self.campaign(now, health, cause, out),
         }
     }
 
-    /// The best placed of a host in which nobody else lives need not listen.
+    /// Whether this process ranks first and all other candidates are gone. It then need not listen for a leader.
     fn alone(&self, health: &dyn Fn(ProcessId) -> Health) -> bool {
         self.place(self.me) == 0 && self.others().all(|other| health(other) == Health::Gone)
     }
 
-    fn better(&self, health: &dyn Fn(ProcessId) -> Health) -> Vec<ProcessId> {
+    /// The fit candidates that outrank this process.
+    fn higher_ranked(&self, health: &dyn Fn(ProcessId) -> Health) -> Vec<ProcessId> {
         let place = self.place(self.me);
         self.order[..place.min(self.order.len())]
             .iter()
@@ -161,7 +197,8 @@ impl Election {
             .collect()
     }
 
-    fn stand(
+    /// Sends `Election` to the fit candidates that outrank this process, or wins at once if there are none.
+    fn campaign(
         &mut self,
         now: Instant,
         health: &dyn Fn(ProcessId) -> Health,
@@ -171,12 +208,12 @@ impl Election {
         if cause == Cause::Suspicion {
             self.moved_at = Some(now);
         }
-        let better = self.better(health);
-        if better.is_empty() {
+        let higher_ranked = self.higher_ranked(health);
+        if higher_ranked.is_empty() {
             return self.win();
         }
         let message = PeerMessage::Election { duty: self.duty };
-        out.extend(better.into_iter().map(|to| Output::Send { to, message: message.clone() }));
+        out.extend(higher_ranked.into_iter().map(|to| Output::Send { to, message: message.clone() }));
         self.state = State::Asking { until: now + limits::ELECTION_WAIT };
         Verdict::Same
     }
@@ -189,7 +226,7 @@ impl Election {
         Verdict::Won
     }
 
-    /// Tells every other candidate that this process has the duty.
+    /// Sends `Coordinator` to every other candidate.
     pub(crate) fn announce(&mut self, epoch: Epoch, out: &mut Outputs) {
         self.epoch = self.epoch.max(epoch);
         let message = self.claim();
@@ -200,18 +237,19 @@ impl Election {
         PeerMessage::Coordinator { duty: self.duty, epoch: self.epoch }
     }
 
-    /// What a leader says to one that has just connected.
+    /// If this process leads, repeats its claim to a candidate that has just connected.
     pub(crate) fn greet(&self, peer: ProcessId, out: &mut Outputs) {
         if self.state == State::Leading && self.order.contains(&peer) {
             out.push(Output::Send { to: peer, message: self.claim() });
         }
     }
 
-    /// Somebody stands for the duty.
-    pub(crate) fn on_election(&mut self, now: Instant, from: ProcessId, fit: Health, out: &mut Outputs) {
+    /// Handles `Election`. A leader repeats its claim. A fit candidate that outranks the sender responds with `Alive`
+    /// and stops listening, so that it campaigns itself if it knows no leader.
+    pub(crate) fn on_election(&mut self, now: Instant, from: ProcessId, own_health: Health, out: &mut Outputs) {
         if self.state == State::Leading {
             out.push(Output::Send { to: from, message: self.claim() });
-        } else if fit == Health::Fit && self.place(self.me) < self.place(from) {
+        } else if own_health == Health::Fit && self.place(self.me) < self.place(from) {
             out.push(Output::Send { to: from, message: PeerMessage::Alive { duty: self.duty } });
             if matches!(self.state, State::Listening { .. }) {
                 self.state = State::Listening { until: now };
@@ -219,14 +257,14 @@ impl Election {
         }
     }
 
-    /// A better placed process lives.
+    /// Handles `Alive`: gives the higher-ranked sender time to take the duty.
     pub(crate) fn on_alive(&mut self, now: Instant, from: ProcessId) {
         if matches!(self.state, State::Asking { .. }) && self.place(from) < self.place(self.me) {
             self.state = State::Deferring { until: now + limits::ELECTION_WAIT };
         }
     }
 
-    /// Somebody says that it has the duty.
+    /// Handles `Coordinator`: follows the sender, unless its epoch is stale or this process has the stronger claim.
     pub(crate) fn on_coordinator(&mut self, from: ProcessId, epoch: Epoch, out: &mut Outputs) -> Verdict {
         if from == self.me || self.place(from) == usize::MAX {
             return Verdict::Same;
@@ -242,7 +280,7 @@ impl Election {
         }
         let verdict = match (self.leads(), self.leader == Some(from)) {
             (true, _) => Verdict::Lost,
-            // A new epoch of the same process knows nothing of its last one.
+            // A primary keeps no state between epochs, so the same process counts as a new leader.
             (false, true) if self.duty == Duty::Serve && epoch > self.epoch => Verdict::Follow,
             (false, true) => Verdict::Same,
             (false, false) => Verdict::Follow,
@@ -254,7 +292,7 @@ impl Election {
         verdict
     }
 
-    /// If two hold one duty, the newer epoch keeps `Serve`, and the better place the others.
+    /// Resolves a conflict between two leaders: the newer epoch keeps `Serve`, and the higher rank keeps other duties.
     fn yields_to(&self, from: ProcessId, epoch: Epoch) -> bool {
         match self.duty {
             Duty::Serve => epoch > self.epoch,
@@ -262,12 +300,13 @@ impl Election {
         }
     }
 
-    /// A heartbeat of another candidate; `claims` whether it names this duty. Heals lost announcements.
+    /// Handles another candidate's heartbeat. Heartbeats repeat claims, which makes up for lost announcements and
+    /// reveals a leader that has resigned.
     pub(crate) fn on_heartbeat(&mut self, from: ProcessId, claims: Claims, epoch: Epoch, out: &mut Outputs) -> Verdict {
         match claims {
             Claims::Yes => self.on_coordinator(from, epoch, out),
             Claims::No if self.leader == Some(from) => {
-                // One such heartbeat may have been overtaken by the announcement; three in a row were not.
+                // A single heartbeat may be older than the announcement that overtook it, so wait for three in a row.
                 self.unclaimed += 1;
                 if self.unclaimed >= 3 {
                     self.leader = None;
@@ -279,7 +318,7 @@ impl Election {
         }
     }
 
-    /// The process of this name died or started anew: if it led, nobody does.
+    /// Vacates the duty if `process`, which has died, restarted or been drained, was the leader.
     pub(crate) fn on_gone(&mut self, process: ProcessId) {
         if self.leader == Some(process) && process != self.me {
             self.leader = None;
@@ -287,23 +326,23 @@ impl Election {
         }
     }
 
-    /// This process gives the duty up (it leaves, or was fenced by a newer epoch).
+    /// Gives up the duty, for example after a drain or because the epoch `newest` has fenced off this process.
     pub(crate) fn resign(&mut self, now: Instant, newest: Epoch) {
         self.epoch = self.epoch.max(newest);
         if self.leads() {
-            // Whoever is better informed announces itself; stand again only if nobody does.
+            // Give the successor time to announce itself, and campaign again only if none does.
             self.leader = None;
             self.state = State::Deferring { until: now + limits::ELECTION_WAIT };
         }
     }
 
-    /// Whoever has the duty is not known to live yet: this process stands again only if it stays so.
+    /// Forgets a leader that is not yet known to be alive, and waits for it to repeat its claim before campaigning.
     pub(crate) fn defer(&mut self, now: Instant) {
         self.leader = None;
         self.state = State::Deferring { until: now + limits::ELECTION_WAIT };
     }
 
-    /// This process holds the newest epoch, whoever announced itself meanwhile.
+    /// Becomes the leader after taking the store's epoch, which overrides any claim received meanwhile.
     pub(crate) fn seize(&mut self) {
         self.state = State::Leading;
         self.leader = Some(self.me);
@@ -319,21 +358,21 @@ impl Election {
     }
 }
 
-/// Why a candidate stands.
+/// Why a candidate campaigns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Cause {
-    /// Nobody has the duty.
-    Free,
-    /// Whoever has it is stopped or silent, and may come back.
+    /// The duty is vacant.
+    Vacancy,
+    /// The leader is stopped or silent, and may recover.
     Suspicion,
 }
 
 /// Whether a heartbeat claims a duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Claims {
-    /// It does.
+    /// The heartbeat lists the duty.
     Yes,
-    /// It does not.
+    /// The heartbeat does not list the duty.
     No,
 }
 
@@ -351,7 +390,7 @@ mod tests {
         Instant::from_micros(ms * 1_000)
     }
 
-    /// Three candidates; those not named are fit.
+    /// Builds a health function under which all unlisted candidates are fit.
     fn healths(known: &[(&str, Health)]) -> impl Fn(ProcessId) -> Health {
         let known: BTreeMap<ProcessId, Health> = known.iter().map(|(name, health)| (id(name), *health)).collect();
         move |process| known.get(&process).copied().unwrap_or(Health::Fit)
@@ -375,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn the_best_placed_wins_at_once_when_nobody_else_lives() {
+    fn the_highest_rank_wins_at_once_when_all_others_are_gone() {
         let mut out = Vec::new();
         let alone = healths(&[("W6", Health::Gone), ("W7", Health::Gone)]);
         assert_eq!(candidate("W5").evaluate(at(1), &alone, &mut out), Verdict::Won);
@@ -383,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_starts_listens_before_it_stands() {
+    fn a_new_candidate_listens_before_it_campaigns() {
         let mut out = Vec::new();
         let mut election = candidate("W6");
         assert_eq!(election.evaluate(at(1), &healths(&[]), &mut out), Verdict::Same);
@@ -394,18 +433,18 @@ mod tests {
     }
 
     #[test]
-    fn a_death_makes_the_next_best_win_without_a_message() {
+    fn the_next_in_rank_replaces_a_dead_leader_without_a_message() {
         let mut out = Vec::new();
         let mut election = following("W6", "W5", 4);
         assert_eq!(election.evaluate(at(10), &healths(&[("W5", Health::Gone)]), &mut out), Verdict::Won);
         assert_eq!(out, vec![]);
         let mut last = following("W7", "W5", 4);
         assert_eq!(last.evaluate(at(10), &healths(&[("W5", Health::Gone)]), &mut out), Verdict::Same);
-        assert_eq!(out.len(), 1, "it asks W6, which lives: {out:?}");
+        assert_eq!(out.len(), 1, "it asks W6, which is alive: {out:?}");
     }
 
     #[test]
-    fn a_better_place_does_not_take_the_duty_from_a_living_leader() {
+    fn a_higher_rank_does_not_depose_a_healthy_leader() {
         let mut out = Vec::new();
         let mut election = following("W5", "W6", 2);
         for ms in [10, 500, 5_000] {
@@ -415,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_death_the_duty_moves_at_most_once_in_the_hold() {
+    fn suspicion_moves_the_duty_at_most_once_per_hold_period() {
         let mut out = Vec::new();
         let suspect = healths(&[("W5", Health::Suspect)]);
         let mut election = following("W6", "W5", 1);
@@ -429,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newer_epoch_keeps_the_duty_and_the_older_is_told() {
+    fn the_newer_epoch_keeps_the_duty_and_repeats_its_claim() {
         let mut out = Vec::new();
         let mut election = following("W6", "W5", 4);
         serve(&mut election, 5, &mut out);
@@ -453,7 +492,7 @@ mod tests {
         assert_eq!(
             election.on_coordinator(id("W5"), Epoch(4), &mut out),
             Verdict::Same,
-            "who wakes up holds nothing up"
+            "a stale claim does not delay the winner"
         );
         assert_eq!(election.evaluate(at(12), &dead, &mut out), Verdict::Same);
         election.seize();
@@ -461,14 +500,14 @@ mod tests {
     }
 
     #[test]
-    fn a_new_epoch_of_the_same_leader_is_followed_anew() {
+    fn a_new_epoch_of_the_same_process_counts_as_a_new_leader() {
         let mut election = following("W7", "W5", 1);
-        let mut hear = |epoch| election.on_coordinator(id("W5"), Epoch(epoch), &mut Vec::new());
-        assert_eq!([hear(1), hear(2), hear(2)], [Verdict::Same, Verdict::Follow, Verdict::Same]);
+        let mut receive = |epoch| election.on_coordinator(id("W5"), Epoch(epoch), &mut Vec::new());
+        assert_eq!([receive(1), receive(2), receive(2)], [Verdict::Same, Verdict::Follow, Verdict::Same]);
     }
 
     #[test]
-    fn an_answer_of_a_better_one_defers_and_its_silence_ends_that() {
+    fn a_candidate_defers_to_a_higher_rank_until_that_falls_silent() {
         let mut out = Vec::new();
         let mut election = following("W7", "W5", 1);
         let dead = healths(&[("W5", Health::Gone)]);
@@ -480,7 +519,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_no_longer_claims_its_duty_is_let_go() {
+    fn a_leader_is_forgotten_after_three_heartbeats_without_its_claim() {
         let mut out = Vec::new();
         let mut election = following("W6", "W5", 1);
         for _ in 0..3 {

@@ -1,8 +1,16 @@
-//! Who is there: the siblings of this host, the masters of other hosts, and what is known of every host.
+//! What this process knows about the other processes and hosts, and how candidates rank in elections.
 //!
-//! Inside a host the kernel tells of deaths and stops; a sibling that is neither, but silent, hangs or is slow. A host's relay
-//! composes its record, and the records of other hosts reach the siblings through their own relay. So any process can answer
-//! `status` and direct clients.
+//! The topology fixes who the members are. This module tracks their state, from three sources:
+//!
+//! - The kernel reports when a *sibling* (another process of this host) starts, stops or dies. Heartbeats reveal a
+//!   sibling that is running but hung or slow.
+//! - Masters on different hosts exchange heartbeats, because they elect the director together.
+//! - Each relay describes its host in a [`HostRecord`] and sends that to the other relays. They pass it on to their
+//!   siblings as a [`HostView`], which adds whether the host is up. So any process can report the cluster's status and
+//!   direct clients.
+//!
+//! Only the relay decides whether another host is up, because only it would notice that host falling silent. A host's
+//! record is never replaced by one with a lower version.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,14 +23,14 @@ use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::{Role, Topology};
 
-/// Whether a process may hold duties, by its own word.
+/// Whether a process has declared that it gives up its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Drain {
-    /// It may.
+    /// The process is available for duties.
     No,
-    /// It was drained: it keeps running.
+    /// The process has been drained, and keeps running.
     Drained,
-    /// It leaves.
+    /// The process is handing over its duties in order to exit.
     Leaving,
 }
 
@@ -37,56 +45,57 @@ struct Sibling {
     boot_id: Option<u64>,
 }
 
-/// All that is known of others.
+/// This process's knowledge of its siblings, the remote masters and the other hosts.
 #[derive(Debug)]
 pub(crate) struct Membership {
     me: ProcessId,
     host: HostId,
     drain: Drain,
     siblings: BTreeMap<ProcessId, Sibling>,
-    /// As a master: how other hosts' masters sound.
+    /// The failure detectors for the masters of other hosts. Only a master uses them.
     masters: BTreeMap<ProcessId, Detector>,
     /// The newest record of each other host, and whether it is up.
     views: BTreeMap<HostId, HostView>,
-    /// The host whose view is told next.
+    /// The round-robin position of `view_in_turn`.
     next_view: usize,
-    /// As a relay: how other hosts' relays sound.
+    /// The failure detectors for the relays of other hosts. Only the relay uses them.
     relays: BTreeMap<HostId, Detector>,
-    /// What the primary of this host last told of itself.
+    /// The latest status that a sibling has sent as this host's primary.
     primary: Option<(ProcessId, PrimaryStatus)>,
 }
 
 /// Whether a process ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Ended {
-    /// It did, or another one has its name now.
+    /// The process has exited or restarted, so its duties are vacant.
     Yes,
-    /// It did not.
+    /// Nothing shows that the process has ended.
     No,
 }
 
-/// Whether a host's record changed in what clients and relays steer by.
+/// Whether a host's view has changed in a way that affects the routing of clients or replication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Changed {
-    /// It has.
+    /// The host is new, has gone up or down, or has other leaders, another epoch or another fitness.
     Yes,
-    /// It has not.
+    /// Routing is not affected.
     No,
 }
 
-/// Who tells of a host.
+/// How a view of another host reached this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ViewSource {
-    /// A process of that host, to this host's relay: it is up.
+    /// That host sent it, and this process is the relay. The host is therefore up.
     Itself,
-    /// The same to another process. That would not notice when it falls silent, and so does not take it for up.
+    /// That host sent it, but this process is not the relay. It would not notice the host falling silent, so it does
+    /// not mark the host as up.
     Overheard,
-    /// This host's relay: it also says whether that host is up.
+    /// This host's relay forwarded it, together with its decision whether the host is up.
     OwnRelay,
 }
 
 impl Membership {
-    /// Nothing is known but the topology.
+    /// Starts with all siblings presumed dead, and with no view of any other host.
     pub(crate) fn new(topology: &Topology, me: ProcessId, host: HostId, now: Instant) -> Self {
         let detector = Detector::new(now, limits::QUIET_HEARTBEAT, limits::SIBLING_TIMEOUT);
         let sibling = || Sibling {
@@ -111,12 +120,12 @@ impl Membership {
         }
     }
 
-    /// What a candidate is worth in an election.
+    /// A candidate's health for elections, in which a drained process counts as gone.
     pub(crate) fn health(&self, now: Instant, process: ProcessId) -> Health {
         if self.is_drained(process) { Health::Gone } else { self.ability(now, process) }
     }
 
-    /// What a candidate would be worth if it were not drained.
+    /// A candidate's health regardless of any drain.
     pub(crate) fn ability(&self, now: Instant, process: ProcessId) -> Health {
         if process == self.me {
             return Health::Fit;
@@ -135,20 +144,20 @@ impl Membership {
         }
     }
 
-    /// Whether a process of this host was drained, or leaves; of other hosts' processes that is not known.
+    /// Whether a process of this host is drained or leaving. Drains on other hosts are not tracked.
     pub(crate) fn is_drained(&self, process: ProcessId) -> bool {
         let drain = if process == self.me { Some(self.drain) } else { self.siblings.get(&process).map(|s| s.drain) };
         drain.is_some_and(|drain| drain != Drain::No)
     }
 
-    /// Processes of this host that run and were drained.
+    /// The processes of this host that are drained and keep running.
     pub(crate) fn drained(&self) -> Vec<ProcessId> {
         let siblings = self.siblings.iter().map(|(id, sibling)| (*id, sibling.drain));
         let all = siblings.chain([(self.me, self.drain)]);
         all.filter(|(_, drain)| *drain == Drain::Drained).map(|(id, _)| id).collect()
     }
 
-    /// This process, or a sibling, hands over and leaves.
+    /// Records that this process or a sibling is handing over its duties in order to exit.
     pub(crate) fn leave(&mut self, process: ProcessId) {
         self.set_drain(process, Drain::Leaving);
     }
@@ -157,7 +166,7 @@ impl Membership {
         self.drain == Drain::Leaving
     }
 
-    /// This process, or a sibling, gives up its duties and takes none.
+    /// Records that this process or a sibling has been drained.
     pub(crate) fn drain(&mut self, process: ProcessId) {
         self.set_drain(process, Drain::Drained);
     }
@@ -167,7 +176,8 @@ impl Membership {
         if process == self.me {
             self.drain = drain;
         } else if let Some(sibling) = self.siblings.get_mut(&process)
-            // The kernel may have told of its end before its last word is read. That must not count for its next start.
+            // The kernel may report an exit before the process's last message is read. That message must not drain the
+            // restarted process.
             && (!is_down || sibling.boot_id.is_some())
         {
             sibling.drain = drain;
@@ -183,34 +193,34 @@ impl Membership {
         self.siblings.contains_key(&process)
     }
 
-    /// Whether this is a sibling that the kernel does not show, or not yet.
+    /// Whether this is a sibling that has exited, or whose start the kernel has not reported yet.
     pub(crate) fn is_down(&self, process: ProcessId) -> bool {
         self.siblings.get(&process).is_some_and(|sibling| matches!(sibling.life, Life::Dead | Life::Left))
     }
 
-    /// All siblings, and how they are.
+    /// All siblings, with the state that the kernel last reported.
     pub(crate) fn siblings(&self) -> impl Iterator<Item = (ProcessId, Life)> + '_ {
         self.siblings.iter().map(|(id, sibling)| (*id, sibling.life))
     }
 
-    /// Siblings that can be talked to.
+    /// The siblings that exist, whether running or stopped.
     pub(crate) fn living(&self) -> impl Iterator<Item = ProcessId> + '_ {
         self.siblings().filter(|(_, life)| matches!(life, Life::Up | Life::Stopped)).map(|(id, _)| id)
     }
 
-    /// The siblings, as the host's record tells of them.
+    /// The siblings in the form in which this host's record lists them.
     pub(crate) fn sibling_records(&self) -> impl Iterator<Item = ProcessRecord> + '_ {
         self.siblings.iter().map(|(id, sibling)| ProcessRecord { id: *id, life: sibling.life, pid: sibling.pid })
     }
 
-    /// The kernel tells of a sibling.
+    /// Records the kernel's report about a sibling. A changed pid means that it has restarted.
     pub(crate) fn on_life(&mut self, now: Instant, process: ProcessId, life: Life, pid: u32) -> Ended {
         let Some(sibling) = self.siblings.get_mut(&process) else { return Ended::No };
         let restarted = pid != 0 && sibling.pid != 0 && pid != sibling.pid;
         let was_down = matches!(sibling.life, Life::Dead | Life::Left);
         let is_down = matches!(life, Life::Dead | Life::Left);
         (sibling.life, sibling.pid) = (life, pid);
-        // A drain ends with the process that was drained, however its successor is first seen.
+        // A drain ends with the drained process, in whichever state its replacement is first seen.
         if restarted || is_down {
             sibling.drain = Drain::No;
         }
@@ -218,7 +228,7 @@ impl Membership {
             sibling.boot_id = None;
         }
         if life == Life::Up {
-            sibling.detector.listen_anew(now);
+            sibling.detector.restart_timeout(now);
         }
         if is_down || (life == Life::Up && (restarted || was_down)) {
             sibling.duties.clear();
@@ -226,20 +236,20 @@ impl Membership {
         if restarted || is_down { Ended::Yes } else { Ended::No }
     }
 
-    /// A process says which of its starts this is.
+    /// Records a sibling's boot id, which is drawn at random for each start and so reveals a restart.
     pub(crate) fn on_boot_id(&mut self, process: ProcessId, boot_id: u64) -> Ended {
         let Some(sibling) = self.siblings.get_mut(&process) else { return Ended::No };
         let before = sibling.boot_id.replace(boot_id);
         if before.is_none_or(|before| before == boot_id) {
             return Ended::No;
         }
-        // It started again in its place: the kernel shows no end.
+        // The process restarted under the same pid, so the kernel reported no exit.
         sibling.drain = Drain::No;
         sibling.duties.clear();
         Ended::Yes
     }
 
-    /// A sibling or a remote master is heard.
+    /// Records a heartbeat from a sibling or a remote master.
     pub(crate) fn on_heartbeat(&mut self, now: Instant, from: ProcessId, heartbeat: &Heartbeat) {
         if let Some(sibling) = self.siblings.get_mut(&from) {
             sibling.detector.on_heard(now, heartbeat.boot_id, limits::QUIET_HEARTBEAT);
@@ -254,10 +264,10 @@ impl Membership {
         }
     }
 
-    /// A remote master said something on a stream: it lives, whether its heartbeats have come yet or not. If it counted as
-    /// dead, its claim of a duty would be answered with a claim, for ever.
+    /// Counts a remote master's message as a sign of life, even before its first heartbeat. Otherwise this process
+    /// would take it for dead, and the two would respond to each other's claims forever.
     pub(crate) fn on_remote_master(&mut self, now: Instant, from: ProcessId) {
-        self.remote_master(now, from).listen_anew(now);
+        self.remote_master(now, from).restart_timeout(now);
     }
 
     fn remote_master(&mut self, now: Instant, from: ProcessId) -> &mut Detector {
@@ -265,7 +275,7 @@ impl Membership {
         self.masters.entry(from).or_insert_with(detector)
     }
 
-    /// What the primary of this host last told of itself.
+    /// The latest status that a sibling has sent as this host's primary.
     pub(crate) fn primary(&self) -> Option<&(ProcessId, PrimaryStatus)> {
         self.primary.as_ref()
     }
@@ -284,18 +294,18 @@ impl Membership {
         self.views.get(&host).is_some_and(|view| view.up)
     }
 
-    /// The relays of other hosts, also of those that seem down: they may hear this host, though it does not hear them.
+    /// The relays of other hosts. Hosts that seem down are included, because a link may fail in only one direction.
     pub(crate) fn remote_relays(&self) -> impl Iterator<Item = ProcessId> + '_ {
         self.views().filter_map(|view| view.record.relaying)
     }
 
-    /// One other host's view, each in turn.
+    /// Returns the view of one other host, cycling through them on successive calls.
     pub(crate) fn view_in_turn(&mut self) -> Option<&HostView> {
         self.next_view = self.next_view.wrapping_add(1);
         self.views.values().nth(self.next_view % self.views.len().max(1))
     }
 
-    /// Takes a newer record of another host.
+    /// Merges a view of another host, keeping the newer record.
     pub(crate) fn on_view(&mut self, view: HostView, source: ViewSource) -> Changed {
         if view.record.host == self.host {
             return Changed::No;
@@ -310,7 +320,7 @@ impl Membership {
             self.views.insert(view.record.host, HostView { up, ..view });
             return Changed::Yes;
         };
-        // The relay's word counts, though a newer record may have come here.
+        // The relay decides whether the host is up, even if this process already has a newer record.
         if view.record.version <= known.record.version && source != ViewSource::OwnRelay {
             return Changed::No;
         }
@@ -327,19 +337,19 @@ impl Membership {
         self.relays.entry(host).or_insert_with(detector)
     }
 
-    /// Whether this is who relays for another host, as far as this relay has heard.
+    /// Whether the last heartbeat from the relay of `host` carried this boot id.
     pub(crate) fn knows_relay(&self, host: HostId, boot_id: u64) -> bool {
         self.relays.get(&host).is_some_and(|relay| relay.knows(boot_id))
     }
 
-    /// As a relay: another host's relay sent a heartbeat, and sends the next one after `interval`.
+    /// Records a heartbeat from another host's relay, which will send the next one after `interval`.
     pub(crate) fn on_relay_heartbeat(&mut self, now: Instant, host: HostId, boot_id: u64, interval: Duration) {
         self.remote_relay(now, host).on_heard(now, boot_id, interval);
     }
 
-    /// As a relay: another host's relay is heard.
+    /// Marks another host as up, because its relay has sent something to this one.
     pub(crate) fn on_remote_relay(&mut self, now: Instant, host: HostId) -> Changed {
-        self.remote_relay(now, host).listen_anew(now);
+        self.remote_relay(now, host).restart_timeout(now);
         match self.views.get_mut(&host) {
             Some(view) if !view.up => {
                 view.up = true;
@@ -349,7 +359,7 @@ impl Membership {
         }
     }
 
-    /// As a new relay: every other host gets its full patience from now on.
+    /// Starts monitoring the other hosts when this process becomes the relay. Each gets a full timeout.
     pub(crate) fn on_relay_begins(&mut self, now: Instant, others: impl Iterator<Item = HostId>) {
         self.relays.clear();
         for host in others {
@@ -357,12 +367,12 @@ impl Membership {
         }
     }
 
-    /// No relay any more: another process judges the silence of other hosts.
+    /// Stops monitoring the other hosts, which is now the job of another process.
     pub(crate) fn on_relay_ends(&mut self) {
         self.relays.clear();
     }
 
-    /// As a relay: takes hosts that have become silent for down, and returns them.
+    /// Marks the hosts whose relays have timed out as down, and returns them.
     pub(crate) fn take_silent_hosts(&mut self, now: Instant) -> Vec<HostId> {
         let mut silent = Vec::new();
         for (host, _) in self.relays.iter().filter(|(_, detector)| detector.suspects(now)) {
@@ -374,22 +384,23 @@ impl Membership {
         silent
     }
 
-    /// As a relay: hosts of which nothing was heard for long.
+    /// The hosts that have been silent for long enough to be reported. Only the relay knows any.
     pub(crate) fn silent_hosts(&self, now: Instant) -> impl Iterator<Item = HostId> + '_ {
         let silent = move |detector: &Detector| detector.lateness(now) > limits::SILENCE_TOLD;
         self.relays.iter().filter(move |(_, detector)| silent(detector)).map(|(host, _)| *host)
     }
 
-    /// This process itself was stopped or starved: others could not be heard meanwhile.
+    /// Restarts all timeouts after this process was stopped or starved of CPU. It could not receive heartbeats
+    /// meanwhile, so the silence says nothing about its peers.
     pub(crate) fn on_own_pause(&mut self, now: Instant) {
         let siblings = self.siblings.values_mut().map(|sibling| &mut sibling.detector);
         let masters = self.masters.values_mut();
         for detector in siblings.chain(masters).chain(self.relays.values_mut()) {
-            detector.listen_anew(now);
+            detector.restart_timeout(now);
         }
     }
 
-    /// When the next silence becomes suspicious: of a host's relay, a sibling, or a remote master.
+    /// When the next remote relay, sibling or remote master becomes suspected.
     pub(crate) fn poll_timeout(&self, now: Instant) -> Option<Instant> {
         let hosts = self.relays.iter().filter(|(host, _)| self.is_up(**host));
         let hosts = hosts.map(|(_, detector)| detector.suspect_at());
@@ -399,12 +410,12 @@ impl Membership {
         hosts.chain(siblings.chain(masters).filter(|at| *at > now)).min()
     }
 
-    /// Who directs, as far as heartbeats and views tell.
+    /// The director according to the siblings' heartbeats and the other hosts' records.
     pub(crate) fn director(&self, now: Instant) -> Option<ProcessId> {
         let near = self.siblings.iter().filter(|(id, _)| self.ability(now, **id) == Health::Fit);
         let near = near.filter(|(_, sibling)| sibling.duties.contains(&Duty::Direct)).map(|(id, _)| *id);
         let remote = self.views().filter(|view| view.up).filter_map(|view| view.record.directing);
-        // A drained one directs if nobody else does, or did so until a moment ago.
+        // A drained sibling comes last: it either directs as a last resort or has just resigned.
         let (drained, able): (Vec<_>, Vec<_>) = near.partition(|id| self.is_drained(*id));
         able.into_iter().chain(remote).chain(drained).next()
     }
@@ -425,20 +436,21 @@ impl Membership {
 #[derive(Debug)]
 pub(crate) struct ClusterView<'a> {
     pub topology: &'a Topology,
-    /// Every host that is known, this one first-hand.
+    /// Every known host, including this one.
     pub hosts: Vec<HostView>,
     /// The director, wherever it is.
     pub director: Option<ProcessId>,
 }
 
-/// Whether two records say the same of what clients and relays steer by.
+/// Whether two records agree on all fields that affect the routing of clients and replication.
 pub(crate) fn steers_alike(one: &HostRecord, other: &HostRecord) -> bool {
     let key = |record: &HostRecord| (record.serving, record.relaying, record.directing, record.epoch, record.fitness);
     key(one) == key(other)
 }
 
-/// The order for `serve`: workers, then masters, then connectors. On a host without workers it is the order for `relay`, so
-/// that its relay is the primary of its copy. Among equals the lowest port comes first, then the id.
+/// The ranking for `Serve`: workers, then masters, then connectors. The lowest port and then the id break ties.
+///
+/// A host without workers uses the ranking for `Relay`, so that one process both relays and keeps the replica.
 pub(crate) fn serve_order(topology: &Topology, host: HostId) -> Vec<ProcessId> {
     let Some(spec) = topology.host(host) else { return Vec::new() };
     if !spec.has_workers() {
@@ -454,7 +466,7 @@ pub(crate) fn serve_order(topology: &Topology, host: HostId) -> Vec<ProcessId> {
     order.into_iter().map(|(_, _, id)| id).collect()
 }
 
-/// The order for `relay`: connectors from the lowest port up, then the others from the highest port down.
+/// The ranking for `Relay`: connectors from the lowest port up, then the others from the highest port down.
 pub(crate) fn relay_order(topology: &Topology, host: HostId) -> Vec<ProcessId> {
     let Some(spec) = topology.host(host) else { return Vec::new() };
     let key = |role, port: u16| match role {
@@ -466,7 +478,8 @@ pub(crate) fn relay_order(topology: &Topology, host: HostId) -> Vec<ProcessId> {
     order.into_iter().map(|(_, id)| id).collect()
 }
 
-/// The order for `direct`: all masters of the cluster; in a cluster without masters, the processes of this host.
+/// The ranking for `Direct`, lowest port first: all masters of the cluster, or this host's processes if there are no
+/// masters.
 pub(crate) fn direct_order(topology: &Topology, host: HostId) -> Vec<ProcessId> {
     let mut order: Vec<_> = topology
         .processes()
@@ -483,9 +496,9 @@ mod tests {
     use crate::core::testing::{at, id, pair, record};
     use gaggle_base::time::Hlc;
 
-    /// Only the relay notices silence, and the last word of a host may have gone to another process.
+    /// Only the relay notices silence, but a host's last record may have reached another process.
     #[test]
-    fn the_own_relay_says_whether_a_host_is_up_though_its_record_is_older() {
+    fn the_relay_decides_whether_a_host_is_up_even_with_an_older_record() {
         let (mut members, other) =
             (Membership::new(&pair(), id("W1"), "a".parse().unwrap(), at(0).mono), "b".parse().unwrap());
         let view = |version, up| HostView { record: HostRecord { version: Hlc(version), ..record(other, None) }, up };
@@ -512,16 +525,16 @@ mod tests {
         let stopped_and_continued = [(Life::Up, 7, true), (Life::Stopped, 7, true), (Life::Up, 7, true)];
         seen(&mut members, &stopped_and_continued);
         seen(&mut members, &[(Life::Up, 8, false)]);
-        // One that is stopped as soon as it starts.
+        // The replacement is stopped as soon as it starts.
         seen(&mut members, &[(Life::Up, 8, true), (Life::Dead, 0, false), (Life::Stopped, 9, false)]);
-        // One whose last word is read after its end.
-        for word in [Membership::leave, Membership::drain] {
+        // The process's last message is read after its exit.
+        for announce in [Membership::leave, Membership::drain] {
             members.on_life(at(1).mono, process, Life::Left, 0);
-            word(&mut members, process);
+            announce(&mut members, process);
             members.on_life(at(1).mono, process, Life::Up, 10);
             assert_eq!(members.health(at(1).mono, process), Health::Fit);
         }
-        // One that starts again under the same pid.
+        // The process restarts under the same pid.
         members.drain(process);
         let boots = [1, 1, 2].map(|boot_id| (members.on_boot_id(process, boot_id), members.is_drained(process)));
         assert_eq!(boots, [(Ended::No, true), (Ended::No, true), (Ended::Yes, false)]);
