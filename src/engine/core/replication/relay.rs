@@ -1,6 +1,8 @@
-//! The relay: sends its host's log to the other hosts, and tells its primary what they hold.
+//! The relay duty: sends this host's log to the other hosts, and reports what they hold to this host's primary.
 //!
-//! It exists in every process, and does nothing before its election is won.
+//! Every process has a [`Relay`]. It is active from [`Relay::begin`], when the process wins the election, until
+//! [`Relay::end`], and ignores all events otherwise. [`ReplicationSender`] implements the protocol. A new relay needs
+//! nothing from its predecessor, because each receiver reports what it holds.
 
 use crate::core::cluster::membership::{self, Membership};
 use crate::core::io::{Output, Outputs, ReadId};
@@ -18,12 +20,12 @@ use gaggle_base::time::{Hlc, Instant};
 pub(crate) struct Relay {
     host: HostId,
     others: Vec<HostId>,
-    /// Entries of a block of the log.
+    /// The number of log entries that one digest covers.
     block: u64,
     ids: Ids,
-    /// None while another process relays.
+    /// `None` unless this process is the relay.
     sender: Option<ReplicationSender>,
-    /// What other hosts' relays were last told at once of this host.
+    /// This host's record as it was last announced to the other relays.
     announced: Option<HostRecord>,
 }
 
@@ -36,24 +38,25 @@ impl Relay {
         self.sender.is_some()
     }
 
-    /// The election is won. Another relay may still send: that does no harm.
+    /// Starts relaying after the election is won. The previous relay may still be sending, which only causes
+    /// duplicates.
     pub(crate) fn begin(&mut self, now: Instant, me: ProcessId, members: &Membership, out: &mut Outputs) {
         let others = self.others.iter().copied();
         self.sender = Some(ReplicationSender::new(self.host, others, self.ids, self.block, now));
         self.announced = None;
         self.follow_views(now, members, out);
-        // The store may hold more than the primary will tell of.
+        // The store may hold entries that the primary will not report.
         out.push(Output::ReadStoreState { asker: me });
     }
 
-    /// Another process relays now, or this one leaves.
+    /// Stops relaying. The id counter is kept, so that a later sender reuses no id.
     pub(crate) fn end(&mut self) {
         if let Some(sender) = self.sender.take() {
             self.ids = sender.ids();
         }
     }
 
-    /// Directs each stream to the process that serves its host.
+    /// Points each stream at the current primary of its host.
     pub(crate) fn follow_views(&mut self, now: Instant, members: &Membership, out: &mut Outputs) {
         let Some(sender) = &mut self.sender else { return };
         for view in members.views() {
@@ -62,28 +65,29 @@ impl Relay {
         sender.pump_all(now, out);
     }
 
-    /// The link to a process is new.
+    /// Reopens the stream to a peer that has reconnected.
     pub(crate) fn on_link_up(&mut self, now: Instant, peer: ProcessId, out: &mut Outputs) {
         if let Some(sender) = &mut self.sender {
             sender.on_link_up(now, peer, out);
         }
     }
 
-    /// The host's store holds this.
+    /// Records that this host's store holds `vector`, and sends what other hosts lack.
     pub(crate) fn on_committed(&mut self, now: Instant, vector: &VersionVector, out: &mut Outputs) {
         if let Some(sender) = &mut self.sender {
             sender.on_committed(now, vector, out);
         }
     }
 
-    /// The host has just made and committed these entries. To be called before `on_committed`, which reads all others.
+    /// Sends entries that this host has just created and committed. Call this before `on_committed`, which would read
+    /// them from the log.
     pub(crate) fn on_made(&mut self, now: Instant, hlc: Hlc, made: &EntryBatch, out: &mut Outputs) {
         if let Some(sender) = &mut self.sender {
             sender.on_made(now, hlc, made, out);
         }
     }
 
-    /// Another host's primary says something on its stream. What it holds is passed on to this host's primary.
+    /// Handles a message from another host's primary, and passes any progress on to this host's `primary`.
     pub(crate) fn handle_receiver(
         &mut self,
         now: Instant,
@@ -99,7 +103,7 @@ impl Relay {
         }
     }
 
-    /// Tells a new primary what other hosts hold.
+    /// Reports to a new primary what the other hosts hold.
     pub(crate) fn report_progress(&self, primary: Option<ProcessId>, out: &mut Outputs) {
         let (Some(sender), Some(to)) = (&self.sender, primary) else { return };
         for (host, vector) in sender.held() {
@@ -138,8 +142,8 @@ impl Relay {
         }
     }
 
-    /// Tells the other hosts' relays at once when this host's record changes in what others steer by. The rest rides on
-    /// heartbeats.
+    /// Sends this host's record to the other relays at once if a change affects routing. Other changes wait for the
+    /// next heartbeat.
     pub(crate) fn announce(&mut self, record: &HostRecord, members: &Membership, out: &mut Outputs) {
         let is_old = self.announced.as_ref().is_some_and(|announced| membership::steers_alike(announced, record));
         if !self.is_active() || is_old {
@@ -151,7 +155,7 @@ impl Relay {
         self.announced = Some(record.clone());
     }
 
-    /// Keeps the way to the other hosts open.
+    /// Keeps idle connections to the other hosts alive.
     pub(crate) fn keep_links(&mut self, now: Instant, out: &mut Outputs) {
         if let Some(sender) = &mut self.sender {
             sender.keep_links(now, out);

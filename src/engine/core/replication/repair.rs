@@ -1,10 +1,8 @@
-//! When a primary repairs its replica from another host's.
+//! Schedules and runs repairs, in which a primary compares its replica with another host's and copies what it lacks.
 //!
-//! A repair only pulls, and both hosts see a mismatch, so rows travel both ways and nobody decides which replica is
-//! right. Busy hosts rarely hold the same entries at one moment, so their digests may never be comparable. A host that
-//! has gained rows therefore sends all others a hint, and every pair also compares daily.
-//!
-//! Nothing here outlives an epoch: a new primary sees the mismatch again. See `docs/design/repair.md`.
+//! Replication trusts version vectors, so it misses a row that a disk has lost, and a *fork*, in which a rolled-back
+//! host has reused sequence numbers. A repair is anti-entropy on the rows themselves. It only pulls, but both hosts see
+//! a mismatch, so rows travel both ways and neither replica has to be declared correct.
 //!
 //! A repair starts when
 //!
@@ -13,7 +11,12 @@
 //! - a peer has just gained rows in a repair, or a running host notices its own rollback,
 //! - an hour has passed since the primary's election, or a day since the last repair.
 //!
-//! Repairs that gain nothing are repeated after a pause that doubles up to ten minutes.
+//! Digests alone are not enough, because busy hosts rarely hold the same entries at the same moment. Repairs that gain
+//! nothing are repeated after a pause that doubles up to ten minutes.
+//!
+//! At most one repair runs for each peer. It waits either for one response, repeating the request with backoff, or for
+//! one commit of fetched rows, and then takes the next query from its [`Round`]. No state outlives an epoch, since a
+//! new primary sees the mismatch again. See `docs/design/repair.md`.
 
 pub(crate) mod fork_check;
 mod round;
@@ -34,7 +37,7 @@ use gaggle_base::id::{EntryId, Epoch, HostId, ProcessId, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
-/// How another host's replica can be compared with this one.
+/// What is needed to compare this replica with another host's.
 #[derive(Debug, Clone)]
 pub(crate) struct Pairing {
     /// The process that reads this host's store.
@@ -53,7 +56,7 @@ pub(crate) struct Finished {
     pub(crate) with: HostId,
     /// The mismatches that were known at its start.
     pub(crate) mismatches: Vec<EntryId>,
-    /// The requests that this replica lacked, wholly or in part.
+    /// The number of requests that this replica lacked, wholly or in part.
     pub(crate) gained: u64,
 }
 
@@ -70,12 +73,13 @@ pub(crate) struct Repairs {
 /// When the next repair from one host may start.
 #[derive(Debug)]
 struct Schedule {
-    /// From then on it starts without a mismatch.
+    /// When a repair starts even without a mismatch.
     due: Instant,
     not_before: Instant,
     pause: Duration,
 }
 
+/// A repair in progress.
 #[derive(Debug)]
 struct Running {
     pairing: Pairing,
@@ -84,6 +88,7 @@ struct Running {
     gained: u64,
 }
 
+/// What a running repair is waiting for.
 #[derive(Debug)]
 enum Awaited {
     Nothing,
@@ -98,7 +103,7 @@ impl Repairs {
         Self { host, schedules, running: BTreeMap::new(), finished: Vec::new(), last_id: epoch.0 << 32 }
     }
 
-    /// A host may have rows that this one lacks.
+    /// Schedules a repair soon, because `host` may have rows that this one lacks.
     pub(crate) fn on_hint(&mut self, now: Instant, host: HostId) {
         if let Some(schedule) = self.schedules.get_mut(&host) {
             schedule.due = now;
@@ -132,7 +137,7 @@ impl Repairs {
         }
     }
 
-    /// A store has evaluated a request.
+    /// Continues the repair that waits for this response from the local or the remote store.
     pub(crate) fn on_response(
         &mut self,
         now: Instant,
@@ -154,14 +159,14 @@ impl Repairs {
         }
     }
 
-    /// The store has committed a write, or had no space for it.
+    /// Continues the repair that waits for this write. `outcome` is `None` if the disk was full.
     pub(crate) fn on_outcome(&mut self, now: Instant, id: WriteId, outcome: Option<&WriteOutcome>, out: &mut Outputs) {
         let awaits = |running: &Running| matches!(running.awaited, Awaited::Commit(awaited) if awaited == id);
         let Some((&host, running)) = self.running.iter_mut().find(|(_, running)| awaits(running)) else {
             if let Some(&WriteOutcome::Repaired(gained @ 1..)) = outcome
                 && self.finished.iter().all(|one| one.gained == 0)
             {
-                // The rows were handed over to this host alone, so the others need a hint.
+                // The rows came from outside a repair and reached only this host, so the others need a hint.
                 self.finished.push(Finished { with: self.host, mismatches: Vec::new(), gained });
             }
             return;
@@ -185,6 +190,7 @@ impl Repairs {
         std::mem::take(&mut self.finished)
     }
 
+    /// Sends the next query, or finishes the repair if none is left.
     fn continue_round(&mut self, now: Instant, host: HostId, out: &mut Outputs) {
         let Some(running) = self.running.get_mut(&host) else { return };
         let common = running.pairing.common.clone();
@@ -193,7 +199,7 @@ impl Repairs {
         }
         let Some(Running { pairing, gained, .. }) = self.running.remove(&host) else { return };
         let finished = Finished { with: host, mismatches: pairing.mismatches, gained };
-        // A mismatch lasts until the other host has pulled too. The repairs until then are not news.
+        // A mismatch lasts until the other host has pulled too. Do not record the fruitless repeats until then.
         let is_first = self.schedules.get(&host).is_some_and(|schedule| schedule.pause.is_zero());
         if gained > 0 || (is_first && !finished.mismatches.is_empty()) {
             self.record(&finished, out);
@@ -220,6 +226,7 @@ impl Repairs {
         self.pause(now, host, gained);
     }
 
+    /// Delays the next repair from `host`, with exponential backoff if this one gained nothing.
     fn pause(&mut self, now: Instant, host: HostId, gained: u64) {
         if let Some(schedule) = self.schedules.get_mut(&host) {
             schedule.pause = if gained > 0 { limits::REPAIR_WAIT } else { doubled(schedule.pause) };
@@ -227,6 +234,7 @@ impl Repairs {
         }
     }
 
+    /// Adds the repair to the cluster's event history.
     fn record(&self, Finished { with, mismatches, gained }: &Finished, out: &mut Outputs) {
         let host = self.host;
         let found = match mismatches.iter().find(|block| block.seq > Seq::ZERO) {
@@ -248,6 +256,7 @@ fn doubled(wait: Duration) -> Duration {
     (wait * 2).clamp(limits::REPAIR_WAIT, limits::REPAIR_WAIT_MAX)
 }
 
+/// Sends a request to the process that evaluates it: summaries are computed locally, and all else by the other host.
 fn send(pairing: &Pairing, request: &RepairRequest, out: &mut Outputs) {
     let to = if matches!(request.query, RepairQuery::Summarize(..)) { pairing.me } else { pairing.relay };
     out.push(Output::Send { to, message: PeerMessage::Repair(RepairMessage::Request(request.clone())) });

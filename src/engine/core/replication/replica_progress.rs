@@ -1,11 +1,19 @@
-//! What each host holds: how many copies an entry has, and the high watermark up to which readers are shown entries.
+//! Tracks which entries each host holds, and derives when a write is acknowledged and when readers see it.
 //!
-//! Readers are shown, and tokens name, only entries that as many hosts hold durably as the cluster's level asks, or as many
-//! as can be had while others are late. Without this rule, killing a host leaves clients that have seen what no living host
-//! has. Pure bookkeeping; the primary feeds it.
+//! Readers see, and session tokens name, only entries up to the *high watermark*: those that are durable on as many
+//! hosts as the cluster's acknowledgement level requires. Otherwise the loss of one host could leave clients that have
+//! seen entries which no surviving host has.
 //!
-//! A host holds what it says, or what its entries prove, and nothing else. What it says is closed under causal order, so
-//! what enough hosts hold is too, and so is the high watermark (P4).
+//! A host becomes *late* when a write times out waiting for it, and stays late until it acknowledges that entry. No
+//! write needs more copies than there are hosts that are not late, so a host that is cut off keeps serving. This
+//! resembles Kafka's high watermark and in-sync replicas, with a version vector in place of one offset.
+//!
+//! # Invariants
+//!
+//! - The high watermark never decreases, and never exceeds what this host holds.
+//! - Another host counts as holding only what it has reported, or what its own entries prove.
+//! - A host's vector includes the dependencies of all its entries. The same is then true of the entries that enough
+//!   hosts hold, so readers never see a reply before its parent (guarantee P4).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,31 +28,31 @@ use gaggle_base::topology::AckLevel;
 #[derive(Debug)]
 pub(crate) struct ReplicaProgress {
     me: HostId,
-    /// Hosts of the topology, this one included.
+    /// All hosts of the topology, including this one.
     hosts: Vec<HostId>,
     level: AckLevel,
     own: VersionVector,
-    /// Logs that have grown since this process is primary.
+    /// The logs that have grown since this process became the primary.
     growing: BTreeSet<Origin>,
     others: BTreeMap<HostId, VersionVector>,
     high_watermark: VersionVector,
-    /// Hosts that did not have an entry in time, each with that entry: nothing waits for them until they acknowledge it.
+    /// The late hosts, each with the entry that it must acknowledge before writes wait for it again.
     late: BTreeMap<HostId, EntryId>,
 }
 
-/// Where entries can be had that a client has seen and that are not shown here.
+/// Where to find entries that a client has seen, but that are not yet visible on this host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Availability {
     /// This host holds them and will show them.
     Here,
     /// Other hosts that are up hold what this one lacks.
     Elsewhere,
-    /// No host that is up holds some of them.
+    /// Some of the entries are on no host that is up.
     Nowhere,
 }
 
 impl ReplicaProgress {
-    /// A primary that knows only what its own store holds.
+    /// Starts with no knowledge of the other hosts. `own` is the vector of this host's store.
     pub(crate) fn new(me: HostId, hosts: Vec<HostId>, level: AckLevel, own: VersionVector) -> Self {
         let (growing, others, high_watermark, late) = Default::default();
         let mut progress = Self { me, hosts, level, own, growing, others, high_watermark, late };
@@ -56,24 +64,25 @@ impl ReplicaProgress {
         u32::try_from(self.hosts.len()).unwrap_or(u32::MAX)
     }
 
-    /// Hosts known to hold an entry durably.
+    /// The number of hosts that are known to hold an entry durably.
     pub(crate) fn count(&self, entry: EntryId) -> u32 {
         let others = self.others.values().filter(|vector| vector.holds(entry)).count();
         u32::from(self.own.holds(entry)) + u32::try_from(others).unwrap_or(u32::MAX)
     }
 
-    /// Whether a write may be answered now: it has its copies, or as many as can be had without the hosts that are late.
+    /// Whether an entry has enough copies for its write to be acknowledged at `level`.
     pub(crate) fn is_acknowledged(&self, entry: EntryId, level: AckLevel) -> bool {
         self.count(entry) >= self.copies_needed(level)
     }
 
-    /// The copies that a level asks for, this host's included. Nobody waits for hosts that are late.
+    /// The number of copies that `level` requires, including the local one, capped by the number of hosts that are not
+    /// late.
     fn copies_needed(&self, level: AckLevel) -> u32 {
         let in_time = self.host_count().saturating_sub(u32::try_from(self.late.len()).unwrap_or(u32::MAX));
         level.copies(self.host_count()).min(in_time.max(1))
     }
 
-    /// Up to where readers are shown entries.
+    /// The entries that readers may see.
     pub(crate) fn high_watermark(&self) -> &VersionVector {
         &self.high_watermark
     }
@@ -88,8 +97,8 @@ impl ReplicaProgress {
         &self.own
     }
 
-    /// Where entries can be had that are not shown here, while these other hosts are up. If each host has a part of them, all
-    /// will soon have all.
+    /// Locates the `wanted` entries among the hosts that are `up`. It is enough if they hold the entries between them,
+    /// because replication will soon bring all entries to each.
     pub(crate) fn availability(&self, wanted: &VersionVector, up: impl Fn(HostId) -> bool) -> Availability {
         let live = || self.others.iter().filter(|(host, _)| up(**host)).map(|(_, vector)| vector);
         let mut lacking = wanted.iter().filter(|(origin, seq)| self.own.get(*origin) < *seq).peekable();
@@ -102,7 +111,8 @@ impl ReplicaProgress {
         }
     }
 
-    /// Whether some of these entries were lost with a host's disk: all hosts are known, and none holds more than this one.
+    /// Whether some of these entries were lost with a disk: every host has reported, and none can continue a log of
+    /// which this host lacks entries.
     pub(crate) fn is_lost(&self, entries: &VersionVector) -> bool {
         let all_known = self.others.len() + 1 >= self.hosts.len();
         let lost = |origin: Origin| self.others.values().all(|vector| vector.get(origin) <= self.own.get(origin));
@@ -121,13 +131,14 @@ impl ReplicaProgress {
         self.held_by_any().iter().map(|(origin, seq)| seq.0 - self.own.get(origin).0).fold(0, u64::saturating_add)
     }
 
-    /// Whether every host holds these entries.
+    /// Whether every other host holds these entries.
     pub(crate) fn is_held_by_all(&self, entries: &VersionVector) -> bool {
         let holds = |host: &HostId| self.others.get(host).is_some_and(|vector| vector.covers(entries));
         entries.is_empty() || self.hosts.iter().all(|host| *host == self.me || holds(host))
     }
 
-    /// How far the log may be cut by a primary of this age.
+    /// How far to truncate the log next. `cut` is how far it is truncated, and `age` is how long this primary has
+    /// served.
     pub(crate) fn next_cut(&self, retention: Retention, cut: &VersionVector, age: Duration) -> Option<VersionVector> {
         let is_unread = |origin: Origin| age >= limits::RETIRED_LOG_KEPT || !self.hosts.contains(&origin.host);
         retention.next_cut(&self.own, cut, &self.others, self.host_count(), |origin| {
@@ -141,16 +152,18 @@ impl ReplicaProgress {
         !self.hosts.contains(&origin.host) || (self.growing.iter().any(is_next) && !self.growing.contains(&origin))
     }
 
-    /// This host committed.
+    /// Records this host's vector after a commit.
     pub(crate) fn on_committed(&mut self, own: &VersionVector) {
         self.growing.extend(own.iter().filter(|(origin, seq)| self.own.get(*origin) < *seq).map(|(origin, _)| origin));
         self.own.merge(own);
         self.advance();
     }
 
-    /// Entries came in that prove what their makers held: nothing leaves a host before it is durable there. To be
-    /// called before [`Self::on_committed`], which moves the high watermark. Each entry names only what was new to its maker since its last one. So it proves nothing if this
-    /// host holds more of that log than its maker is known to, as after a loss of the maker's disk.
+    /// Records what received entries prove: their creator holds them and their dependencies, because nothing leaves a
+    /// host before it is durable there. Call this before [`Self::on_committed`], which moves the high watermark.
+    ///
+    /// An entry lists only the dependencies that are new since the previous entry of its log. The proof is therefore
+    /// ignored unless the creator is known to hold the earlier entries too, which it may not after losing its disk.
     pub(crate) fn on_proved(&mut self, proved: &BTreeMap<Origin, VersionVector>) {
         for (origin, vector) in
             proved.iter().filter(|(origin, _)| origin.host != self.me && self.hosts.contains(&origin.host))
@@ -162,11 +175,12 @@ impl ReplicaProgress {
         }
     }
 
-    /// Another host says what it holds. After a loss of its disk that may be less than before: the newest word counts.
+    /// Records the vector that another host reports. It replaces the previous one, because a host that has lost its
+    /// disk holds less than before.
     pub(crate) fn on_held(&mut self, host: HostId, vector: &VersionVector) {
-        // It answers again, also if its entries have proved all of this before.
+        // The host is acknowledging again, even if its entries have already proved this vector.
         self.late.retain(|late, entry| *late != host || !vector.holds(*entry));
-        // A relay that has not started again yet may tell of a host that was removed.
+        // A relay that has not restarted since a host was removed may still report that host.
         if host == self.me || !self.hosts.contains(&host) || self.others.get(&host) == Some(vector) {
             return;
         }
@@ -174,7 +188,7 @@ impl ReplicaProgress {
         self.advance();
     }
 
-    /// An entry has not got the copies of its level in time: nothing waits any more for the hosts that lack it.
+    /// Handles the timeout of an entry that has too few copies: marks the hosts that lack it as late.
     pub(crate) fn on_missed(&mut self, entry: EntryId, level: AckLevel) {
         if self.is_acknowledged(entry, level) {
             return;
@@ -187,7 +201,7 @@ impl ReplicaProgress {
         self.advance();
     }
 
-    /// Moves the high watermark to what has its copies. It never falls.
+    /// Raises the high watermark over all entries that have enough copies.
     fn advance(&mut self) {
         let need = to_usize(self.copies_needed(self.level));
         for (origin, own) in self.own.iter() {
@@ -197,7 +211,7 @@ impl ReplicaProgress {
         }
     }
 
-    /// The highest seq of an origin that this host and enough others hold.
+    /// The highest sequence number of `origin` that `need` hosts hold, of which this host must be one.
     fn held_by(&self, need: usize, origin: Origin, own: Seq) -> Seq {
         let others = self.others.values().map(|vector| vector.get(origin).min(own));
         let mut held: Vec<Seq> = others.chain([own]).collect();
@@ -226,7 +240,7 @@ mod tests {
         ReplicaProgress::new(host("a"), ["a", "b", "c"].map(host).to_vec(), AckLevel::Peer, VersionVector::new())
     }
 
-    /// It would count as a copy, and no log would be cut beyond what it held.
+    /// Otherwise it would count as a copy, and would hold back the truncation of the log.
     #[test]
     fn a_host_that_was_removed_holds_nothing() {
         let (mut progress, own) = (three(), entry("a", 1));
@@ -236,26 +250,26 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_proves_that_its_maker_holds_the_question() {
-        let (question, answer) = (entry("a", 1).origin, entry("b", 1).origin);
+    fn a_reply_proves_that_its_host_holds_the_parent() {
+        let (parent, reply) = (entry("a", 1).origin, entry("b", 1).origin);
         let mut progress = ReplicaProgress::new(
             host("a"),
             vec![host("a"), host("b"), host("c")],
             AckLevel::Peer,
             VersionVector::new(),
         );
-        let asked: VersionVector = [(question, Seq(1))].into_iter().collect();
-        progress.on_committed(&asked);
+        let posted: VersionVector = [(parent, Seq(1))].into_iter().collect();
+        progress.on_committed(&posted);
         assert_eq!(progress.high_watermark(), &VersionVector::new());
-        let both: VersionVector = [(question, Seq(1)), (answer, Seq(1))].into_iter().collect();
-        progress.on_proved(&[(answer, both.clone())].into_iter().collect());
+        let both: VersionVector = [(parent, Seq(1)), (reply, Seq(1))].into_iter().collect();
+        progress.on_proved(&[(reply, both.clone())].into_iter().collect());
         progress.on_committed(&both);
         assert_eq!(progress.high_watermark(), &both);
-        // Of a host that has begun anew, an older log proves nothing.
+        // Once a host has a new incarnation, its old log proves nothing.
         let mut renewed = ReplicaProgress::new(host("a"), vec![host("a"), host("b")], AckLevel::Peer, both.clone());
-        renewed.on_held(host("b"), &[(Origin { incarnation: 2, ..answer }, Seq(1))].into_iter().collect());
-        renewed.on_proved(&[(answer, both)].into_iter().collect());
-        assert_eq!(renewed.count(EntryId { origin: question, seq: Seq(1) }), 1);
+        renewed.on_held(host("b"), &[(Origin { incarnation: 2, ..reply }, Seq(1))].into_iter().collect());
+        renewed.on_proved(&[(reply, both)].into_iter().collect());
+        assert_eq!(renewed.count(EntryId { origin: parent, seq: Seq(1) }), 1);
     }
 
     /// A log that gets no more entries would keep deleted texts for ever.
@@ -274,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn an_own_entry_is_shown_when_a_peer_holds_it() {
+    fn a_local_entry_is_visible_once_a_peer_holds_it() {
         let mut progress = three();
         progress.on_committed(&vector(&[entry("a", 5)]));
         assert_eq!(progress.count(entry("a", 5)), 1);
@@ -285,7 +299,7 @@ mod tests {
         assert!(!progress.is_acknowledged(entry("a", 3), AckLevel::All));
     }
 
-    /// Entries of one batch come in.
+    /// Receives and commits a batch that ends with `last`.
     fn receive(progress: &mut ReplicaProgress, last: EntryId) {
         progress.on_proved(&[(last.origin, vector(&[last]))].into_iter().collect());
         let mut own = progress.own().clone();
@@ -302,11 +316,11 @@ mod tests {
     }
 
     #[test]
-    fn who_lost_its_disk_holds_no_more_of_its_old_log_than_it_says() {
+    fn a_host_that_lost_its_disk_holds_only_what_it_reports() {
         let mut progress = three();
         receive(&mut progress, entry("b", 2));
-        for word in [VersionVector::new(), vector(&[entry("c", 1)])] {
-            progress.on_held(host("b"), &word);
+        for report in [VersionVector::new(), vector(&[entry("c", 1)])] {
+            progress.on_held(host("b"), &report);
             assert_eq!(progress.count(entry("b", 2)), 1);
         }
         receive(&mut progress, entry("b", 3));
@@ -315,12 +329,12 @@ mod tests {
     }
 
     #[test]
-    fn a_new_primary_shows_an_answer_no_sooner_than_its_question() {
+    fn a_new_primary_shows_no_reply_before_its_parent() {
         let both = vector(&[entry("a", 1), entry("b", 1)]);
         let hosts = ["a", "b", "c"].map(host).to_vec();
         let mut progress = ReplicaProgress::new(host("a"), hosts, AckLevel::Peer, both.clone());
-        assert!(progress.high_watermark().is_empty(), "what the maker of the answer holds is not known yet");
-        // What came between is not known either.
+        assert!(progress.high_watermark().is_empty(), "what the reply's host holds is not known yet");
+        // A later entry does not prove the dependencies of the earlier ones.
         receive(&mut progress, entry("b", 2));
         assert!(progress.high_watermark().is_empty());
         progress.on_held(host("b"), &both);
@@ -328,21 +342,21 @@ mod tests {
     }
 
     #[test]
-    fn what_was_told_is_lost_when_all_are_known_and_none_holds_more() {
+    fn entries_are_lost_once_all_hosts_have_reported_and_none_holds_them() {
         let mut progress = three();
-        let told = vector(&[entry("a", 1), entry("b", 2)]);
+        let wanted = vector(&[entry("a", 1), entry("b", 2)]);
         progress.on_committed(&vector(&[entry("a", 1), entry("b", 1)]));
         progress.on_held(host("b"), &vector(&[entry("a", 1)]));
-        assert!(!progress.is_lost(&told), "c may have it");
+        assert!(!progress.is_lost(&wanted), "c may have it");
         progress.on_held(host("c"), &vector(&[entry("b", 2)]));
-        assert!(!progress.is_lost(&told));
+        assert!(!progress.is_lost(&wanted));
         progress.on_held(host("c"), &vector(&[entry("b", 1), entry("c", 7)]));
-        assert!(progress.is_lost(&told));
+        assert!(progress.is_lost(&wanted));
         assert!(!progress.is_lost(&vector(&[entry("a", 1), entry("b", 1), entry("c", 7)])), "c has it");
     }
 
     #[test]
-    fn what_only_a_host_that_is_down_holds_cannot_be_had_elsewhere() {
+    fn entries_held_only_by_a_host_that_is_down_are_unavailable() {
         let mut progress = three();
         let seen = vector(&[entry("b", 2)]);
         progress.on_held(host("b"), &seen);
@@ -353,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn what_several_hosts_hold_together_is_not_lost() {
+    fn entries_spread_over_several_hosts_are_available() {
         let mut progress = three();
         let seen = vector(&[entry("a", 1), entry("b", 1), entry("c", 1)]);
         progress.on_committed(&vector(&[entry("a", 1)]));
@@ -377,9 +391,9 @@ mod tests {
         assert!(progress.high_watermark().holds(entry("a", 2)), "what was shown stays shown");
     }
 
-    /// Its entries came before its word.
+    /// The peer's entries arrive before its acknowledgement.
     #[test]
-    fn a_late_peer_is_waited_for_again_though_what_it_says_was_known() {
+    fn a_redundant_acknowledgement_ends_a_peers_lateness() {
         let mut progress = three();
         progress.on_committed(&vector(&[entry("a", 1)]));
         progress.on_missed(entry("a", 1), AckLevel::All);
@@ -387,13 +401,13 @@ mod tests {
         progress.on_proved(&[(entry("b", 1).origin, held.clone())].into_iter().collect());
         progress.on_committed(&held);
         progress.on_committed(&vector(&[entry("a", 2)]));
-        assert!(progress.is_acknowledged(entry("a", 2), AckLevel::Peer), "its word may not come through");
+        assert!(progress.is_acknowledged(entry("a", 2), AckLevel::Peer), "its acknowledgements may not arrive");
         progress.on_held(host("b"), &held);
         assert!(!progress.is_acknowledged(entry("a", 2), AckLevel::Peer));
     }
 
     #[test]
-    fn who_is_late_for_all_is_not_waited_for_and_the_others_are() {
+    fn level_all_waits_for_every_host_that_is_not_late() {
         let mut progress = three();
         progress.on_committed(&vector(&[entry("a", 1)]));
         progress.on_held(host("b"), &vector(&[entry("a", 1)]));

@@ -1,15 +1,29 @@
-//! The receiving end of replication: a primary takes entries and snapshots from the relays of other hosts.
+//! The receiving end of replication: a primary stores the entries and snapshots that other hosts' relays send.
 //!
-//! Each relay has one stream. The answer to its `Open` says what is held durably, so that resuming, catching up and first
-//! joining are one mechanism. The store checks inside its transaction that a batch depends on nothing that is not held (P4);
-//! a batch that does waits here (bounded). Nothing is acknowledged before the store has reported it as persisted.
+//! # Streams
 //!
-//! A relay hears at once that what it sent is held: a client may wait for it. Of all else that this host holds it hears a
-//! little later, with everything that came meanwhile: that only keeps it from forwarding what is here.
+//! Each relay has one stream. The receiver responds to `Open` with `Held`, its durable version vector, so resuming,
+//! catching up and joining for the first time are one mechanism. If a batch is rejected or a limit is exceeded, the
+//! receiver drops the stream and sends `Closed`, and the relay opens a new one.
 //!
-//! Several relays may offer a snapshot; it is taken from one at a time. The store keeps with the rows how far they go
-//! ([`Cursor`]). So after a break the next primary goes on from there, with the first relay whose log reaches back to what
-//! the finished snapshot will claim.
+//! A batch is either *persisting* or *waiting*. The store checks in its transaction that it holds the batch's
+//! dependencies. If it does not, the batch waits here and is retried when they arrive, as in the delay queue of a
+//! causal broadcast.
+//!
+//! A relay's own batches are acknowledged right after their commit, because a client may be waiting. Entries from
+//! elsewhere are reported to it together after `HELD_DELAY`, since that only saves it from forwarding them.
+//!
+//! # Snapshots
+//!
+//! Several relays may offer a snapshot, and the receiver requests it from one at a time. The store saves a [`Cursor`]
+//! with each part. After an interruption, any primary can resume from that cursor with any relay whose log reaches back
+//! to the vector that the finished snapshot will have.
+//!
+//! # Invariants
+//!
+//! - Nothing is acknowledged before it is durable (guarantee P1), and no batch is applied before its dependencies (P4).
+//! - Waiting batches of one origin keep their order of arrival, and never block another origin's.
+//! - The waiting batches and the uncommitted snapshot parts are limited in number.
 
 #[cfg(test)]
 mod tests;
@@ -25,7 +39,8 @@ use gaggle_base::id::{EntryId, HostId, Origin, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
-/// Batches of one relay that are tried again at once. If the first has to wait for something else, the store hands all of them back.
+/// The most batches of one relay that are retried together. If the first must wait again, the store returns them all,
+/// so retrying more would waste work.
 const RETRIED_MAX: usize = 64;
 
 /// One relay's stream.
@@ -34,31 +49,33 @@ struct Stream {
     id: u64,
     /// The relay's host.
     host: HostId,
-    /// At the store, in order.
+    /// The writes that the store has not finished, in order.
     persisting: VecDeque<(WriteId, Item)>,
-    /// Batches that wait for this entry, or, without one, for earlier ones of the same origin; by origin and place in line.
+    /// The waiting batches by origin and arrival number, each with the entry that it needs. A batch with `None` waits
+    /// only for earlier batches of its origin.
     waiting: BTreeMap<(Origin, u64), (Option<EntryId>, EntryBatch)>,
-    /// The place in line of the next batch. A batch keeps its place however often the store hands it back. If one that
-    /// comes back late were put behind those after it, they would wait for it and it for them.
-    next_place: u64,
-    /// What was last acknowledged.
+    /// The arrival number of the next batch. A batch keeps its number when the store returns it. If it were queued
+    /// after its successors instead, they would wait for each other forever.
+    next_arrival: u64,
+    /// The vector in the last `Held`.
     acknowledged: Option<VersionVector>,
-    /// When the relay is told of what came from others.
-    tell_at: Option<Instant>,
-    /// A snapshot can be had; this is where the sender's log begins.
+    /// When the next `Held` is due.
+    ack_at: Option<Instant>,
+    /// The relay's pending snapshot offer: the vector after which its log begins.
     offer: Option<VersionVector>,
 }
 
+/// The content of a write that the store has not finished.
 #[derive(Debug)]
 enum Item {
-    /// With its place in line.
+    /// A batch with its arrival number.
     Batch(u64, EntryBatch),
-    Part(Place),
+    Part(PartPosition),
 }
 
-/// Where in a snapshot a part is.
+/// Whether a part is the last of its snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum PartPosition {
     Within,
     Last,
 }
@@ -68,7 +85,7 @@ enum Place {
 struct SnapshotSource {
     relay: ProcessId,
     heard_at: Instant,
-    /// Its log starts after this. A host that holds so much needs no snapshot.
+    /// The relay's log begins after this vector. Once this host holds that much, it needs no snapshot.
     cut: VersionVector,
 }
 
@@ -77,26 +94,26 @@ struct SnapshotSource {
 pub(crate) struct ReplicationReceiver {
     streams: BTreeMap<ProcessId, Stream>,
     snapshot_from: Option<SnapshotSource>,
-    /// Parts of a snapshot at the store, whoever sent them: the cursor moves when they are done.
-    parts_at_store: BTreeSet<WriteId>,
-    /// How far a snapshot is merged in.
+    /// The uncommitted snapshot parts from any relay. The cursor is not final until they are committed.
+    persisting_parts: BTreeSet<WriteId>,
+    /// The progress of an unfinished snapshot.
     cursor: Option<Cursor>,
     held: VersionVector,
 }
 
 impl ReplicationReceiver {
-    /// No streams, and a store in this state.
+    /// Creates a receiver without streams.
     pub(crate) fn new(store_state: &StoreState) -> Self {
         Self {
             streams: BTreeMap::new(),
             snapshot_from: None,
-            parts_at_store: BTreeSet::new(),
+            persisting_parts: BTreeSet::new(),
             cursor: store_state.snapshot.clone(),
             held: store_state.vector.clone(),
         }
     }
 
-    /// The relay of another host says something on its stream.
+    /// Handles a message on stream `id` from the relay of another host.
     pub(crate) fn handle_message(
         &mut self,
         now: Instant,
@@ -128,25 +145,25 @@ impl ReplicationReceiver {
         }
     }
 
-    /// A relay asks where this host stands.
+    /// Replaces the relay's stream with a new one, and responds with this host's vector.
     fn open(&mut self, now: Instant, from: ProcessId, host: HostId, id: u64, out: &mut Outputs) {
         let mut stream = Stream {
             id,
             host,
             persisting: VecDeque::new(),
             waiting: BTreeMap::new(),
-            next_place: 0,
+            next_arrival: 0,
             acknowledged: None,
-            tell_at: None,
+            ack_at: None,
             offer: None,
         };
         stream.acknowledge(from, &self.held, out);
         self.streams.insert(from, stream);
-        self.leave_snapshot(now, from, out);
+        self.drop_snapshot_source(now, from, out);
     }
 
-    /// The link to a relay is new. The relay may have opened its stream over its own link just before, and our answer was
-    /// lost: repeat it.
+    /// Repeats `Held` to a relay to which we have just connected. Each direction has its own connection, so its `Open`
+    /// may have arrived before we could respond.
     pub(crate) fn on_link_up(&mut self, from: ProcessId, out: &mut Outputs) {
         if let Some(stream) = self.streams.get_mut(&from) {
             stream.acknowledged = None;
@@ -154,32 +171,34 @@ impl ReplicationReceiver {
         }
     }
 
-    /// The link to a relay broke: it opens a new stream.
+    /// Drops the stream of a relay whose link broke. The relay will open a new one.
     pub(crate) fn on_link_down(&mut self, now: Instant, from: ProcessId, out: &mut Outputs) {
         self.streams.remove(&from);
-        self.leave_snapshot(now, from, out);
+        self.drop_snapshot_source(now, from, out);
     }
 
-    /// No more of a snapshot comes from this relay: another one's offer may be taken.
-    fn leave_snapshot(&mut self, now: Instant, from: ProcessId, out: &mut Outputs) {
+    /// Stops expecting snapshot parts from this relay, and accepts another relay's offer if there is one.
+    fn drop_snapshot_source(&mut self, now: Instant, from: ProcessId, out: &mut Outputs) {
         if self.snapshot_from.take_if(|source| source.relay == from).is_some() {
             self.request_snapshot(now, out);
         }
     }
 
-    /// A relay offers a snapshot; its log begins after `cut`. If it is not needed, say again what is held: our last
-    /// acknowledgement may have crossed the offer, and nothing else would end the offers. An offer with an empty `cut` is
-    /// a ping, and gets the same answer.
+    /// Handles a snapshot offer from a relay whose log begins after `cut`.
+    ///
+    /// If no snapshot is needed, this repeats `Held`: the last one may have crossed the offer, and nothing else would
+    /// end the offers. An offer with an empty `cut` is a ping, and gets the same response.
     fn on_offer(&mut self, now: Instant, from: ProcessId, cut: VersionVector, out: &mut Outputs) {
         let Some(stream) = self.streams.get_mut(&from) else { return };
         if self.held.covers(&cut) {
             stream.acknowledged = None;
             stream.acknowledge(from, &self.held, out);
-            return self.leave_snapshot(now, from, out);
+            return self.drop_snapshot_source(now, from, out);
         }
         stream.offer = Some(cut);
-        // A relay that offers again sends no more parts. A silent one may have died: the one that offers now is alive.
-        let idle = self.parts_at_store.is_empty();
+        // Give up the current source if it is offering again, which means that it has stopped sending parts, or if it
+        // is silent and may have died.
+        let idle = self.persisting_parts.is_empty();
         self.snapshot_from
             .take_if(|source| source.relay == from || (idle && now >= source.heard_at + limits::SNAPSHOT_SILENCE));
         self.request_snapshot(now, out);
@@ -187,7 +206,7 @@ impl ReplicationReceiver {
 
     /// Whether no snapshot is under way.
     pub(crate) fn has_no_snapshot(&self) -> bool {
-        self.snapshot_from.is_none() && self.parts_at_store.is_empty()
+        self.snapshot_from.is_none() && self.persisting_parts.is_empty()
     }
 
     /// Asks a relay that offers a snapshot for it, if none is under way and one is needed.
@@ -198,7 +217,8 @@ impl ReplicationReceiver {
         let (held, cursor) = (&self.held, self.cursor.as_ref());
         for (from, stream) in &mut self.streams {
             let Some(cut) = stream.offer.take().filter(|cut| !held.covers(cut)) else { continue };
-            // At the end the log must go on after what the rows hold: else the rows that are here are of no use.
+            // Resume only if this relay's log continues where the snapshot will end. Otherwise start from the first
+            // key.
             let mut claimed = held.clone();
             claimed.merge(cursor.map_or(&VersionVector::new(), |cursor| &cursor.vector));
             let at = cursor.filter(|_| claimed.covers(&cut)).map(|cursor| cursor.at.clone()).unwrap_or_default();
@@ -208,25 +228,25 @@ impl ReplicationReceiver {
         }
     }
 
-    /// A part of a snapshot came.
+    /// Passes a snapshot part to the store.
     fn on_part(&mut self, now: Instant, from: ProcessId, part: Part, writer: &mut WriteSequencer, out: &mut Outputs) {
         let Some(source) = self.snapshot_from.as_mut().filter(|source| source.relay == from) else {
-            // It was given up, and another relay was asked.
+            // This relay is no longer the snapshot's source.
             return self.close(now, from, out);
         };
         source.heard_at = now;
-        if self.parts_at_store.len() >= limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX {
+        if self.persisting_parts.len() >= limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX {
             return self.close(now, from, out);
         }
         let Some(stream) = self.streams.get_mut(&from) else { return };
-        let place = if part.next.is_some() { Place::Within } else { Place::Last };
+        let position = if part.next.is_some() { PartPosition::Within } else { PartPosition::Last };
         let id = writer.persist(Write::Snapshot(part), out);
-        stream.persisting.push_back((id, Item::Part(place)));
-        self.parts_at_store.insert(id);
+        stream.persisting.push_back((id, Item::Part(position)));
+        self.persisting_parts.insert(id);
     }
 
-    /// Whether the host that made an entry has sent it, in a batch that is still at the store. A forwarded entry does not
-    /// prove that its maker holds it: that host may have lost its disk since.
+    /// Whether an uncommitted batch brought this entry directly from the host that created it. A forwarded entry does
+    /// not prove that its creator holds it, because that host may have lost its disk since.
     pub(crate) fn is_from_maker(&self, EntryId { origin, seq }: EntryId) -> bool {
         let direct = self.streams.values().filter(|stream| stream.host == origin.host);
         let has_it =
@@ -234,7 +254,8 @@ impl ReplicationReceiver {
         direct.flat_map(|stream| &stream.persisting).any(|(_, item)| has_it(item))
     }
 
-    /// The store committed: `outcomes` may hold some of ours. Acknowledges, and tries again what waited.
+    /// Acknowledges a commit and retries the batches that it unblocks. `outcomes` also includes other writes of the
+    /// primary.
     pub(crate) fn on_persisted(
         &mut self,
         now: Instant,
@@ -245,73 +266,75 @@ impl ReplicationReceiver {
     ) {
         self.held.clone_from(&store_state.vector);
         self.cursor.clone_from(&store_state.snapshot);
-        let parts_before = self.parts_at_store.len();
+        let parts_before = self.persisting_parts.len();
         if parts_before > 0 {
             for (id, _) in outcomes {
-                self.parts_at_store.remove(id);
+                self.persisting_parts.remove(id);
             }
         }
         for from in self.streams.keys().copied().collect::<Vec<_>>() {
             let Some(stream) = self.streams.get_mut(&from) else { continue };
             match stream.on_outcomes(now, from, outcomes, out) {
-                Health::Sound => {}
-                Health::Finished => drop(self.snapshot_from.take_if(|source| source.relay == from)),
-                Health::Broken => self.close(now, from, out),
+                StreamStatus::Healthy => {}
+                StreamStatus::SnapshotFinished => drop(self.snapshot_from.take_if(|source| source.relay == from)),
+                StreamStatus::Broken => self.close(now, from, out),
             }
         }
-        // Another relay's log may have brought what was missing. The source may have lost its duty, and never say so.
+        // Another relay's log may have made the snapshot unnecessary. Do not wait for the source, which may have lost
+        // its duty without notice.
         self.snapshot_from.take_if(|source| self.held.covers(&source.cut));
-        // The sender's next part could not come before there was room for it.
-        if let Some(source) = self.snapshot_from.as_mut().filter(|_| self.parts_at_store.len() < parts_before) {
+        // The sender had to wait for this commit, so its silence until now does not count.
+        if let Some(source) = self.snapshot_from.as_mut().filter(|_| self.persisting_parts.len() < parts_before) {
             source.heard_at = now;
         }
         self.request_snapshot(now, out);
         for (from, stream) in &mut self.streams {
             stream.retry(&self.held, writer, out);
-            stream.acknowledge_in_time(now, *from, &self.held, out);
+            stream.acknowledge_if_due(now, *from, &self.held, out);
         }
     }
 
-    /// Tells relays what came from others meanwhile.
+    /// Sends the delayed acknowledgements that are due.
     pub(crate) fn handle_timeout(&mut self, now: Instant, out: &mut Outputs) {
-        for (from, stream) in self.streams.iter_mut().filter(|(_, stream)| stream.tell_at.is_some()) {
-            stream.acknowledge_in_time(now, *from, &self.held, out);
+        for (from, stream) in self.streams.iter_mut().filter(|(_, stream)| stream.ack_at.is_some()) {
+            stream.acknowledge_if_due(now, *from, &self.held, out);
         }
     }
 
     /// When `handle_timeout` is due.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.streams.values().filter_map(|stream| stream.tell_at).min()
+        self.streams.values().filter_map(|stream| stream.ack_at).min()
     }
 
     fn close(&mut self, now: Instant, from: ProcessId, out: &mut Outputs) {
         if let Some(stream) = self.streams.remove(&from) {
             refuse(from, stream.id, out);
         }
-        self.leave_snapshot(now, from, out);
+        self.drop_snapshot_source(now, from, out);
     }
 
-    /// This process serves no more, or its disk is full: every relay is to open a new stream.
+    /// Closes every stream, because this process has stepped down or its disk is full.
     pub(crate) fn close_all(&mut self, out: &mut Outputs) {
         for (from, stream) in std::mem::take(&mut self.streams) {
             refuse(from, stream.id, out);
         }
         self.snapshot_from = None;
-        self.parts_at_store.clear();
+        self.persisting_parts.clear();
     }
 }
 
-/// Tells a relay that its stream is not known here.
+/// Sends `Closed`, which makes the relay open a new stream.
 pub(crate) fn refuse(relay: ProcessId, stream: u64, out: &mut Outputs) {
     let message = PeerMessage::FromReceiver { stream, message: ReceiverMessage::Closed };
     out.push(Output::Send { to: relay, message });
 }
 
+/// The condition of a stream after a commit.
 #[derive(Debug, PartialEq, Eq)]
-enum Health {
-    Sound,
-    /// The last part of a snapshot is merged in.
-    Finished,
+enum StreamStatus {
+    Healthy,
+    /// The last part of a snapshot has been merged.
+    SnapshotFinished,
     Broken,
 }
 
@@ -320,94 +343,96 @@ impl Stream {
         out.push(Output::Send { to: relay, message: PeerMessage::FromReceiver { stream: self.id, message } });
     }
 
-    /// Entries came. Returns whether there was room for them.
+    /// Persists or queues new batches. Returns `false` if they would exceed the limit of waiting batches.
     fn on_batches(&mut self, batches: Vec<EntryBatch>, writer: &mut WriteSequencer, out: &mut Outputs) -> bool {
         if self.waiting.len() + batches.len() > limits::BATCH_PARTS_WAITING_MAX {
             return false;
         }
         for batch in batches {
-            let place = self.next_place;
-            self.next_place += 1;
-            if self.waiting.range((batch.origin, 0)..(batch.origin, place)).next().is_some() {
-                self.waiting.insert((batch.origin, place), (None, batch));
+            let arrival = self.next_arrival;
+            self.next_arrival += 1;
+            if self.waiting.range((batch.origin, 0)..(batch.origin, arrival)).next().is_some() {
+                self.waiting.insert((batch.origin, arrival), (None, batch));
             } else {
-                // Never behind another origin's: this one may hold the very entries that those wait for.
-                self.persist(place, batch, writer, out);
+                // Do not queue after another origin's batches: they may be waiting for this one.
+                self.persist(arrival, batch, writer, out);
             }
         }
         true
     }
 
-    fn persist(&mut self, place: u64, batch: EntryBatch, writer: &mut WriteSequencer, out: &mut Outputs) {
+    fn persist(&mut self, arrival: u64, batch: EntryBatch, writer: &mut WriteSequencer, out: &mut Outputs) {
         let id = writer.persist(Write::Batch(batch.clone()), out);
-        self.persisting.push_back((id, Item::Batch(place, batch)));
+        self.persisting.push_back((id, Item::Batch(arrival, batch)));
     }
 
+    /// Handles the outcomes of this stream's writes, and skips all others.
     fn on_outcomes(
         &mut self,
         now: Instant,
         from: ProcessId,
         outcomes: &[(WriteId, WriteOutcome)],
         out: &mut Outputs,
-    ) -> Health {
-        let mut health = Health::Sound;
+    ) -> StreamStatus {
+        let mut status = StreamStatus::Healthy;
         for (id, outcome) in outcomes {
             let Some((_, item)) = self.persisting.pop_front_if(|(first, _)| first == id) else { continue };
-            self.tell_at = Some(now);
+            self.ack_at = Some(now);
             match (item, outcome) {
                 (_, WriteOutcome::Refused(reason)) => {
                     tracing::warn!(%from, reason, "rejected replicated entries");
-                    return Health::Broken;
+                    return StreamStatus::Broken;
                 }
-                (Item::Batch(place, batch), WriteOutcome::Waits { on }) => {
-                    self.waiting.insert((batch.origin, place), (Some(*on), batch));
+                (Item::Batch(arrival, batch), WriteOutcome::Waits { on }) => {
+                    self.waiting.insert((batch.origin, arrival), (Some(*on), batch));
                 }
-                (Item::Part(place), _) => {
+                (Item::Part(position), _) => {
                     self.send(from, ReceiverMessage::SnapshotPartHeld, out);
-                    if place == Place::Last {
-                        // The sender goes on from what is held now, even if that has not changed.
+                    if position == PartPosition::Last {
+                        // The sender needs a `Held` to resume the log, even if the vector has not changed.
                         self.acknowledged = None;
-                        health = Health::Finished;
+                        status = StreamStatus::SnapshotFinished;
                     }
                 }
                 (Item::Batch(..), _) => {}
             }
         }
-        health
+        status
     }
 
-    /// The first waiting batch of each origin: its place in line, and what it waits for.
+    /// The key of each origin's first waiting batch, and the entry that it needs.
     fn first_waiting(&self) -> impl Iterator<Item = ((Origin, u64), Option<EntryId>)> {
         let after = |(origin, _)| self.waiting.range((Bound::Excluded((origin, u64::MAX)), Bound::Unbounded)).next();
         let first = self.waiting.first_key_value();
         std::iter::successors(first, move |(key, _)| after(**key)).map(|(key, (on, _))| (*key, *on))
     }
 
-    /// Hands batches to the store again that no earlier batch holds up, and whose dependency is held or goes there just before them.
+    /// Retries each batch that is first in its origin's queue, if the entry that it needs is held or is retried before
+    /// it.
     fn retry(&mut self, held: &VersionVector, writer: &mut WriteSequencer, out: &mut Outputs) {
         let mut retried = VersionVector::new();
         for _ in 0..RETRIED_MAX {
             let is_free = |on: Option<EntryId>| on.is_none_or(|on| held.holds(on) || retried.holds(on));
             let free = self.first_waiting().filter(|(_, on)| is_free(*on)).map(|(key, _)| key);
-            let Some(key) = free.min_by_key(|(_, place)| *place) else { return };
+            let Some(key) = free.min_by_key(|(_, arrival)| *arrival) else { return };
             let Some((_, batch)) = self.waiting.remove(&key) else { return };
             retried.raise(batch.origin, batch.last());
             self.persist(key.1, batch, writer, out);
         }
     }
 
-    /// Says what is held when that is due.
-    fn acknowledge_in_time(&mut self, now: Instant, relay: ProcessId, held: &VersionVector, out: &mut Outputs) {
+    /// Sends `Held` if it is due, or schedules it if the vector has changed.
+    fn acknowledge_if_due(&mut self, now: Instant, relay: ProcessId, held: &VersionVector, out: &mut Outputs) {
         if self.acknowledged.as_ref() == Some(held) {
-            self.tell_at = None;
-        } else if now >= *self.tell_at.get_or_insert(now + limits::HELD_DELAY) {
+            self.ack_at = None;
+        } else if now >= *self.ack_at.get_or_insert(now + limits::HELD_DELAY) {
             self.acknowledge(relay, held, out);
         }
     }
 
-    /// Says what is held, unless that was said.
+    /// Sends `Held`, unless the relay already has this vector.
     fn acknowledge(&mut self, relay: ProcessId, held: &VersionVector, out: &mut Outputs) {
-        self.tell_at = None;
+        self.ack_at = None;
         if self.acknowledged.as_ref() != Some(held) {
             self.acknowledged = Some(held.clone());
             self.send(relay, ReceiverMessage::Held(held.clone()), out);

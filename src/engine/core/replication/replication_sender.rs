@@ -1,17 +1,21 @@
-//! The sending end of replication: a relay sends its host's log to the primary of each other host.
+//! The sending end of replication: a relay streams its host's log to the primary of each other host.
 //!
-//! The primary hands over what its host has just made; all else the relay reads in its host's store. It keeps one stream to each
-//! other host and asks the receiver where it stands (`Open`, `Held`). Then it sends
-//! - entries of its own host at once,
-//! - entries of other origins once the receiver has lacked them for a while, so that one live path between hosts is enough,
-//! - entries of a host that has no primary at once: we may hold the only copy of its last entries, and others wait for them.
+//! As in Bayou's anti-entropy (Petersen et al. 1997), the receiver reports its version vector, and the sender sends the
+//! missing entries, or a snapshot if its log is truncated. Here the stream then stays open. Local entries are sent at
+//! once. Other hosts' entries are forwarded once the receiver has lacked them for a while, so that any live path is
+//! enough, or at once if their host has no primary, since this host may have the only other copy.
 //!
-//! When the log no longer has what is lacked, the relay offers the tables instead. The receiver may get several offers and
-//! says from which key on it wants the tables. They are sent a part at a time, a few parts ahead of its acknowledgements,
-//! each with the vector at which it was read. Then the log goes on after what all parts held. The merge rules are
-//! idempotent, so parts that were read at different moments are enough.
+//! ```text
+//! Closed --send Open--> Opening --Held--> Streaming <--Held covers the cut------+
+//!                          ^                  +--log truncated or damaged--> Offering
+//!                          +--all parts held-- Snapshot <--SnapshotRequest------+
+//! ```
 //!
-//! Two relays of one host do no harm: they only send twice. Everything in flight is bounded.
+//! A stream reopens under a new id after a stall, a reconnection, a change of primary or a `Closed` message.
+//!
+//! Invariants: only committed entries are sent, the data in flight is bounded, and messages with an old stream id are
+//! ignored. Merges are idempotent, so two relays on one host only cause duplicates, and a snapshot's parts may be read
+//! at different times. Each part carries its vector, and the log resumes after what all parts covered.
 
 mod pace;
 #[cfg(test)]
@@ -33,51 +37,51 @@ use gaggle_base::time::{Hlc, Instant};
 /// The stream to one other host.
 #[derive(Debug)]
 struct Stream {
-    /// The process that serves there.
+    /// That host's primary, if it has one.
     to: Option<ProcessId>,
     id: u64,
     state: State,
     reading: Option<ReadId>,
     /// What the receiver holds durably.
     held: VersionVector,
-    /// What was sent, or is held.
+    /// What the receiver holds or has been sent.
     sent: VersionVector,
-    /// When each batch was sent that is not acknowledged, and its last entries.
+    /// The send time and the last entries of each unacknowledged message.
     in_flight: VecDeque<(Instant, VersionVector)>,
-    /// When each part of a snapshot was sent that is not acknowledged.
+    /// The send time of each unacknowledged snapshot part.
     parts_in_flight: VecDeque<Instant>,
     pace: Pace,
-    /// Other origins' entries that the receiver lacked when last looked.
+    /// When the receiver was found to lack other hosts' entries, and which of those this host held then.
     foreign_mark: Option<(Instant, VersionVector)>,
-    /// Digests were sent up to here.
+    /// How far the digests of the log have been sent.
     digests_sent: VersionVector,
-    /// Digests that are being read for it, up to these places.
+    /// The pending read of digests, and how far it goes.
     digests_reading: Option<(ReadId, VersionVector)>,
-    /// Timeouts count from here: the last answer or attempt, or the end of the pause after a failed read.
+    /// Timeouts count from here: the last response or attempt, or the end of the pause after a failed read.
     timer_from: Instant,
-    /// When entries or a question were last sent. Answers come over another link.
+    /// When entries, `Open` or a ping were last sent. Responses use another link, so they do not keep this one alive.
     sent_at: Instant,
     /// When something in flight was last acknowledged, or nothing was in flight.
     progress_at: Instant,
-    /// How long a receiver that talks may acknowledge nothing of what is in flight.
-    patience: Duration,
-    /// How long the receiver may take to answer: twice as long as it last took. It may be on the other side of the world.
-    answer_wait: Duration,
-    /// When `Open` was sent, until it is answered.
-    asked_at: Option<Instant>,
+    /// How long entries may stay in flight without progress before the stream reopens.
+    stall_timeout: Duration,
+    /// Twice the last response time, within limits. A fixed timeout would be too short for a distant host.
+    ack_timeout: Duration,
+    /// When `Open` was sent, while its response is outstanding.
+    opened_at: Option<Instant>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 enum State {
-    /// Nobody to talk to, or not asked yet.
+    /// The host has no primary, or the stream is waiting to reopen.
     Closed,
-    /// `Open` was sent.
+    /// The sender waits for the receiver's vector, after `Open` or after a snapshot.
     Opening,
-    /// Entries flow.
+    /// The sender is sending entries from the log.
     Streaming,
-    /// The log no longer has what is lacked, before these places; the receiver may want a snapshot.
+    /// The receiver lacks entries up to `cut`, which the log cannot supply, and has been offered a snapshot.
     Offering { cut: VersionVector },
-    /// Parts flow: the next begins at this key. Without a key, all are sent.
+    /// The sender is sending a snapshot. `at` is the first key of the next part, or `None` after the last part.
     Snapshot { at: Option<Vec<u8>> },
 }
 
@@ -90,16 +94,16 @@ pub(crate) struct ReplicationSender {
     /// What the host's store is known to hold.
     committed: VersionVector,
     ids: Ids,
-    /// Entries of a block of the log.
+    /// The number of log entries that one digest covers.
     block: u64,
 }
 
-/// Numbers of streams and reads. They go on when a process relays again, so that a late answer is not taken for another.
+/// Generates the ids of streams and reads. It outlives a sender, so that a late response never matches a newer id.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ids(u64);
 
 impl Ids {
-    /// Numbers that no other start of a process uses.
+    /// Derives the first id from the random boot id, so that a restarted process uses different ids.
     pub(crate) fn new(boot_id: u64) -> Self {
         Self((boot_id & 0xffff_ffff) << 16)
     }
@@ -110,65 +114,65 @@ impl Ids {
     }
 }
 
-/// A closed stream is opened again after this, so that a receiver that refuses is not asked in a loop.
+/// The pause before a closed stream reopens, which avoids a busy loop with a receiver that rejects it.
 const REOPEN: Duration = Duration::from_millis(50);
 
 impl ReplicationSender {
-    /// Streams to nobody yet.
+    /// Creates a closed stream for each other host.
     pub(crate) fn new(host: HostId, others: impl Iterator<Item = HostId>, ids: Ids, block: u64, now: Instant) -> Self {
         let streams = others.map(|other| (other, Stream::new(now))).collect();
         Self { host, streams, reads: BTreeMap::new(), committed: VersionVector::new(), ids, block }
     }
 
-    /// Where the numbers of this process's next sender begin.
+    /// The id generator, to be passed to this process's next sender.
     pub(crate) fn ids(&self) -> Ids {
         self.ids
     }
 
-    /// What each other host is known to hold. Those that have not answered yet are left out: they would seem to hold nothing, and this host
-    /// would take for lost what it was fetching from them.
+    /// What each other host is known to hold. Hosts that have not responded are left out: they would seem to hold
+    /// nothing, and the primary would conclude that the entries which it expects from them are lost.
     pub(crate) fn held(&self) -> impl Iterator<Item = (HostId, &VersionVector)> {
         self.streams.iter().filter(|(_, stream)| !stream.held.is_empty()).map(|(host, stream)| (*host, &stream.held))
     }
 
-    /// Who serves another host, or that nobody does.
+    /// Records which process is the primary of `host`, and reopens the stream if that has changed.
     pub(crate) fn on_serving(&mut self, now: Instant, host: HostId, to: Option<ProcessId>, out: &mut Outputs) {
         let Some(stream) = self.streams.get_mut(&host) else { return };
         if stream.to != to {
             stream.to = to;
-            stream.patience = limits::REPLICATION_STALL;
+            stream.stall_timeout = limits::REPLICATION_STALL;
             stream.open(now, &mut self.ids, out);
         }
     }
 
-    /// The link to this process is new: what was sent before may be lost.
+    /// Reopens the stream to a peer that has reconnected, since earlier messages may have been lost.
     pub(crate) fn on_link_up(&mut self, now: Instant, peer: ProcessId, out: &mut Outputs) {
         if let Some(stream) = self.streams.values_mut().find(|stream| stream.to == Some(peer)) {
             stream.open(now, &mut self.ids, out);
         }
     }
 
-    /// The store of this host holds more.
+    /// Records that this host's store holds `vector`, and sends what the receivers lack.
     pub(crate) fn on_committed(&mut self, now: Instant, vector: &VersionVector, out: &mut Outputs) {
         self.committed.merge(vector);
         self.pump_all(now, out);
     }
 
-    /// Sends entries that this host has just made to those who lack nothing before them. The others get them from the log.
+    /// Sends new local entries directly on the streams that are up to date. The others will read them from the log.
     pub(crate) fn on_made(&mut self, now: Instant, hlc: Hlc, made: &EntryBatch, out: &mut Outputs) {
         for stream in self.streams.values_mut().filter(|stream| stream.can_send_next(made)) {
             stream.send_batches(now, hlc, vec![made.clone()], out);
         }
     }
 
-    /// Sends each host what it lacks and may be sent by now.
+    /// Starts the next read for every stream that has something to send.
     pub(crate) fn pump_all(&mut self, now: Instant, out: &mut Outputs) {
         for host in self.streams.keys().copied().collect::<Vec<_>>() {
             self.pump(now, host, out);
         }
     }
 
-    /// The receiver of a stream says something. Returns what its host holds, if that is new.
+    /// Handles a receiver's message. Returns its host and vector if the local primary should learn of them.
     pub(crate) fn handle_message(
         &mut self,
         now: Instant,
@@ -180,19 +184,19 @@ impl ReplicationSender {
         let current = |stream: &Stream| stream.to == Some(from) && stream.id == id;
         let host = *self.streams.iter().find(|(_, stream)| current(stream))?.0;
         let stream = self.streams.get_mut(&host)?;
-        // An answer must not shorten the pause after a failed read.
+        // A response must not shorten the pause after a failed read.
         stream.timer_from = stream.timer_from.max(now);
-        if let Some(asked_at) = stream.asked_at.take() {
-            stream.adapt_answer_wait(now.since(asked_at));
+        if let Some(opened_at) = stream.opened_at.take() {
+            stream.adapt_ack_timeout(now.since(opened_at));
         }
         let mut held = false;
         match message {
             ReceiverMessage::Held(vector) => {
-                // A sign of life may bring nothing new.
+                // The response to a ping may only repeat the known vector.
                 held = stream.state != State::Streaming || stream.held != vector;
                 stream.on_held(now, vector, &foreign(&self.committed, self.host));
             }
-            // Opened again a little later, by `handle_timeout`.
+            // `handle_timeout` reopens the stream after a pause.
             ReceiverMessage::Closed => stream.state = State::Closed,
             ReceiverMessage::SnapshotRequest(at) => {
                 if matches!(stream.state, State::Offering { .. }) {
@@ -205,7 +209,7 @@ impl ReplicationSender {
         self.streams.get(&host).filter(|_| held).map(|stream| (host, &stream.held))
     }
 
-    /// Reads what the receiver lacks, if nothing is being read and there is room in flight.
+    /// Starts reading what the receiver lacks, unless a read is pending or too much is in flight.
     fn pump(&mut self, now: Instant, host: HostId, out: &mut Outputs) {
         self.read_digests(host, out);
         let without_primary: Vec<HostId> =
@@ -220,19 +224,19 @@ impl ReplicationSender {
             let bytes_max = stream.pace.bytes().min(limits::SNAPSHOT_BYTES_MAX);
             out.push(Output::ReadSnapshot { read, at: at.clone(), bytes_max });
         }
-        if stream.state != State::Streaming || stream.is_crowded() {
+        if stream.state != State::Streaming || stream.is_saturated() {
             return;
         }
         // A full window stops this host's own entries, but not forwarded ones: the receiver may need those before it can acknowledge
         // anything. Twice the window stops both.
         let full = stream.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
-        let lacked = stream.lacked_for_long(now, &foreign(&self.committed, self.host));
+        let overdue = stream.overdue_entries(now, &foreign(&self.committed, self.host));
         let is_forwarded = |origin: Origin| {
-            lacked.get(origin) > Seq::ZERO || (origin.host != host && without_primary.contains(&origin.host))
+            overdue.get(origin) > Seq::ZERO || (origin.host != host && without_primary.contains(&origin.host))
         };
         let unsent = self.committed.iter().filter(|(origin, seq)| *seq > stream.sent.get(*origin));
         let unsent: Vec<Origin> = unsent.map(|(origin, _)| origin).collect();
-        // Forwarded entries may depend on own ones, and the reverse. So the own ones go with them, even if the window is full.
+        // Forwarded and local entries may depend on each other, so they travel together even if the window is full.
         let with_own = !full || unsent.iter().any(|origin| is_forwarded(*origin));
         let wanted =
             unsent.into_iter().filter(|origin| is_forwarded(*origin) || (origin.host == self.host && with_own));
@@ -246,7 +250,7 @@ impl ReplicationSender {
         out.push(Output::ReadLog { read, after, bytes_max: stream.pace.bytes() });
     }
 
-    /// The log was read: send it.
+    /// Sends the entries that were read, or offers a snapshot if the log no longer has them.
     pub(crate) fn on_log_read(&mut self, now: Instant, read: ReadId, chunk: LogRead, hlc: Hlc, out: &mut Outputs) {
         let Some(host) = self.reads.remove(&read) else { return };
         self.committed.merge(&chunk.store_state.vector);
@@ -264,8 +268,8 @@ impl ReplicationSender {
         self.pump(now, host, out);
     }
 
-    /// A row that the receiver lacks is damaged here. If it is of the log, the tables may be whole. If it is of the tables, the stream
-    /// rests, and the receiver may get the row elsewhere.
+    /// Handles a damaged row. If it is in the log, the tables may be intact, so a snapshot is offered. If it is in the
+    /// tables, the stream pauses, and the receiver may get the row from another host.
     pub(crate) fn on_read_failed(&mut self, now: Instant, read: ReadId, out: &mut Outputs) {
         let Some(host) = self.reads.remove(&read) else { return };
         let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) else { return };
@@ -280,7 +284,7 @@ impl ReplicationSender {
         }
     }
 
-    /// A part of the tables was read in this state of the store: send it.
+    /// Sends a chunk of the tables as a snapshot part, with the vector at which it was read.
     pub(crate) fn on_snapshot_read(
         &mut self,
         now: Instant,
@@ -305,7 +309,7 @@ impl ReplicationSender {
         self.pump(now, host, out);
     }
 
-    /// Reads the digests of blocks that the receiver has acknowledged and was not told of.
+    /// Reads the unsent digests of the log blocks that both hosts hold. The receiver compares them to detect forks.
     fn read_digests(&mut self, host: HostId, out: &mut Outputs) {
         let Some(stream) = self.streams.get_mut(&host) else { return };
         if stream.state != State::Streaming || stream.digests_reading.is_some() {
@@ -323,7 +327,7 @@ impl ReplicationSender {
         }
     }
 
-    /// Digests were read: send them.
+    /// Sends the digests that were read, as far as the receiver holds their blocks.
     pub(crate) fn on_digests_read(&mut self, read: ReadId, digests: &[LogDigest], out: &mut Outputs) {
         let is_asked = |stream: &Stream| stream.digests_reading.as_ref().is_some_and(|(asked, _)| *asked == read);
         let Some((host, stream)) = self.streams.iter_mut().find(|(_, stream)| is_asked(stream)) else { return };
@@ -337,18 +341,18 @@ impl ReplicationSender {
         self.read_digests(host, out);
     }
 
-    /// Opens again what is closed or silent, and looks for what was lacked for long.
+    /// Reopens closed and stalled streams, repeats offers, pings silent receivers and forwards overdue entries.
     pub(crate) fn handle_timeout(&mut self, now: Instant, out: &mut Outputs) {
         for host in self.streams.keys().copied().collect::<Vec<_>>() {
             let Some(stream) = self.streams.get_mut(&host) else { continue };
             if stream.due().is_none_or(|at| now < at) {
                 continue;
             }
-            if stream.is_stuck(now) {
-                stream.warn_of_standstill(now, host);
-                if stream.asked_at.is_some() {
-                    // Double the wait: the answer may be on its way, and the new stream will ignore it.
-                    stream.adapt_answer_wait(stream.answer_wait);
+            if stream.must_reopen(now) {
+                stream.back_off_if_stalled(now, host);
+                if stream.opened_at.is_some() {
+                    // Double the timeout: the response may only be slow, and the new stream will ignore it.
+                    stream.adapt_ack_timeout(stream.ack_timeout);
                 }
                 stream.open(now, &mut self.ids, out);
             } else if matches!(stream.state, State::Offering { .. }) {
@@ -363,14 +367,13 @@ impl ReplicationSender {
         }
     }
 
-    /// Says something to each receiver that was sent nothing for a while: a link that carries nothing ends, and the next post would wait for
-    /// a new one.
+    /// Pings on idle streams. An unused connection closes, and the next write would have to wait for a handshake.
     pub(crate) fn keep_links(&mut self, now: Instant, out: &mut Outputs) {
         let is_idle = |stream: &Stream| stream.state == State::Streaming && now >= stream.sent_at + limits::LINK_USE;
         self.streams.values_mut().filter(|stream| is_idle(stream)).for_each(|stream| stream.probe(now, out));
         // Only sending restores a broken link, and the next `Open` may be seconds away.
         let is_unanswered =
-            |stream: &Stream| stream.asked_at.is_some() && now >= stream.sent_at + limits::FORWARD_AFTER;
+            |stream: &Stream| stream.opened_at.is_some() && now >= stream.sent_at + limits::FORWARD_AFTER;
         self.streams.values_mut().filter(|stream| is_unanswered(stream)).for_each(|stream| stream.ping(now, out));
     }
 
@@ -380,7 +383,7 @@ impl ReplicationSender {
     }
 }
 
-/// What of a vector other hosts made.
+/// The part of a vector that other hosts created.
 fn foreign(vector: &VersionVector, me: HostId) -> VersionVector {
     vector.iter().filter(|(origin, _)| origin.host != me).collect()
 }
@@ -403,16 +406,16 @@ impl Stream {
             timer_from: now,
             sent_at: now,
             progress_at: now,
-            patience: limits::REPLICATION_STALL,
-            answer_wait: limits::FORWARD_AFTER,
-            asked_at: None,
+            stall_timeout: limits::REPLICATION_STALL,
+            ack_timeout: limits::FORWARD_AFTER,
+            opened_at: None,
         }
     }
 
-    /// Waits twice as long for the next answer as this one took. The wait at most doubles: a far longer time may mean that this process
-    /// was paused.
-    fn adapt_answer_wait(&mut self, took: Duration) {
-        self.answer_wait = (took.min(self.answer_wait) * 2).clamp(limits::FORWARD_AFTER, limits::CONNECT_TIMEOUT);
+    /// Sets the timeout to twice this response time. It at most doubles, because a far longer time may only mean that
+    /// this process was paused.
+    fn adapt_ack_timeout(&mut self, took: Duration) {
+        self.ack_timeout = (took.min(self.ack_timeout) * 2).clamp(limits::FORWARD_AFTER, limits::CONNECT_TIMEOUT);
     }
 
     fn send(&self, message: SenderMessage, out: &mut Outputs) {
@@ -421,7 +424,7 @@ impl Stream {
         }
     }
 
-    /// Whether these entries of this host come next, and there is room for them.
+    /// Whether these local entries directly follow those already sent, and fit into the window.
     fn can_send_next(&self, made: &EntryBatch) -> bool {
         let is_idle = self.state == State::Streaming && self.reading.is_none();
         is_idle
@@ -433,7 +436,7 @@ impl Stream {
         let last: VersionVector = batches.iter().map(|batch| (batch.origin, batch.last())).collect();
         self.sent.merge(&last);
         if self.in_flight.is_empty() {
-            // It had nothing to answer until now.
+            // The receiver had nothing to acknowledge until now, so its timeouts start here.
             (self.progress_at, self.timer_from) = (now, now);
         }
         self.in_flight.push_back((now, last));
@@ -442,17 +445,17 @@ impl Stream {
     }
 
     fn open(&mut self, now: Instant, ids: &mut Ids, out: &mut Outputs) {
-        let (to, patience, held) = (self.to, self.patience, std::mem::take(&mut self.held));
-        *self = Self { to, patience, held, answer_wait: self.answer_wait, id: self.id, ..Self::new(now) };
+        let (to, stall_timeout, held) = (self.to, self.stall_timeout, std::mem::take(&mut self.held));
+        *self = Self { to, stall_timeout, held, ack_timeout: self.ack_timeout, id: self.id, ..Self::new(now) };
         if to.is_some() {
             self.id = ids.next();
             self.state = State::Opening;
-            self.asked_at = Some(now);
+            self.opened_at = Some(now);
             self.send(SenderMessage::Open, out);
         }
     }
 
-    /// The receiver holds this; `foreign` is what this host holds of other hosts' entries.
+    /// Handles the receiver's vector. `foreign` is what this host holds of other hosts' entries.
     fn on_held(&mut self, now: Instant, vector: VersionVector, foreign: &VersionVector) {
         let needs_snapshot = matches!(&self.state, State::Offering { cut } if !vector.covers(cut));
         if needs_snapshot {
@@ -462,8 +465,8 @@ impl Stream {
         if matches!(self.state, State::Opening | State::Offering { .. }) {
             self.state = State::Streaming;
             self.sent = vector.clone();
-            // Send what it lacks of all origins now: this stream brings everything in one causal order.
-            self.foreign_mark = Some((now - self.answer_wait, foreign.clone()));
+            // Backdate the mark to forward at once, so that this stream delivers all origins in one causal order.
+            self.foreign_mark = Some((now - self.ack_timeout, foreign.clone()));
         }
         self.sent.merge(&vector);
         self.held = vector;
@@ -474,33 +477,33 @@ impl Stream {
             if was_full {
                 self.pace.on_acknowledged(now.since(sent_at));
             }
-            self.adapt_answer_wait(now.since(sent_at));
+            self.adapt_ack_timeout(now.since(sent_at));
             self.progress_at = now;
             if self.in_flight.is_empty() {
-                self.patience = limits::REPLICATION_STALL;
+                self.stall_timeout = limits::REPLICATION_STALL;
             }
         }
     }
 
-    /// The receiver has stored a part of the snapshot.
+    /// Handles the acknowledgement of the oldest snapshot part in flight.
     fn on_part_held(&mut self, now: Instant) {
         let State::Snapshot { at } = &self.state else { return };
         if let Some(sent_at) = self.parts_in_flight.pop_front() {
             self.pace.on_acknowledged(now.since(sent_at));
         }
         if at.is_none() && self.parts_in_flight.is_empty() {
-            // Next it says what it holds now.
+            // The receiver sends its new vector next, as it does after `Open`.
             self.state = State::Opening;
         }
     }
 
-    /// Entries of other origins that the receiver has lacked for longer than it may take to say that others have sent them.
-    fn lacked_for_long(&mut self, now: Instant, foreign: &VersionVector) -> VersionVector {
+    /// Updates the mark, and returns the other hosts' entries that the receiver should have reported by now.
+    fn overdue_entries(&mut self, now: Instant, foreign: &VersionVector) -> VersionVector {
         if self.foreign_mark.as_ref().is_none_or(|(_, mark)| self.held.covers(mark)) {
             self.foreign_mark = (!self.held.covers(foreign)).then(|| (now, foreign.clone()));
         }
         match &self.foreign_mark {
-            Some((at, mark)) if now >= *at + self.answer_wait => {
+            Some((at, mark)) if now >= *at + self.ack_timeout => {
                 mark.iter().filter(|(origin, seq)| *seq > self.held.get(*origin)).collect()
             }
             Some(_) | None => VersionVector::new(),
@@ -515,39 +518,38 @@ impl Stream {
     }
 
     /// Whether nothing more may be sent before something is acknowledged.
-    fn is_crowded(&self) -> bool {
+    fn is_saturated(&self) -> bool {
         self.in_flight.len() >= 2 * limits::BATCHES_IN_FLIGHT_MAX
     }
 
-    /// Whether the receiver talks, and has acknowledged nothing of what is in flight for too long.
-    fn stands_still(&self, now: Instant) -> bool {
-        self.state == State::Streaming && !self.in_flight.is_empty() && now >= self.progress_at + self.patience
+    /// Whether nothing in flight has been acknowledged for too long, even if the receiver responds to pings.
+    fn is_stalled(&self, now: Instant) -> bool {
+        self.state == State::Streaming && !self.in_flight.is_empty() && now >= self.progress_at + self.stall_timeout
     }
 
-    /// A stream stands still and is about to be opened again: operators should know.
-    ///
-    /// The receiver may be right: it waits for entries of a host that it cannot reach, or its link is slow. Sending all of
-    /// it again does not help then, so the patience doubles each time until everything that was sent is acknowledged.
-    fn warn_of_standstill(&mut self, now: Instant, host: HostId) {
-        if self.stands_still(now) {
+    /// Logs a warning if the stream has stalled, and doubles its timeout until all entries are acknowledged. Resending
+    /// does not help a receiver that has a slow link, or that is waiting for entries from an unreachable host.
+    fn back_off_if_stalled(&mut self, now: Instant, host: HostId) {
+        if self.is_stalled(now) {
             let (batches, held, first) =
                 (self.in_flight.len(), &self.held, self.in_flight.front().map(|(_, last)| last));
-            let seconds = self.patience.as_secs();
+            let seconds = self.stall_timeout.as_secs();
             tracing::warn!(
                 %host, to = ?self.to, batches, ?first, ?held,
                 "no acknowledgement for {seconds} s: sending the entries again"
             );
-            self.patience = (self.patience * 2).min(limits::REPLICATION_STALL_MAX);
+            self.stall_timeout = (self.stall_timeout * 2).min(limits::REPLICATION_STALL_MAX);
         }
     }
 
-    /// Asks a silent receiver for a sign of life. It says what it holds, or that it does not know this stream. What is in flight may take
-    /// long over a thin link, and to send it again would take longer.
+    /// Pings the receiver, which responds with `Held` or `Closed`. Nothing is resent: on a slow link the entries may
+    /// still be on their way, and duplicates would only add to the delay.
     fn probe(&mut self, now: Instant, out: &mut Outputs) {
         self.timer_from = now;
         self.ping(now, out);
     }
 
+    /// Sends an empty snapshot offer, which serves as the protocol's ping.
     fn ping(&mut self, now: Instant, out: &mut Outputs) {
         self.sent_at = now;
         self.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() }, out);
@@ -555,33 +557,33 @@ impl Stream {
 
     /// When a receiver that has something to acknowledge has been silent for too long.
     fn silent_at(&self) -> Instant {
-        self.timer_from + limits::REPLICATION_TIMEOUT.max(self.answer_wait)
+        self.timer_from + limits::REPLICATION_TIMEOUT.max(self.ack_timeout)
     }
 
-    /// Whether the receiver should have answered long ago.
-    fn is_stuck(&self, now: Instant) -> bool {
+    /// Whether the stream has timed out and must be reopened.
+    fn must_reopen(&self, now: Instant) -> bool {
         match &self.state {
             State::Closed => self.to.is_some() && now >= self.timer_from + REOPEN,
-            State::Opening => now >= self.timer_from + self.answer_wait,
-            State::Streaming => self.stands_still(now),
+            State::Opening => now >= self.timer_from + self.ack_timeout,
+            State::Streaming => self.is_stalled(now),
             State::Offering { .. } => false,
             State::Snapshot { .. } => self.due().is_some_and(|at| now >= at),
         }
     }
 
-    /// When something is due.
+    /// The stream's next timeout.
     fn due(&self) -> Option<Instant> {
         self.to?;
         match &self.state {
             State::Closed => Some(self.timer_from + REOPEN),
-            State::Opening => Some(self.timer_from + self.answer_wait),
+            State::Opening => Some(self.timer_from + self.ack_timeout),
             State::Streaming => {
-                let silence = self.silent_at().min(self.progress_at + self.patience);
+                let silence = self.silent_at().min(self.progress_at + self.stall_timeout);
                 let silence = (!self.in_flight.is_empty()).then_some(silence);
-                // What was sent waits for an acknowledgement, and what came after the mark for the next mark.
-                let idle = self.reading.is_none() && !self.is_crowded();
+                // Only unsent entries of the mark need a timer. Later entries wait for the next mark.
+                let idle = self.reading.is_none() && !self.is_saturated();
                 let unsent = self.foreign_mark.as_ref().filter(|(_, mark)| idle && !self.sent.covers(mark));
-                silence.into_iter().chain(unsent.map(|(at, _)| *at + self.answer_wait)).min()
+                silence.into_iter().chain(unsent.map(|(at, _)| *at + self.ack_timeout)).min()
             }
             State::Offering { .. } => Some(self.timer_from + limits::SNAPSHOT_TIMEOUT),
             State::Snapshot { .. } => {

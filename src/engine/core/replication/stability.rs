@@ -6,6 +6,9 @@
 //!
 //! A host that replaces a damaged store may bring back entries that it no longer reports. It counts as catching up until it
 //! has salvaged them, and the timestamp waits for that too.
+//!
+//! One candidate timestamp at a time goes from `Spreading` to `Collecting`, and then becomes the stable one. It is
+//! discarded if a host stops being ready, or if the entries that it waits for are lost.
 
 use crate::core::replication::replica_progress::ReplicaProgress;
 use crate::wire::heartbeat::HostView;
@@ -18,21 +21,21 @@ use gaggle_base::time::Hlc;
 pub(crate) struct Stability {
     stable: Hlc,
     next: Option<Candidate>,
-    /// Whether no host may hold back entries.
+    /// Whether all hosts are ready, so that none can still bring back unreported entries.
     is_settled: bool,
 }
 
 /// A timestamp that is not stable yet.
 #[derive(Debug)]
 enum Candidate {
-    /// Every host must hold these entries, of which it is the newest.
+    /// Waits until every host holds these entries, the newest of which has this timestamp.
     Spreading(Hlc, VersionVector),
-    /// Readers must see these entries, which the hosts held then.
+    /// Waits until readers here see these entries: all that any host held when spreading ended.
     Collecting(Hlc, VersionVector),
 }
 
 impl Stability {
-    /// Takes note of the other hosts, or of `None` while this one is salvaging.
+    /// Updates whether all hosts are ready. `others` is `None` while this host is salvaging.
     pub(crate) fn on_hosts<'a>(
         &mut self,
         others: Option<impl Iterator<Item = &'a HostView>>,
@@ -45,7 +48,8 @@ impl Stability {
             others.is_some_and(|others| others.filter(is_settled).count() + 1 >= to_usize(progress.host_count()));
     }
 
-    /// The stable timestamp. `newest` is that of this host's newest entry.
+    /// Advances the stable timestamp as far as possible, and returns it. `newest` is the timestamp of this host's
+    /// newest entry.
     pub(crate) fn advance(&mut self, newest: Hlc, progress: &ReplicaProgress) -> Hlc {
         if !self.is_settled {
             self.next = None;

@@ -1,7 +1,9 @@
-//! Finds a fork as soon as two hosts meet. Busy hosts may not have comparable digests for a long time.
+//! Detects a fork as soon as two hosts connect.
 //!
-//! When a replication stream opens, the receiver looks up the sender's last common entries in its own tables. If one is
-//! missing, it starts a repair. Replication does not wait for either.
+//! A log forks when its host is rolled back and reuses sequence numbers for different entries. Digests reveal that too,
+//! but busy hosts may not have comparable digests for a long time. So when a replication stream opens, the receiver
+//! requests fingerprints of the last entries that both should hold (`Fingerprint`), and looks them up in its own tables
+//! (`Verify`). If one is missing, it starts a repair. Replication waits for neither the check nor the repair.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +31,7 @@ pub(crate) struct ForkChecks {
 }
 
 impl ForkChecks {
-    /// Its requests take the upper half of the epoch's ids, and those of repairs the lower.
+    /// Starts with no checks. Their requests use the upper half of the epoch's ids, and repairs use the lower half.
     pub(crate) fn new(epoch: Epoch) -> Self {
         Self { checks: BTreeMap::new(), last_id: epoch.0 << 32 | 1 << 31 }
     }
@@ -45,7 +47,8 @@ impl ForkChecks {
     ) {
         if *message == SenderMessage::Open {
             self.last_id += 1;
-            // What has arrived since an unfinished check is of the sender's branch, and would match.
+            // An unfinished check keeps its request. Entries that arrived since then are from the sender's branch, so
+            // they would match and hide the fork.
             let query = RepairQuery::Fingerprint(limits::FORK_CHECK_ENTRIES);
             let request = RepairRequest { id: self.last_id, common: held.clone(), query };
             self.checks.entry(host).or_insert(Check { request, relay, sent_at: now }).send(now, relay, out);
@@ -56,13 +59,13 @@ impl ForkChecks {
         }
     }
 
-    /// The link to a process is new, so a request to it may be lost.
+    /// Repeats the requests to a peer that has reconnected, since they may have been lost.
     pub(crate) fn on_link_up(&self, peer: ProcessId, out: &mut Outputs) {
         let checks = self.checks.values().filter(|check| check.relay == peer);
         checks.for_each(|check| send(peer, check.request.clone(), out));
     }
 
-    /// A store has evaluated a request. Returns the host that this shows to be on another branch.
+    /// Handles the result of either step of a check. Returns the other host if it is on a different branch.
     pub(crate) fn on_response(
         &mut self,
         me: ProcessId,

@@ -1,12 +1,18 @@
-//! One pass over the table of requests: a depth-first search for the spans in which two replicas differ.
+//! One pass of a repair over the table of requests: a depth-first search for the key ranges (spans) in which two
+//! replicas differ.
 //!
-//! The table is not in causal order. So the search fetches only permanent requests, such as blocks, and posts follow after
-//! its end. That protects posts which name no exclusions: public ones, and those from before version 10.
+//! This host hashes its rows in coarse spans, and the other host reports which hashes differ. Those spans are compared
+//! again in fine spans, and the fine spans that differ are fetched. This resembles a comparison of Merkle trees with
+//! two levels, but the hashes are computed on demand.
+//!
+//! The table is not in causal order, so a post could arrive before the block that hides it from a user. The search
+//! therefore fetches only permanent requests, such as blocks, and the posts follow when it ends. That protects the
+//! posts that do not list whom they exclude: public ones, and those from before version 10.
 
 use crate::service::repair::{Finding, RepairQuery, Span};
 use gaggle_base::limits;
 
-/// What is to be done with a span.
+/// The next thing to do with a span. A span that differs passes through these stages in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Coarse,
@@ -15,7 +21,7 @@ enum Stage {
     Fetch,
 }
 
-/// What follows from a finding.
+/// What the caller must do after a finding.
 #[derive(Debug)]
 pub(super) enum Next {
     /// Send this to the other host.
@@ -58,7 +64,8 @@ impl Round {
         })
     }
 
-    /// Beyond the limit, the last span grows instead, which transfers equal rows too.
+    /// Remembers to fetch a span's posts later. When the list is full, its last span grows instead, at the cost of
+    /// transferring some equal rows.
     fn defer(&mut self, span: &Span) {
         match self.deferred.get_mut(limits::REPAIR_ROWS_MAX - 1) {
             Some(last) => last.to.clone_from(&span.to),
@@ -66,6 +73,8 @@ impl Round {
         }
     }
 
+    /// Advances the search with the result of the last query. The part of a span that a result did not cover goes back
+    /// on the stack.
     pub(super) fn on_finding(&mut self, finding: Finding) -> Next {
         let stage = self.stage;
         match finding {

@@ -108,13 +108,13 @@ impl Replica {
     }
 }
 
-fn saying(text: &str) -> Payload {
+fn post_payload(text: &str) -> Payload {
     Payload::Post(Post::new(text.parse().unwrap()))
 }
 
 /// A post whose text is its request id.
 fn post(hlc: u64, text: &str) -> (u64, String, Payload) {
-    (hlc, text.to_owned(), saying(text))
+    (hlc, text.to_owned(), post_payload(text))
 }
 
 fn delete(hlc: u64, text: &str) -> (u64, String, Payload) {
@@ -170,8 +170,8 @@ fn a_log_that_changes_branches_can_be_forwarded() {
 #[test]
 fn one_id_with_two_texts_converges_after_a_broken_snapshot() {
     let (mut one, mut lost) = (Replica::new(), Replica::new());
-    lost.apply("c", [(10, "id".to_owned(), saying("first"))]);
-    one.apply("a", [(20, "id".to_owned(), saying("second"))]);
+    lost.apply("c", [(10, "id".to_owned(), post_payload("first"))]);
+    one.apply("a", [(20, "id".to_owned(), post_payload("second"))]);
     one.write(Write::Truncate(one.state().vector));
     let other = one.clone();
     let bytes = read_chunk(&lost.0, &[], usize::MAX).bytes;
@@ -181,7 +181,7 @@ fn one_id_with_two_texts_converges_after_a_broken_snapshot() {
 }
 
 #[test]
-fn entries_that_the_log_will_bring_are_left_to_it() {
+fn a_repair_skips_entries_that_replication_will_deliver() {
     let mut ahead = Replica::new();
     ahead.apply("a", [post(10, "a")]);
     let mut behind = ahead.clone();
@@ -240,7 +240,7 @@ fn requests_at(end: u64, pairing: &Pairing, response: Option<&Finding>) -> Vec<u
 }
 
 #[test]
-fn lost_requests_and_fruitless_repairs_are_repeated_ever_more_slowly() {
+fn lost_requests_and_fruitless_repairs_are_repeated_with_backoff() {
     for response in [None, Some(&Finding::Unavailable), Some(&Finding::Differing(Vec::new()))] {
         assert_eq!(requests_at(20, &pairing(VersionVector::new()), response), [0, 1, 3, 7, 15]);
     }

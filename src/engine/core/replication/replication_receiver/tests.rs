@@ -1,4 +1,4 @@
-//! What a primary takes from relays, in which order.
+//! Tests of how a receiver orders batches, acknowledges them and chooses the source of a snapshot.
 
 use super::*;
 use crate::core::testing::{origin, store_state, upto};
@@ -29,7 +29,7 @@ fn relay(stream: u64) -> ProcessId {
     format!("C{stream}").parse().unwrap()
 }
 
-fn says(stream: u64, message: ReceiverMessage) -> Output {
+fn response(stream: u64, message: ReceiverMessage) -> Output {
     Output::Send { to: relay(stream), message: PeerMessage::FromReceiver { stream, message } }
 }
 
@@ -37,8 +37,8 @@ fn part(at: &[u8], next: Option<&[u8]>) -> Part {
     Part { at: at.to_vec(), bytes: vec![0], next: next.map(<[u8]>::to_vec), vector: upto(9) }
 }
 
-fn wanted(stream: u64, at: &[u8]) -> Output {
-    says(stream, ReceiverMessage::SnapshotRequest(at.to_vec()))
+fn snapshot_request(stream: u64, at: &[u8]) -> Output {
+    response(stream, ReceiverMessage::SnapshotRequest(at.to_vec()))
 }
 
 fn persist(id: u64, part: Part) -> Output {
@@ -58,25 +58,25 @@ impl Rig {
         rig
     }
 
-    fn hears(&mut self, stream: u64, message: SenderMessage) -> Outputs {
+    fn receive(&mut self, stream: u64, message: SenderMessage) -> Outputs {
         let (mut out, from) = (Outputs::new(), (relay(stream), "c".parse().unwrap()));
         self.receiver.handle_message(self.now, from, stream, message, &mut self.writer, &mut out);
         out
     }
 
     fn open(&mut self, stream: u64) -> Outputs {
-        self.hears(stream, SenderMessage::Open)
+        self.receive(stream, SenderMessage::Open)
     }
 
     fn offer(&mut self, stream: u64, cut: u64) -> Outputs {
-        self.hears(stream, SenderMessage::SnapshotOffer { cut: upto(cut) })
+        self.receive(stream, SenderMessage::SnapshotOffer { cut: upto(cut) })
     }
 
     fn rows(&mut self, stream: u64, part: Part) -> Outputs {
-        self.hears(stream, SenderMessage::SnapshotPart(part))
+        self.receive(stream, SenderMessage::SnapshotPart(part))
     }
 
-    /// The store has done this write, and the snapshot goes on at `next`.
+    /// Completes the write of a snapshot part. The snapshot continues at `next`.
     fn persisted(&mut self, id: u64, next: Option<&[u8]>) -> Outputs {
         self.store_state.snapshot = next.map(|at| Cursor { at: at.to_vec(), vector: upto(9) });
         if next.is_none() {
@@ -88,12 +88,12 @@ impl Rig {
         out
     }
 
-    /// Entries of `a`, in batches of one.
+    /// Receives entries of `a` on stream 1, in batches of one.
     fn batches(&mut self, seqs: std::ops::RangeInclusive<u64>) -> Outputs {
-        self.hears(1, SenderMessage::Batch { hlc: gaggle_base::time::Hlc::ZERO, batches: seqs.map(batch).collect() })
+        self.receive(1, SenderMessage::Batch { hlc: gaggle_base::time::Hlc::ZERO, batches: seqs.map(batch).collect() })
     }
 
-    /// The store has done this write so, and holds so many entries of `a`; returns what is written next.
+    /// Completes a write, after which the store has `held` entries of `a`. Returns the writes that follow.
     fn wrote(&mut self, id: u64, outcome: WriteOutcome, held: u64) -> Outputs {
         self.store_state.vector = if held == 0 { VersionVector::new() } else { upto(held) };
         let mut out = Outputs::new();
@@ -110,85 +110,85 @@ impl Rig {
 }
 
 #[test]
-fn a_batch_that_comes_back_late_does_not_stand_before_those_that_it_waits_for() {
+fn a_batch_that_the_store_returns_late_keeps_its_position() {
     let mut rig = Rig::new(None);
-    let lacked = EntryId { origin: Origin { host: "b".parse().unwrap(), incarnation: 1 }, seq: Seq(1) };
+    let missing = EntryId { origin: Origin { host: "b".parse().unwrap(), incarnation: 1 }, seq: Seq(1) };
     let before = |seq| EntryId { origin: origin(), seq: Seq(seq) };
     assert_eq!(rig.batches(1..=2), [write(1, batch(1)), write(2, batch(2))]);
-    // The first has to wait, and the second, which was at the store in another transaction, for the first.
-    assert_eq!(rig.wrote(1, WriteOutcome::Waits { on: lacked }, 0), []);
+    // The first batch lacks a dependency. The second, in a later transaction, then lacks the first.
+    assert_eq!(rig.wrote(1, WriteOutcome::Waits { on: missing }, 0), []);
     assert_eq!(rig.batches(3..=3), [], "behind the first");
     assert_eq!(rig.wrote(2, WriteOutcome::Waits { on: before(1) }, 0), []);
-    rig.store_state.vector.raise(lacked.origin, lacked.seq);
+    rig.store_state.vector.raise(missing.origin, missing.seq);
     let mut out = Outputs::new();
     rig.receiver.on_persisted(rig.now, &[], &rig.store_state, &mut rig.writer, &mut out);
     let again = [write(3, batch(1)), write(4, batch(2)), write(5, batch(3))];
     assert_eq!(out[..3], again, "what the first waited for is here, and one commit is enough for all");
 }
 
-/// An empty host took a batch a commit from another's log, and looked at all that waited each time.
+/// An empty host must not need a commit, and a scan of the whole queue, for each waiting batch.
 #[test]
-fn a_line_that_came_back_goes_on_in_few_commits() {
+fn a_long_queue_of_waiting_batches_needs_few_commits() {
     let mut rig = Rig::new(None);
-    let (lacked, line) =
+    let (missing, count) =
         (EntryId { origin: Origin { host: "b".parse().unwrap(), incarnation: 1 }, seq: Seq(1) }, 1_000);
-    assert_eq!(rig.batches(1..=line).len(), 1_000);
-    let before = |seq| if seq == 1 { lacked } else { EntryId { origin: origin(), seq: Seq(seq - 1) } };
-    let outcomes: Vec<_> = (1..=line).map(|seq| (number(seq), WriteOutcome::Waits { on: before(seq) })).collect();
+    assert_eq!(rig.batches(1..=count).len(), 1_000);
+    let before = |seq| if seq == 1 { missing } else { EntryId { origin: origin(), seq: Seq(seq - 1) } };
+    let outcomes: Vec<_> = (1..=count).map(|seq| (number(seq), WriteOutcome::Waits { on: before(seq) })).collect();
     let mut out = Outputs::new();
     rig.receiver.on_persisted(rig.now, &outcomes, &rig.store_state, &mut rig.writer, &mut out);
-    assert_eq!(out, [says(1, ReceiverMessage::Held(VersionVector::new()))][1..], "nothing is tried again in vain");
-    rig.store_state.vector.raise(lacked.origin, lacked.seq);
-    let (mut commits, mut written) = (0, line);
-    while rig.store_state.vector.get(origin()) < Seq(line) {
+    assert_eq!(out, [response(1, ReceiverMessage::Held(VersionVector::new()))][1..], "nothing is tried again in vain");
+    rig.store_state.vector.raise(missing.origin, missing.seq);
+    let (mut commits, mut written) = (0, count);
+    while rig.store_state.vector.get(origin()) < Seq(count) {
         let mut out = Outputs::new();
         rig.receiver.on_persisted(rig.now, &[], &rig.store_state, &mut rig.writer, &mut out);
         out.retain(|output| matches!(output, Output::Persist { .. }));
         assert!((1..=RETRIED_MAX).contains(&out.len()));
         written += out.len() as u64;
-        rig.store_state.vector.raise(origin(), Seq(written - line));
+        rig.store_state.vector.raise(origin(), Seq(written - count));
         commits += 1;
     }
-    assert_eq!((commits, written), (16, 2 * line));
+    assert_eq!((commits, written), (16, 2 * count));
 }
 
-/// A host whose disk was emptied never came back: what it was sent waited behind entries that waited for it.
+/// This deadlock would keep a host with an empty disk from ever catching up.
 #[test]
-fn a_batch_does_not_wait_behind_one_of_another_origin_that_waits_for_it() {
+fn a_waiting_batch_does_not_block_other_origins() {
     let mut rig = Rig::new(None);
     let b = Origin { host: "b".parse().unwrap(), incarnation: 1 };
     assert_eq!(rig.batches(1..=1), [write(1, batch(1))]);
     assert_eq!(rig.wrote(1, WriteOutcome::Waits { on: EntryId { origin: b, seq: Seq(1) } }, 0), []);
     let awaited = EntryBatch { origin: b, ..batch(1) };
     let message = SenderMessage::Batch { hlc: gaggle_base::time::Hlc::ZERO, batches: vec![awaited.clone()] };
-    assert_eq!(rig.hears(1, message), [write(2, awaited)]);
+    assert_eq!(rig.receive(1, message), [write(2, awaited)]);
 }
 
 #[test]
-fn a_relay_whose_link_was_not_up_is_told_again() {
+fn repeats_the_acknowledgement_when_the_link_comes_up() {
     let mut rig = Rig::new(None);
-    let told = says(1, ReceiverMessage::Held(VersionVector::new()));
-    assert_eq!(rig.open(1), std::slice::from_ref(&told), "and lost, if there was no link yet");
+    let ack = response(1, ReceiverMessage::Held(VersionVector::new()));
+    assert_eq!(rig.open(1), std::slice::from_ref(&ack), "and lost, if there was no link yet");
     let mut out = Outputs::new();
     rig.receiver.on_link_up(relay(1), &mut out);
-    assert_eq!(out, [told]);
+    assert_eq!(out, [ack]);
     rig.receiver.on_link_up(relay(3), &mut out);
-    assert_eq!(out.len(), 1, "who has no stream is told nothing");
+    assert_eq!(out.len(), 1, "a relay without a stream gets nothing");
 }
 
 #[test]
-fn of_two_that_offer_one_is_asked_and_its_end_is_told() {
+fn requests_snapshot_from_only_one_peer() {
     let mut rig = Rig::new(None);
-    assert_eq!(rig.offer(1, 5), [wanted(1, &[])]);
+    assert_eq!(rig.offer(1, 5), [snapshot_request(1, &[])]);
     assert_eq!(rig.offer(2, 5), []);
     assert_eq!(rig.rows(1, part(&[], None)), [persist(1, part(&[], None))]);
-    let expected = [says(1, ReceiverMessage::SnapshotPartHeld), says(1, ReceiverMessage::Held(upto(9)))];
-    assert_eq!(rig.persisted(1, None), expected, "nobody is asked for what is held");
+    let expected = [response(1, ReceiverMessage::SnapshotPartHeld), response(1, ReceiverMessage::Held(upto(9)))];
+    assert_eq!(rig.persisted(1, None), expected, "the second offer is no longer needed");
 }
 
-/// A client may wait for the one, and nobody for the other.
+/// A client may be waiting for the first acknowledgement, but not for the second.
 #[test]
-fn a_relay_hears_at_once_of_what_it_sent_and_a_little_later_of_the_rest() {
+fn acknowledges_to_the_sender_at_once_and_to_other_relays_later() {
     let mut rig = Rig::new(None);
     let written = |rig: &mut Rig, id, held| {
         rig.store_state.vector = upto(held);
@@ -196,7 +196,7 @@ fn a_relay_hears_at_once_of_what_it_sent_and_a_little_later_of_the_rest() {
         rig.receiver.on_persisted(rig.now, &outcomes, &rig.store_state, &mut rig.writer, &mut out);
         out
     };
-    let held = |stream, seq| says(stream, ReceiverMessage::Held(upto(seq)));
+    let held = |stream, seq| response(stream, ReceiverMessage::Held(upto(seq)));
     rig.batches(1..=1);
     assert_eq!(written(&mut rig, 1, 1), [held(1, 1)]);
     let due = rig.now + limits::HELD_DELAY;
@@ -210,32 +210,32 @@ fn a_relay_hears_at_once_of_what_it_sent_and_a_little_later_of_the_rest() {
 }
 
 #[test]
-fn an_offer_that_is_not_needed_is_answered_with_what_is_held() {
+fn responds_to_a_needless_offer_with_its_vector() {
     let mut rig = Rig::new(None);
     rig.store_state.vector = upto(9);
     let mut out = Outputs::new();
     rig.receiver.on_persisted(rig.now, &[], &rig.store_state, &mut rig.writer, &mut out);
     rig.receiver.handle_timeout(rig.now + limits::HELD_DELAY, &mut out);
-    let held = says(1, ReceiverMessage::Held(upto(9)));
+    let held = response(1, ReceiverMessage::Held(upto(9)));
     assert!(out.contains(&held));
-    // Its offer was on the way.
+    // The offer crossed that acknowledgement.
     assert_eq!(rig.offer(1, 5), [held]);
 }
 
 #[test]
-fn a_broken_snapshot_goes_on_with_another_once_the_store_has_done_what_it_was_given() {
+fn resumes_a_snapshot_from_another_peer_after_pending_parts_commit() {
     let mut rig = Rig::new(None);
     rig.offer(1, 5);
     rig.rows(1, part(&[], Some(&[7])));
     assert_eq!(rig.offer(2, 5), []);
-    assert_eq!(rig.down(1), [], "where it goes on is not known yet");
-    assert_eq!(rig.persisted(1, Some(&[7])), [wanted(2, &[7])]);
+    assert_eq!(rig.down(1), [], "the cursor is not known yet");
+    assert_eq!(rig.persisted(1, Some(&[7])), [snapshot_request(2, &[7])]);
 }
 
 #[test]
-fn a_successor_goes_on_where_the_store_stands_if_the_log_reaches_back_to_it() {
-    assert_eq!(Rig::new(Some((&[7], 5))).offer(2, 5), [wanted(2, &[7])]);
-    assert_eq!(Rig::new(Some((&[7], 4))).offer(2, 5), [wanted(2, &[])], "rows of no use: it begins anew");
+fn a_new_primary_resumes_a_snapshot_only_if_the_log_reaches_back_to_it() {
+    assert_eq!(Rig::new(Some((&[7], 5))).offer(2, 5), [snapshot_request(2, &[7])]);
+    assert_eq!(Rig::new(Some((&[7], 4))).offer(2, 5), [snapshot_request(2, &[])], "the snapshot starts again");
 }
 
 #[test]
@@ -243,13 +243,13 @@ fn a_silent_sender_is_given_up_when_another_offers() {
     let mut rig = Rig::new(None);
     rig.offer(1, 5);
     rig.now = rig.now + limits::SNAPSHOT_SILENCE;
-    assert_eq!(rig.offer(2, 5), [wanted(2, &[])]);
-    let closed = says(1, ReceiverMessage::Closed);
+    assert_eq!(rig.offer(2, 5), [snapshot_request(2, &[])]);
+    let closed = response(1, ReceiverMessage::Closed);
     assert_eq!(rig.rows(1, part(&[], None)), [closed], "what it sends after all is not taken");
 }
 
 #[test]
-fn a_snapshot_ends_once_another_log_has_brought_what_it_was_for() {
+fn a_snapshot_ends_once_another_log_makes_it_unnecessary() {
     let mut rig = Rig::new(None);
     rig.offer(1, 5);
     rig.wrote(77, WriteOutcome::Done, 4);
@@ -259,36 +259,36 @@ fn a_snapshot_ends_once_another_log_has_brought_what_it_was_for() {
 }
 
 #[test]
-fn writes_of_others_are_no_sign_of_life_of_a_sender() {
+fn unrelated_commits_do_not_extend_the_snapshot_timeout() {
     let mut rig = Rig::new(None);
     rig.offer(1, 5);
     rig.now = rig.now + limits::SNAPSHOT_SILENCE / 2;
     rig.wrote(77, WriteOutcome::Done, 0);
     rig.now = rig.now + limits::SNAPSHOT_SILENCE / 2;
-    assert_eq!(rig.offer(2, 5), [wanted(2, &[])]);
+    assert_eq!(rig.offer(2, 5), [snapshot_request(2, &[])]);
 }
 
 #[test]
-fn more_than_may_be_in_flight_closes_the_stream() {
+fn too_many_snapshot_parts_close_the_stream() {
     let mut rig = Rig::new(None);
     rig.offer(1, 5);
     for _ in 0..limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX {
         assert!(matches!(rig.rows(1, part(&[], Some(&[7])))[..], [Output::Persist { .. }]));
     }
-    let closed = says(1, ReceiverMessage::Closed);
+    let closed = response(1, ReceiverMessage::Closed);
     assert_eq!(rig.rows(1, part(&[], Some(&[7]))), [closed]);
 }
 
 #[test]
-fn a_relay_that_sends_more_batches_than_may_wait_is_asked_to_open_anew() {
+fn too_many_waiting_batches_close_the_stream() {
     let mut rig = Rig::new(None);
     let max = u64::try_from(limits::BATCH_PARTS_WAITING_MAX).unwrap();
     assert_eq!(rig.batches(1..=1), [write(1, batch(1))]);
-    let lacked = EntryId { origin: Origin { host: "b".parse().unwrap(), incarnation: 1 }, seq: Seq(1) };
-    assert_eq!(rig.wrote(1, WriteOutcome::Waits { on: lacked }, 0), []);
+    let missing = EntryId { origin: Origin { host: "b".parse().unwrap(), incarnation: 1 }, seq: Seq(1) };
+    assert_eq!(rig.wrote(1, WriteOutcome::Waits { on: missing }, 0), []);
     assert_eq!(rig.batches(2..=max), [], "they wait behind the first");
-    assert_eq!(rig.batches(max + 1..=max + 1), [says(1, ReceiverMessage::Closed)]);
-    // Nothing of it is kept, and the other relay is not disturbed.
+    assert_eq!(rig.batches(max + 1..=max + 1), [response(1, ReceiverMessage::Closed)]);
+    // The closed stream's batches are dropped, and the other relay is not affected.
     rig.open(1);
     assert_eq!(rig.batches(1..=1), [write(2, batch(1))]);
     assert_eq!(rig.down(2), []);

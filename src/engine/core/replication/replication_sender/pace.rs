@@ -1,21 +1,21 @@
-//! How many bytes of the log or of the tables go into one message.
+//! Adapts the size of replication messages to the bandwidth of the link.
 //!
-//! Only whole messages are acknowledged, and what was sent cannot be taken back. Over a thin line, large ones would look like silence, and
-//! each new attempt would wait behind the last. So a stream begins with small ones. They grow by a step while acknowledgements are quick,
-//! and are halved when one is slow, as the window of TCP is.
+//! Only whole messages are acknowledged, and a message cannot be recalled. On a slow link, a large one would look like
+//! silence, and each retry would queue after it. So a stream starts with small messages, and uses additive increase and
+//! multiplicative decrease, like TCP's congestion window. The signal is queueing delay instead of loss.
 
 use std::time::Duration;
 
 use gaggle_base::limits;
 
-/// An acknowledgement is quick if it is at most this much slower than the quickest, and slow after twice as long.
+/// Messages grow while the queueing delay is below this, and are halved when it is more than twice this.
 const QUICK: Duration = Duration::from_millis(500);
 
 /// The size of a stream's next message.
 #[derive(Debug)]
 pub(super) struct Pace {
     bytes: usize,
-    /// The way there and back: a far line need not be thin.
+    /// The shortest round trip so far. It is subtracted, so that high latency is not mistaken for low bandwidth.
     quickest: Duration,
 }
 
@@ -28,7 +28,7 @@ impl Pace {
         self.bytes
     }
 
-    /// A message was acknowledged so long after it was sent, and others had to wait for that.
+    /// Adjusts the size after an acknowledgement that the sender had to wait for. `took` is its round-trip time.
     pub(super) fn on_acknowledged(&mut self, took: Duration) {
         self.quickest = self.quickest.min(took);
         let queued = took - self.quickest;
@@ -46,7 +46,7 @@ mod tests {
 
     use super::*;
 
-    /// The size after a thousand messages over a line with so many bytes a second, and the longest wait for an acknowledgement.
+    /// Sends 1,000 messages at `rate` bytes per second. Returns the final size and the longest round trip.
     fn over(rate: u32) -> (usize, Duration) {
         let (mut pace, mut in_flight) = (Pace::new(), VecDeque::new());
         let (mut now, mut longest) = (Duration::ZERO, Duration::ZERO);
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_as_large_as_the_line_allows() {
+    fn messages_are_as_large_as_the_bandwidth_allows() {
         assert_eq!(over(100_000_000).0, limits::BATCH_BYTES_MAX);
         let mut far = Pace::new();
         (0..100).for_each(|_| far.on_acknowledged(QUICK * 3));

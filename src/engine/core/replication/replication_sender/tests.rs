@@ -1,4 +1,4 @@
-//! A relay's streams, driven by hand.
+//! Tests of a sender, in which the test plays both the store and the receiver.
 
 use super::*;
 use crate::core::testing::{origin, store_state, upto};
@@ -14,7 +14,7 @@ struct Rig {
 
 const BEGUN: Instant = Instant::from_micros(1);
 
-/// Entries of a block where no test reaches its end.
+/// A block length so large that no digests are sent.
 const LONG: u64 = 1_000;
 
 fn primary() -> ProcessId {
@@ -25,7 +25,7 @@ fn key(number: usize) -> Vec<u8> {
     vec![u8::try_from(number).unwrap()]
 }
 
-/// The number of the only stream that is opened.
+/// The id of the stream that `out` opens. Panics if there is any other output.
 fn opened(out: &Outputs) -> u64 {
     let [Output::Send { message: PeerMessage::FromSender { stream, message: SenderMessage::Open }, .. }] = out[..]
     else {
@@ -52,7 +52,7 @@ impl Rig {
         Output::Send { to: primary(), message: PeerMessage::FromSender { stream: self.stream, message } }
     }
 
-    /// The newest number.
+    /// The id of the latest read.
     fn last(&self) -> ReadId {
         ReadId(self.sender.ids.0)
     }
@@ -67,17 +67,17 @@ impl Rig {
         self.sender.streams.values().next().unwrap().pace.bytes()
     }
 
-    fn hears(&mut self, message: ReceiverMessage) -> Outputs {
+    fn receive(&mut self, message: ReceiverMessage) -> Outputs {
         let mut out = Outputs::new();
         self.sender.handle_message(self.now, primary(), self.stream, message, &mut out);
         out
     }
 
     fn held(&mut self, seq: u64) -> Outputs {
-        self.hears(ReceiverMessage::Held(if seq == 0 { VersionVector::new() } else { upto(seq) }))
+        self.receive(ReceiverMessage::Held(if seq == 0 { VersionVector::new() } else { upto(seq) }))
     }
 
-    /// The log was read, and does not have what was asked for.
+    /// Completes a read of the log, which has been truncated beyond the requested entries.
     fn log_read(&mut self) -> Outputs {
         let store_state = StoreState { vector: upto(9), cut: upto(5), ..store_state(1, Some(origin())) };
         let chunk = LogRead { batches: Vec::new(), cut: vec![origin()], store_state };
@@ -86,8 +86,8 @@ impl Rig {
         out
     }
 
-    fn wanted(&mut self, at: Vec<u8>) -> Outputs {
-        self.hears(ReceiverMessage::SnapshotRequest(at))
+    fn request_snapshot(&mut self, at: Vec<u8>) -> Outputs {
+        self.receive(ReceiverMessage::SnapshotRequest(at))
     }
 
     fn tables_read(&mut self, next: Option<Vec<u8>>) -> Outputs {
@@ -98,7 +98,7 @@ impl Rig {
     }
 
     fn part_held(&mut self) -> Outputs {
-        self.hears(ReceiverMessage::SnapshotPartHeld)
+        self.receive(ReceiverMessage::SnapshotPartHeld)
     }
 
     fn rows(&self, at: Vec<u8>, next: Option<Vec<u8>>) -> Output {
@@ -111,9 +111,9 @@ impl Rig {
 }
 
 #[test]
-fn parts_are_sent_ahead_from_the_key_asked_for_and_then_the_log_goes_on() {
+fn a_snapshot_is_pipelined_from_the_requested_key_and_then_the_log_resumes() {
     let mut rig = Rig::offering(LONG);
-    assert_eq!(rig.wanted(key(1)), [rig.read_tables(key(1))]);
+    assert_eq!(rig.request_snapshot(key(1)), [rig.read_tables(key(1))]);
     let ahead = limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX;
     for number in 1..ahead {
         let out = rig.tables_read(Some(key(number + 1)));
@@ -131,7 +131,7 @@ fn parts_are_sent_ahead_from_the_key_asked_for_and_then_the_log_goes_on() {
 #[test]
 fn a_part_that_is_damaged_here_is_not_read_again_at_once() {
     let mut rig = Rig::offering(LONG);
-    assert_eq!(rig.wanted(key(1)), [rig.read_tables(key(1))]);
+    assert_eq!(rig.request_snapshot(key(1)), [rig.read_tables(key(1))]);
     rig.sender.on_read_failed(rig.now, rig.last(), &mut Outputs::new());
     let due = rig.sender.poll_timeout().unwrap();
     assert!(due > rig.now + limits::REPLICATION_STALL, "{due:?}");
@@ -140,7 +140,7 @@ fn a_part_that_is_damaged_here_is_not_read_again_at_once() {
     opened(&out);
 }
 
-/// A snapshot goes on where it broke only if its first part covers the cut, and so that must not grow with new entries.
+/// A snapshot can resume only if its first part covers the cut, so the cut must not grow with new entries.
 #[test]
 fn a_damaged_log_is_like_one_that_is_cut_at_the_next_entry() {
     let (mut rig, mut out) = (Rig::offering(LONG), Outputs::new());
@@ -158,11 +158,11 @@ fn an_offer_is_repeated_until_it_is_taken_or_not_needed() {
     assert_eq!(out, [rig.send(SenderMessage::SnapshotOffer { cut: upto(5) })]);
     assert_eq!(rig.held(4), [], "another brings it a part of what it lacks");
     assert!(matches!(rig.held(5)[..], [Output::ReadLog { .. }]), "the log has the rest");
-    assert_eq!(rig.wanted(Vec::new()), [], "too late");
+    assert_eq!(rig.request_snapshot(Vec::new()), [], "too late");
 }
 
 impl Rig {
-    /// A stream whose receiver has acknowledged 5 of 9 entries, and 6 of `b`; the other 4 of `a` are in flight.
+    /// A stream whose receiver has acknowledged 5 of 9 entries. The other 4 are in flight.
     fn in_flight() -> Self {
         let mut rig = Self::offering(LONG);
         assert!(matches!(rig.held(5)[..], [Output::ReadLog { .. }]));
@@ -170,12 +170,12 @@ impl Rig {
         rig
     }
 
-    /// The log holds what was asked for: 4 entries.
+    /// Completes a read of the log with 4 entries, starting at `from`.
     fn sent(&mut self, from: u64) {
         self.sent_batch(EntryBatch { origin: origin(), from: Seq(from), entries: vec![vec![0]; 4] });
     }
 
-    /// The log holds this.
+    /// Completes a read of the log with this batch, and checks that it is sent.
     fn sent_batch(&mut self, batch: EntryBatch) {
         let store_state = StoreState { vector: upto(9), ..store_state(1, Some(origin())) };
         let chunk = LogRead { batches: vec![batch], cut: Vec::new(), store_state };
@@ -187,16 +187,16 @@ impl Rig {
         assert!(matches!(&out[..], [Output::Send { message, .. }, ..] if is_batch(message)), "{out:?}");
     }
 
-    /// For so many seconds the receiver tells of entries of its own and acknowledges nothing; returns what is opened
-    /// anew, and after how many seconds.
-    fn talk(&mut self, seconds: u64) -> Vec<u64> {
+    /// Lets the receiver report its own entries every second, without acknowledging any in flight. Returns the seconds
+    /// at which the stream reopens.
+    fn stall(&mut self, seconds: u64) -> Vec<u64> {
         let mut opened = Vec::new();
         for second in 1..=seconds {
             let mut out = Outputs::new();
             self.now = self.now + Duration::from_millis(900);
             let mut vector = upto(5);
             vector.raise(Origin { host: "b".parse().unwrap(), incarnation: 1 }, Seq(second));
-            out.extend(self.hears(ReceiverMessage::Held(vector)));
+            out.extend(self.receive(ReceiverMessage::Held(vector)));
             self.now = self.now + Duration::from_millis(100);
             self.sender.handle_timeout(self.now, &mut out);
             for output in out {
@@ -216,27 +216,27 @@ impl Rig {
 }
 
 #[test]
-fn a_stream_that_stands_still_is_opened_anew_though_its_receiver_talks_but_ever_more_rarely() {
+fn a_stalled_stream_reopens_with_backoff_even_if_its_receiver_responds() {
     let mut rig = Rig::in_flight();
-    assert_eq!(rig.talk(80), [10, 30, 70]);
-    // It was not stuck after all: what it is sent next has the first patience again.
+    assert_eq!(rig.stall(80), [10, 30, 70]);
+    // Once everything is acknowledged, the timeout returns to its initial value.
     rig.held(9);
     rig.sender.on_committed(rig.now, &upto(13), &mut Outputs::new());
     rig.sent(10);
-    assert_eq!(rig.talk(15), [10]);
+    assert_eq!(rig.stall(15), [10]);
 }
 
 #[test]
-fn a_stream_that_moves_is_not_opened_anew() {
+fn a_stream_that_makes_progress_is_not_reopened() {
     let mut rig = Rig::in_flight();
-    assert_eq!(rig.talk(9), [0; 0]);
+    assert_eq!(rig.stall(9), [0; 0]);
     rig.sender.on_committed(rig.now, &upto(13), &mut Outputs::new());
     rig.sent(10);
     rig.held(9);
-    assert_eq!(rig.talk(9), [0; 0]);
+    assert_eq!(rig.stall(9), [0; 0]);
 }
 
-/// The sender's timeout stood in the past until the receiver acknowledged, and the relay did nothing else meanwhile.
+/// A timeout in the past would make the relay spin until the receiver acknowledges.
 #[test]
 fn no_timeout_is_due_for_entries_that_may_not_be_forwarded_yet() {
     let mut rig = Rig::in_flight();
@@ -258,7 +258,7 @@ fn no_timeout_is_due_for_entries_that_may_not_be_forwarded_yet() {
 }
 
 #[test]
-fn the_last_entries_of_a_host_are_passed_on_as_soon_as_nobody_serves_there() {
+fn entries_of_a_host_without_a_primary_are_forwarded_at_once() {
     let (b, c, mut out) = ("b".parse().unwrap(), "c".parse().unwrap(), Outputs::new());
     let mut sender = ReplicationSender::new("a".parse().unwrap(), [b, c].into_iter(), Ids::new(0), LONG, BEGUN);
     sender.on_serving(BEGUN, b, Some(primary()), &mut out);
@@ -276,7 +276,7 @@ fn the_last_entries_of_a_host_are_passed_on_as_soon_as_nobody_serves_there() {
 }
 
 #[test]
-fn new_entries_are_passed_on_as_they_come_and_what_lacks_before_them_is_read() {
+fn new_entries_are_sent_directly_unless_there_is_a_gap() {
     let mut rig = Rig::in_flight();
     let made = |seq| EntryBatch { origin: origin(), from: Seq(seq), entries: vec![vec![0]] };
     let commit = |rig: &mut Rig, seq| {
@@ -287,14 +287,14 @@ fn new_entries_are_passed_on_as_they_come_and_what_lacks_before_them_is_read() {
     };
     let passed_on = rig.send(SenderMessage::Batch { hlc: Hlc::ZERO, batches: vec![made(10)] });
     assert_eq!(commit(&mut rig, 10), [passed_on]);
-    assert_eq!(commit(&mut rig, 12), [rig.read_log(10)], "nobody has told of the one between");
+    assert_eq!(commit(&mut rig, 12), [rig.read_log(10)], "entry 11 was not handed over");
 }
 
 fn digest(seq: u64) -> LogDigest {
     LogDigest { upto: EntryId { origin: origin(), seq: Seq(seq) }, digest: Digest(u128::from(seq)) }
 }
 
-/// Which digests a stream asks for.
+/// The reads of digests among these outputs.
 fn asked(out: &Outputs) -> Vec<(ReadId, Vec<(Origin, Seq)>)> {
     let asked = out.iter().filter_map(|output| {
         if let Output::ReadDigests { read, after } = output { Some((*read, after.clone())) } else { None }
@@ -328,8 +328,8 @@ fn digests_of_what_is_acknowledged_are_sent_once_and_again_over_a_new_stream() {
     assert_eq!(asked(&rig.held(9)).len(), 1);
 }
 
-/// Answers of a receiver so far away; returns how often it was asked before an answer was taken.
-fn asked_from(round_trip: Duration) -> usize {
+/// Opens a stream over a link with this round-trip time. Returns the number of attempts that it takes.
+fn attempts_to_open(round_trip: Duration) -> usize {
     let (b, mut out) = ("b".parse().unwrap(), Outputs::new());
     let mut sender = ReplicationSender::new("a".parse().unwrap(), [b].into_iter(), Ids::new(0), LONG, BEGUN);
     sender.on_serving(BEGUN, b, Some(primary()), &mut out);
@@ -353,15 +353,15 @@ fn asked_from(round_trip: Duration) -> usize {
 }
 
 #[test]
-fn a_receiver_on_the_other_side_of_the_world_is_waited_for() {
-    let asked = [100, 240, 700, 1_900].map(|ms| asked_from(Duration::from_millis(ms)));
+fn the_timeout_grows_for_a_distant_receiver() {
+    let asked = [100, 240, 700, 1_900].map(|ms| attempts_to_open(Duration::from_millis(ms)));
     assert_eq!(asked, [1, 2, 3, 5]);
 }
 
 #[test]
-fn a_way_that_has_become_short_is_noticed() {
+fn the_timeout_shrinks_when_latency_drops() {
     let mut rig = Rig::in_flight();
-    rig.sender.streams.values_mut().for_each(|stream| stream.adapt_answer_wait(Duration::from_millis(900)));
+    rig.sender.streams.values_mut().for_each(|stream| stream.adapt_ack_timeout(Duration::from_millis(900)));
     rig.now = rig.now + Duration::from_millis(10);
     rig.held(9);
     let c = Origin { host: "c".parse().unwrap(), incarnation: 1 };
@@ -370,7 +370,7 @@ fn a_way_that_has_become_short_is_noticed() {
 }
 
 #[test]
-fn what_is_made_after_a_quiet_time_has_time_to_arrive() {
+fn the_first_entry_after_an_idle_period_gets_a_full_timeout() {
     let mut rig = Rig::in_flight();
     rig.held(9);
     rig.now = rig.now + Duration::from_secs(60);
@@ -382,7 +382,7 @@ fn what_is_made_after_a_quiet_time_has_time_to_arrive() {
 }
 
 #[test]
-fn a_silent_receiver_is_asked_for_a_sign_of_life_and_nothing_is_sent_again() {
+fn a_silent_receiver_is_pinged_and_nothing_is_resent() {
     let mut rig = Rig::in_flight();
     let wait = |rig: &mut Rig, time: Duration| {
         let mut out = Outputs::new();
@@ -390,30 +390,26 @@ fn a_silent_receiver_is_asked_for_a_sign_of_life_and_nothing_is_sent_again() {
         rig.sender.handle_timeout(rig.now, &mut out);
         out
     };
-    let question = rig.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() });
+    let ping = rig.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() });
     for _ in 0..5 {
-        assert_eq!(
-            wait(&mut rig, limits::REPLICATION_TIMEOUT),
-            std::slice::from_ref(&question),
-            "the link may be thin"
-        );
+        assert_eq!(wait(&mut rig, limits::REPLICATION_TIMEOUT), std::slice::from_ref(&ping), "the link may be slow");
     }
     rig.held(9);
     assert_eq!(wait(&mut rig, limits::LINK_USE), []);
     let mut out = Outputs::new();
     (0..2).for_each(|_| rig.sender.keep_links(rig.now, &mut out));
-    assert_eq!(out, std::slice::from_ref(&question), "a link that carries nothing ends");
+    assert_eq!(out, std::slice::from_ref(&ping), "an idle link would close");
     assert_eq!(wait(&mut rig, limits::LINK_USE), []);
     rig.held(9);
     out.clear();
     rig.sender.keep_links(rig.now, &mut out);
-    assert_eq!(out, [question], "what the receiver says comes over a link of its own");
+    assert_eq!(out, [ping], "responses use another link");
 }
 
-/// After a restore, the others stood still for minutes: what was forwarded beyond the bound depended on the host's own entries, which were
-/// held back.
+/// Forwarded entries may depend on local ones. Holding those back would stall the receiver, for example after a
+/// restore.
 #[test]
-fn what_is_forwarded_beyond_the_bound_brings_along_what_it_may_depend_on() {
+fn local_entries_accompany_forwarded_ones_beyond_the_window() {
     let mut rig = Rig::in_flight();
     let made = |seq| EntryBatch { origin: origin(), from: Seq(seq), entries: vec![vec![0]] };
     let last = 9 + limits::BATCHES_IN_FLIGHT_MAX as u64;
@@ -424,7 +420,7 @@ fn what_is_forwarded_beyond_the_bound_brings_along_what_it_may_depend_on() {
     let committed = [(origin(), Seq(30)), (other, Seq(1))].into_iter().collect();
     let mut out = Outputs::new();
     rig.sender.on_committed(rig.now, &committed, &mut out);
-    assert_eq!(out, [], "so much is on its way");
+    assert_eq!(out, [], "the window is full");
     rig.now = rig.now + limits::FORWARD_AFTER;
     rig.sender.handle_timeout(rig.now, &mut out);
     let after = vec![(origin(), Seq(last - 1)), (other, Seq::ZERO)];
@@ -434,7 +430,7 @@ fn what_is_forwarded_beyond_the_bound_brings_along_what_it_may_depend_on() {
 #[test]
 fn parts_grow_while_they_are_acknowledged_quickly() {
     let mut rig = Rig::offering(LONG);
-    rig.wanted(key(0));
+    rig.request_snapshot(key(0));
     for (number, (waited, steps)) in [(0, 2), (0, 3), (0, 4), (2, 2), (2, 1), (2, 1)].into_iter().enumerate() {
         rig.tables_read(Some(key(number + 1)));
         rig.now = rig.now + Duration::from_secs(waited);
@@ -443,9 +439,9 @@ fn parts_grow_while_they_are_acknowledged_quickly() {
     }
 }
 
-/// After a partition, a link stayed down until the next `Open`, and writes missed a copy meanwhile.
+/// Otherwise a link would stay down after a partition until the next `Open`, and writes would miss a copy meanwhile.
 #[test]
-fn a_stream_that_is_not_answered_keeps_using_its_link() {
+fn an_opening_stream_pings_to_restore_its_link() {
     let (mut rig, mut out) = (Rig::offering(LONG), Outputs::new());
     rig.sender.on_link_up(rig.now, primary(), &mut out);
     for _ in 0..4 {
