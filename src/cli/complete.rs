@@ -1,8 +1,8 @@
-//! Completion in a shell. The script of `gaggle completion` runs this program with [`VARIABLE`] set, and it prints what may
-//! come next.
+//! Shell completion. The script from `gaggle completion` runs this program with [`VARIABLE`] set, and the program
+//! prints the candidates.
 //!
-//! Profiles and posts are on this machine. Names of people are asked of the cluster, with a short patience: nobody wants to
-//! wait for a Tab.
+//! Profiles and post ids come from local files. User names come from the cluster, with a short timeout so that Tab
+//! stays responsive.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -25,50 +25,53 @@ use crate::short_id::short_id;
 use gaggle_client::ListPart;
 use gaggle_client::v2::Profile;
 
-/// The variable with the name of the shell that wants a completion.
+/// The environment variable that holds the name of the shell that requests a completion.
 pub(crate) const VARIABLE: &str = "GAGGLE_COMPLETE";
-/// How long the cluster may take.
-const PATIENCE: Duration = Duration::from_millis(500);
-/// Posts that are offered.
+/// How long a completion waits for the cluster.
+const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
+/// The most posts that are offered.
 const POSTS_MAX: usize = 50;
 
-/// If a shell wants a completion, prints it and tells so.
+/// Prints the candidates if a shell requested a completion, and returns whether it did.
 pub(crate) fn answer(command_line: fn() -> Command, arguments: &[OsString]) -> bool {
     let folder = std::env::current_dir().ok();
     let complete = CompleteEnv::with_factory(command_line).var(VARIABLE);
-    // What goes wrong is not for the person who has typed half a line.
+    // Errors are not printed, because they would garble the line that the user is typing.
     complete.try_complete(arguments.to_vec(), folder.as_deref()).unwrap_or(true)
 }
 
-/// Teaches the command line to complete its arguments, by their names.
+/// Attaches a completer to each argument that has one, chosen by the argument's name.
 pub(crate) fn attach(command: Command) -> Command {
-    let verbs: Vec<String> = command.get_subcommands().map(|verb| verb.get_name().to_owned()).collect();
+    let subcommands: Vec<String> =
+        command.get_subcommands().map(|subcommand| subcommand.get_name().to_owned()).collect();
     // `mut_arg` would change the order of the arguments.
-    let command = command.mut_args(|argument| complete(argument, "", &verbs));
-    command.mut_subcommands(|verb| {
-        let name = verb.get_name().to_owned();
-        let with_completers = |command: Command| command.mut_args(|argument| complete(argument, &name, &verbs));
-        with_completers(verb).mut_subcommands(with_completers)
+    let command = command.mut_args(|argument| complete(argument, "", &subcommands));
+    command.mut_subcommands(|subcommand| {
+        let name = subcommand.get_name().to_owned();
+        let with_completers = |command: Command| command.mut_args(|argument| complete(argument, &name, &subcommands));
+        with_completers(subcommand).mut_subcommands(with_completers)
     })
 }
 
-fn complete(argument: Arg, verb: &str, verbs: &[String]) -> Arg {
-    let completer = match (verb, argument.get_id().as_str()) {
+fn complete(argument: Arg, subcommand: &str, subcommands: &[String]) -> Arg {
+    let completer = match (subcommand, argument.get_id().as_str()) {
         ("", "profile") | ("login", "name") => ArgValueCompleter::new(profiles),
-        ("leave", "name") => ArgValueCompleter::new(joined),
-        (_, "name" | "user") => ArgValueCompleter::new(people),
+        ("leave", "name") => ArgValueCompleter::new(followed),
+        (_, "name" | "user") => ArgValueCompleter::new(users),
         (_, "post") => ArgValueCompleter::new(shown_posts),
         ("man", "command") => {
-            let verbs = verbs.to_vec();
-            ArgValueCompleter::new(move |typed: &OsStr| matching(typed, verbs.iter().map(|verb| (verb.clone(), None))))
+            let subcommands = subcommands.to_vec();
+            ArgValueCompleter::new(move |typed: &OsStr| {
+                matching(typed, subcommands.iter().map(|subcommand| (subcommand.clone(), None)))
+            })
         }
         _ => return argument,
     };
     argument.add(completer)
 }
 
-/// Those that begin with what was typed. A shell puts them into the line as they are, and somebody may have chosen an id with which it
-/// would run a command.
+/// The candidates that start with `typed`. Values with shell metacharacters are left out: the shell inserts candidates
+/// unquoted, so a post id that an attacker chose could run a command.
 fn matching(typed: &OsStr, all: impl Iterator<Item = (String, Option<String>)>) -> Vec<CompletionCandidate> {
     let typed = typed.to_string_lossy().to_lowercase();
     let is_plain =
@@ -82,7 +85,7 @@ fn profiles(typed: &OsStr) -> Vec<CompletionCandidate> {
     matching(typed, all.into_iter().map(|found| (found.name.to_string(), None)))
 }
 
-/// The posts that the profile was shown, the newest first.
+/// Offers `last` and the posts that were shown to this profile, newest first.
 fn shown_posts(typed: &OsStr) -> Vec<CompletionCandidate> {
     let kept = context().and_then(|context| context.profile()).map(|profile| posts::kept(&profile.posts_path()));
     let mut seen = BTreeSet::new();
@@ -97,7 +100,7 @@ fn shown_posts(typed: &OsStr) -> Vec<CompletionCandidate> {
     matching(typed, last.chain(shown.map(value)))
 }
 
-fn people(typed: &OsStr) -> Vec<CompletionCandidate> {
+fn users(typed: &OsStr) -> Vec<CompletionCandidate> {
     // Accounts are indexed without their domain.
     let text = typed.to_string_lossy().split('@').next().unwrap_or_default().to_owned();
     let found = ask(async |session| Ok(session.client().search_accounts(text, String::new()).await?.0));
@@ -105,13 +108,13 @@ fn people(typed: &OsStr) -> Vec<CompletionCandidate> {
     matching(typed, found.into_iter().map(shown))
 }
 
-fn joined(typed: &OsStr) -> Vec<CompletionCandidate> {
+fn followed(typed: &OsStr) -> Vec<CompletionCandidate> {
     let found = ask(async |session| Ok(session.client().list(ListPart::Joined).await?));
     matching(typed, found.into_iter().map(|name| (name, None)))
 }
 
-/// Asks the cluster in the name of the profile. Without an answer in time, there is nothing to offer.
-fn ask<T>(question: impl AsyncFnOnce(&Session) -> Result<Vec<T>, Failure>) -> Vec<T> {
+/// Queries the cluster as the profile's user. An error or a timeout gives no candidates.
+fn ask<T>(query: impl AsyncFnOnce(&Session) -> Result<Vec<T>, Failure>) -> Vec<T> {
     let mut found = Vec::new();
     let asking = async {
         let context = context()?;
@@ -119,18 +122,18 @@ fn ask<T>(question: impl AsyncFnOnce(&Session) -> Result<Vec<T>, Failure>) -> Ve
         let target = context.target_of_profile(&profile)?;
         let credentials = Credentials::Profile(Context::identity(&profile)?, profile);
         let session = Session::open(&context, &target, credentials).await?;
-        found = question(&session).await?;
+        found = query(&session).await?;
         session.close().await;
         Ok::<(), Failure>(())
     };
-    // A failure says nothing to somebody who has typed half a line.
-    let _ = on_one_thread(async { timeout(PATIENCE, asking).await.unwrap_or(Ok(())) });
+    // Errors are not printed, because they would garble the line that the user is typing.
+    let _ = on_one_thread(async { timeout(QUERY_TIMEOUT, asking).await.unwrap_or(Ok(())) });
     found
 }
 
-/// What the line says by now of who asks whom.
+/// Builds a context from the `--as` and `--topology` flags of the unfinished line, and from the environment.
 fn context() -> Result<Context, Failure> {
-    // The shell's script gives the line behind `--`.
+    // The shell's script passes the line after `--`.
     let line: Vec<String> = std::env::args_os()
         .skip_while(|argument| argument != "--")
         .flat_map(|word| word.to_string_lossy().splitn(2, '=').map(ToOwned::to_owned).collect::<Vec<_>>())
@@ -141,7 +144,7 @@ fn context() -> Result<Context, Failure> {
         topology: flag("--topology").map(Into::into),
         profile: flag("--as").and_then(|name| name.parse().ok()),
         via: None,
-        timeout: PATIENCE,
+        timeout: QUERY_TIMEOUT,
         json: true,
     };
     options.fill_in(|name| std::env::var_os(name))?;

@@ -1,7 +1,7 @@
-//! Which post a person means. People name a post by its id or by the end of it, as `timeline` shows it.
+//! Resolves the post that a user names: by its id, by the suffix that `timeline` shows, or by its URL.
 //!
-//! A profile keeps the posts that it was shown last, a line each, the newest last. So the end of an id means what
-//! the person has seen, and most commands need not ask the cluster.
+//! Each profile has a file of the posts that were shown most recently, one per line, oldest first. A suffix therefore
+//! refers to a post that the user has seen, and most commands resolve it without querying the cluster.
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
@@ -17,25 +17,25 @@ use gaggle_base::time::Hlc;
 use gaggle_client::PostId;
 use gaggle_client::v2::PostView;
 
-/// Lines of a file that are kept at least.
+/// The number of lines that remain when a file is trimmed.
 const KEPT: usize = 1_000;
-/// From this size on, older lines leave the file. A line has up to 300 bytes.
+/// The size above which a file is trimmed. A line has up to 300 bytes.
 const FILE_BYTES_MAX: u64 = 512 << 10;
-/// How much of a text is kept, for the completion of ids.
+/// How many characters of a post's text are stored, to describe it in completions.
 const TEXT_CHARS: usize = 40;
-/// Posts of each list in which a post is looked for that the profile was not shown.
+/// How many posts of each timeline are searched for an id that is not in the profile's file.
 pub(crate) const ASKED_MAX: u32 = 2_000;
-/// Fewer characters do not name a post, unless they are its whole id.
+/// The minimum length of a suffix. A shorter text must match a whole id.
 const ENDING_CHARS_MIN: usize = 4;
 
-/// A post that somebody may mean.
+/// A post that the user may refer to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct KnownPost {
     /// Its id.
     pub(crate) id: PostId,
     /// Its author's name.
     pub(crate) author: String,
-    /// How its text begins.
+    /// The start of its text.
     pub(crate) text: String,
 }
 
@@ -48,7 +48,7 @@ impl From<&PostView> for KnownPost {
 }
 
 impl KnownPost {
-    /// A line of the file.
+    /// Formats the post as a line of the file.
     fn line(&self) -> String {
         format!("{} {} {} {}\n", self.id.author, self.id.request, self.author, self.text)
     }
@@ -60,7 +60,7 @@ impl KnownPost {
         Some(Self { id, author, text })
     }
 
-    /// What names it among the posts of all people: two may have chosen the same id.
+    /// The name `AUTHOR/ID`, which is unique even if two authors chose the same id.
     pub(crate) fn full_name(&self) -> String {
         format!("{}/{}", self.author, harmless(self.id.request.as_str()))
     }
@@ -70,7 +70,7 @@ fn parse_id(author: &str, request: &str) -> Option<PostId> {
     Some(PostId { author: author.parse().ok()?, request: request.parse().ok()? })
 }
 
-/// Adds posts to the file. A failure costs little: the cluster is asked instead.
+/// Appends posts to the file. Errors are ignored, because lookups fall back to the cluster.
 pub(crate) fn keep(path: &Path, posts: &[PostView]) {
     let posts = &posts[posts.len().saturating_sub(KEPT)..];
     if posts.is_empty() {
@@ -80,7 +80,8 @@ pub(crate) fn keep(path: &Path, posts: &[PostView]) {
     append(path, &posts.iter().map(|post| KnownPost::from(post).line()).collect::<String>());
 }
 
-/// Adds an own post whose id was chosen: somebody else may have chosen it, too, and that post must not be taken for it.
+/// Records the user's own post if the user chose its id, so that another author's post with the same id is not mistaken
+/// for it.
 pub(crate) fn keep_own(path: &Path, id: &PostId, author: &str) {
     if !is_made_up(id.request.as_str()) {
         shorten(path);
@@ -88,7 +89,8 @@ pub(crate) fn keep_own(path: &Path, id: &PostId, author: &str) {
     }
 }
 
-/// Leaves only the last lines in a file that has grown long. Other commands read it meanwhile.
+/// Trims an oversized file to its last lines. The file is replaced atomically, because other commands may be reading
+/// it.
 fn shorten(path: &Path) {
     if fs::metadata(path).is_ok_and(|file| file.len() > FILE_BYTES_MAX)
         && let Ok(text) = fs::read_to_string(path)
@@ -98,7 +100,7 @@ fn shorten(path: &Path) {
     }
 }
 
-/// Adds to a file that only its owner may read. If that fails, the next command offers less, and nothing else.
+/// Appends to a file that only its owner can read. Errors are ignored, so later commands may find fewer entries.
 pub(crate) fn append(path: &Path, lines: &str) {
     let file = OpenOptions::new().append(true).create(true).mode(0o600).open(path);
     let _ = file.and_then(|mut file| file.write_all(lines.as_bytes()));
@@ -109,8 +111,10 @@ pub(crate) fn kept(path: &Path) -> Vec<KnownPost> {
     fs::read_to_string(path).unwrap_or_default().lines().filter_map(KnownPost::parse).collect()
 }
 
-/// The post that has this id or full name, or is shown by it, or else the one whose id ends so. If there are several, none is meant:
-/// somebody may have chosen an id so that his post is taken for another one. An id that looks like a full name counts only for its author, `me`.
+/// Finds the post whose id, short id or full name is `text`, or else the one whose generated id ends with `text`.
+///
+/// Several matches are an error, because an attacker may have chosen an id to be mistaken for another post's. For the
+/// same reason, an id that looks like a full name matches only if its author is `me`.
 pub(crate) fn find(posts: Vec<KnownPost>, text: &str, me: Option<&str>) -> Result<Option<PostId>, Failure> {
     let (mut shown, mut ending) = (BTreeMap::new(), BTreeMap::new());
     for post in posts {
@@ -119,7 +123,7 @@ pub(crate) fn find(posts: Vec<KnownPost>, text: &str, me: Option<&str>) -> Resul
             name.eq_ignore_ascii_case(&post.author) && (id == request || id == harmless(request))
         };
         let is_id = request == text && (!text.contains('/') || harmless(text) == text || me == Some(&post.author));
-        // Ids that people chose may differ in their capitals only.
+        // Only abbreviations ignore case, because ids that users chose may differ in case alone.
         let short = Some(short_id(request)).filter(|short| *short != request);
         if is_id
             || short.is_some_and(|short| short.eq_ignore_ascii_case(text))
@@ -155,32 +159,33 @@ fn post_in_link(text: &str) -> Option<&str> {
     post.split(['/', '?', '#']).nth(1)
 }
 
-/// Names a request with the word by which it named a post.
+/// A key that combines a request's id with the argument by which the request named a post.
 pub(crate) fn naming(request: &RequestId, word: &str) -> String {
     format!("{request}:{}", &blake3::hash(word.as_bytes()).to_hex()[..16])
 }
 
-/// Remembers which post was meant by a [`naming`], so that a retry means the same one: `last` may be another by then, or the post deleted.
+/// Records the post that a [`naming`] resolved to, so that a retry acts on the same post. By then, `last` may mean
+/// another post, or the post may be deleted.
 pub(crate) fn note_meant(path: &Path, request: &str, post: &PostId) {
     shorten(path);
     append(path, &format!("{request} {} {}\n", post.author, post.request));
 }
 
-/// Notes a post that was just made.
+/// Records a post that the user just created, unless a newer one is already recorded.
 pub(crate) fn note_newest(path: &Path, at: Hlc, post: &PostId) {
     if newest(path).is_none_or(|(before, _)| before < at) {
         let _ = fs::write(path, format!("{} {} {}", at.0, post.author, post.request));
     }
 }
 
-/// The newest post that was noted, and its time.
+/// The timestamp and id that [`note_newest`] recorded.
 pub(crate) fn newest(path: &Path) -> Option<(Hlc, PostId)> {
     let text = fs::read_to_string(path).ok()?;
     let mut words = text.split(' ');
     Some((Hlc(words.next()?.parse().ok()?), parse_id(words.next()?, words.next()?)?))
 }
 
-/// Which post was meant by a [`naming`], if the request was made before.
+/// The post that a [`naming`] resolved to in an earlier attempt, if there was one.
 pub(crate) fn meant(path: &Path, request: &str) -> Option<PostId> {
     let text = fs::read_to_string(path).ok()?;
     let post = |line: &str| {
@@ -205,9 +210,9 @@ mod tests {
         super::find(posts, text, None)
     }
 
-    /// Operators copy what is shown into a shell, behind `gaggle remove`.
+    /// Operators paste displayed ids into a shell, as arguments of `gaggle remove`.
     #[test]
-    fn an_id_that_would_mean_something_else_is_not_shown() {
+    fn an_id_that_is_unsafe_as_an_argument_is_shown_as_a_hash() {
         for id in ["last", "--undo", "http://x/@ann/7", "x$(reboot)", "ann/daily"] {
             let shown = short_id(id);
             assert!(shown.len() == 6 && shown.bytes().all(|byte| byte.is_ascii_hexdigit()), "{shown}");
@@ -226,23 +231,23 @@ mod tests {
         assert_eq!(found("1aaa4"), Ok(Some(one.into())), "the same post twice is one");
         assert_eq!(found("aaa4"), Ok(Some("aaa4".into())), "a whole id comes first");
         assert_eq!(found("aa4"), Ok(None), "too short");
-        assert_eq!(found("build-7"), Ok(None), "an id that somebody chose is named whole: this may be another one");
+        assert_eq!(found("build-7"), Ok(None), "a chosen id is not matched by its suffix");
         assert!(
             find(posts()[..2].to_vec(), "aaa4").unwrap_err().message.ends_with(&format!("user1/{one}, user2/{two}"))
         );
     }
 
     #[test]
-    fn capitals_matter_only_in_ids_that_people_chose() {
+    fn case_matters_only_in_ids_that_users_chose() {
         let posts = || vec![post(1, "daily"), post(1, "Daily"), post(1, "06h8710l2lpbhar1054tetukp4")];
         for (text, id) in [("daily", "daily"), ("Daily", "Daily"), ("ETUKP4", "06h8710l2lpbhar1054tetukp4")] {
             assert_eq!(find(posts(), text), Ok(Some(post(1, id).id)));
         }
     }
 
-    /// Else a boost or a removal could hit what somebody has made to be taken for it.
+    /// Otherwise a boost or a removal could hit a post that an attacker made to look like its target.
     #[test]
-    fn a_short_id_of_two_posts_means_neither() {
+    fn an_ambiguous_short_id_is_an_error() {
         let ids = ["06h8710l2lpbhar1054tetukp4", "06h87413rdqqhf2un9phetukp4", "etukp4"];
         for other in &ids[1..] {
             let found = |text| find(vec![post(1, ids[0]), post(2, other)], text);
@@ -253,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_of_the_page_names_a_post() {
+    fn a_web_ui_link_names_a_post() {
         for link in ["https://social.example/@ann/117", "http://127.0.0.1:6080/@ann~3f2a/117?x=1#top"] {
             assert_eq!(clock_of_link(link), Some(Hlc(117)), "{link}");
         }
@@ -272,14 +277,14 @@ mod tests {
     }
 
     #[test]
-    fn two_people_may_choose_the_same_id() {
+    fn two_users_may_choose_the_same_id() {
         let posts = || vec![post(1, "hello"), post(2, "hello")];
         assert!(find(posts(), "hello").unwrap_err().message.ends_with("user1/hello, user2/hello"));
         assert_eq!(find(posts(), "User2/hello"), Ok(Some(post(2, "hello").id)));
     }
 
     #[test]
-    fn nobody_can_choose_an_id_that_is_taken_for_the_full_name_of_another_post() {
+    fn a_chosen_id_cannot_impersonate_the_full_name_of_another_post() {
         let (real, other) = (post(1, "daily"), post(2, "user1/daily"));
         assert_eq!(find(vec![other.clone(), real.clone(), post(1, "Daily")], "user1/daily"), Ok(Some(real.id)));
         assert_eq!(find(vec![other.clone()], "user1/daily"), Ok(None));
@@ -302,7 +307,7 @@ mod tests {
         for number in 0..200 {
             assert_eq!(meant(&path, &id(&format!("a{number}"))), Some(post(1, &format!("p{number}")).id));
         }
-        assert_eq!(meant(&path, &id("a")), None, "another id that begins so");
+        assert_eq!(meant(&path, &id("a")), None, "a prefix of an id does not match");
     }
 
     #[test]

@@ -1,14 +1,17 @@
-//! Profiles: the identities of people on this machine. Each has a folder, named after the person in lower case, and after the
-//! cluster, too, if another cluster's profile had the name first:
+//! Profiles: the accounts that are logged in on this machine.
 //!
-//! - `key`: the private key, mode 0600; made once, never changed;
-//! - `profile.toml`: the name, the cluster, and its processes at the last login;
-//! - `token`: what the person has seen, so that the next command shows no less. Commands of one person may run at the same
-//!   time: they merge it under `lock`, and replace the file as a whole;
-//! - `posts` and `last`: the posts that were shown last, and which ones `last` meant (see [`posts`](crate::posts));
-//! - `history`: the prompt's.
+//! Each profile is a folder with the user's name in lowercase. The cluster's name is added if a profile of another
+//! cluster already has that name. The folder contains:
 //!
-//! Beside the folders, `current` names the profile that is used unless `--as` says otherwise.
+//! - `key`: the private key, with mode 0600. It is created once and never changed.
+//! - `profile.toml`: the user's name, the cluster, and its processes as of the last login.
+//! - `token`: the session token, so that each command sees at least what earlier ones saw. Concurrent commands merge
+//!   their tokens while holding `lock`, and replace the file atomically.
+//! - `posts`, `last` and `newest`: the recently shown posts, the posts that recent requests referred to, and the user's
+//!   newest post (see [`posts`](crate::posts)).
+//! - `history`: the prompt's input history.
+//!
+//! The file `current` in the data folder names the profile that is used without `--as`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{ErrorKind, Write};
@@ -34,25 +37,25 @@ pub(crate) struct Profiles {
 #[derive(Debug, Clone)]
 pub(crate) struct Profile {
     folder: PathBuf,
-    /// What `profile.toml` says.
+    /// The contents of `profile.toml`.
     pub(crate) file: ProfileFile,
 }
 
-/// A profile as it was found.
+/// An entry in the list of profiles, which may be damaged.
 #[derive(Debug)]
 pub(crate) struct Found {
     /// Its folder's name.
     pub(crate) name: UserName,
-    /// What is in it, if that can be read.
+    /// The profile, or the error from loading it.
     pub(crate) profile: Result<Profile, Failure>,
 }
 
-/// `profile.toml`.
+/// The contents of `profile.toml`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ProfileFile {
-    /// The name, as it was written at the login.
+    /// The user's name, spelled as it was at login.
     pub(crate) name: UserName,
-    /// The cluster.
+    /// The cluster's name.
     pub(crate) cluster: String,
     /// The topology file of the login, if there was one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -60,12 +63,12 @@ pub(crate) struct ProfileFile {
     /// The director that answered last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) director: Option<ProcessId>,
-    /// The processes that a client may ask.
+    /// The processes that a client can connect to.
     #[serde(default, rename = "process")]
     pub(crate) processes: Vec<ProcessRow>,
 }
 
-/// A process that a client may ask.
+/// A process that a client can connect to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ProcessRow {
     /// The process.
@@ -80,12 +83,12 @@ pub(crate) struct ProcessRow {
     pub(crate) key: String,
 }
 
-fn trouble(path: &Path, error: &dyn std::fmt::Display) -> Failure {
+fn file_error(path: &Path, error: &dyn std::fmt::Display) -> Failure {
     Failure::failed(format!("{}: {error}", path.display()))
         .hint("check the directory's owner, permissions and free space")
 }
 
-/// Replaces a file as a whole, readable by its owner only.
+/// Replaces a file atomically. Only its owner can read the new file.
 pub(super) fn replace(path: &Path, text: &str) -> Result<(), Failure> {
     let temporary = path.with_extension(format!("{}.new", std::process::id()));
     let write = || -> std::io::Result<()> {
@@ -94,9 +97,9 @@ pub(super) fn replace(path: &Path, text: &str) -> Result<(), Failure> {
         fs::rename(&temporary, path)
     };
     write().map_err(|error| {
-        // Nobody else would remove it: the next attempt uses another name.
+        // Remove the temporary file now, because the next command uses a different name.
         let _ = fs::remove_file(&temporary);
-        trouble(path, &error)
+        file_error(path, &error)
     })
 }
 
@@ -104,12 +107,12 @@ fn read(path: &Path) -> Result<Option<String>, Failure> {
     match read_file(path, CONFIGURATION_BYTES_MAX) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(trouble(path, &error)),
+        Err(error) => Err(file_error(path, &error)),
     }
 }
 
 impl Profiles {
-    /// Under GAGGLE_HOME, or the XDG data folder.
+    /// Opens the profiles in `GAGGLE_HOME`, or else in the XDG data folder.
     pub(crate) fn open() -> Result<Self, Failure> {
         if let Some(home) = std::env::var_os("GAGGLE_HOME").map(typed_path).filter(|home| home != Path::new("")) {
             return Ok(Self::at(home));
@@ -121,7 +124,7 @@ impl Profiles {
         Ok(Self::at(data.join("gaggle")))
     }
 
-    /// Under this folder.
+    /// Opens the profiles in `root`.
     pub(crate) fn at(root: PathBuf) -> Self {
         Self { root }
     }
@@ -135,10 +138,10 @@ impl Profiles {
         self.root.join("profiles").join(name.folded())
     }
 
-    /// The profile that `login` made last.
+    /// The name of the current profile, which `login` sets.
     pub(crate) fn current(&self) -> Result<Option<UserName>, Failure> {
         let path = self.root.join("current");
-        // If it names nobody, no profile is in use. The next login replaces it.
+        // A missing or invalid file means that there is no current profile. The next login replaces it.
         match read_file(&path, CONFIGURATION_BYTES_MAX) {
             Ok(name) => Ok(name.trim().parse().ok()),
             Err(error)
@@ -146,7 +149,7 @@ impl Profiles {
             {
                 Ok(None)
             }
-            Err(error) => Err(trouble(&path, &error)),
+            Err(error) => Err(file_error(&path, &error)),
         }
     }
 
@@ -155,12 +158,12 @@ impl Profiles {
         replace(&self.root.join("current"), &format!("{}\n", name.folded()))
     }
 
-    /// Leaves the current profile, and returns its name.
+    /// Unsets the current profile, and returns its name.
     pub(crate) fn clear_current(&self) -> Result<Option<UserName>, Failure> {
         let current = self.current()?;
         let path = self.root.join("current");
         match fs::remove_file(&path) {
-            Err(error) if error.kind() != ErrorKind::NotFound => Err(trouble(&path, &error)),
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(file_error(&path, &error)),
             Ok(()) | Err(_) => Ok(current),
         }
     }
@@ -171,7 +174,7 @@ impl Profiles {
         let entries = match fs::read_dir(&path) {
             Ok(entries) => entries,
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(trouble(&path, &error)),
+            Err(error) => return Err(file_error(&path, &error)),
         };
         let mut names: Vec<UserName> =
             entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
@@ -186,11 +189,11 @@ impl Profiles {
         Profile::load(self.folder(name), name)
     }
 
-    /// Begins a profile of this name: its folder is there afterwards, `profile.toml` only after [`Profile::save`].
+    /// Creates the folder of a new profile. `profile.toml` is not written until [`Profile::save`].
     pub(crate) fn begin(&self, name: &UserName, file: ProfileFile) -> Result<Profile, Failure> {
         let folder = self.folder(name);
         let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder);
-        made.map_err(|error| trouble(&folder, &error))?;
+        made.map_err(|error| file_error(&folder, &error))?;
         Ok(Profile { folder, file })
     }
 }
@@ -206,22 +209,22 @@ impl Profile {
         Ok(Some(Self { folder, file }))
     }
 
-    /// Where the private key is.
+    /// The file with the private key.
     pub(crate) fn key_path(&self) -> PathBuf {
         self.folder.join("key")
     }
 
-    /// Where the ids of the posts are that were shown last.
+    /// The file with the recently shown posts.
     pub(crate) fn posts_path(&self) -> PathBuf {
         self.folder.join("posts")
     }
 
-    /// Where it is noted which posts the last requests meant.
+    /// The file that records which post each recent request referred to.
     pub(crate) fn last_path(&self) -> PathBuf {
         self.folder.join("last")
     }
 
-    /// Where the newest post is noted that was made with this profile.
+    /// The file that records the newest post made with this profile.
     pub(crate) fn newest_path(&self) -> PathBuf {
         self.folder.join("newest")
     }
@@ -237,7 +240,7 @@ impl Profile {
         self.write()
     }
 
-    /// Changes the director alone: the rest of the file may be newer than this profile.
+    /// Updates only the director, because another command may have changed the rest of the file since it was loaded.
     pub(crate) fn save_director(&self, director: ProcessId) -> Result<(), Failure> {
         let _lock = self.lock()?;
         let Some(mut newest) = Self::load(self.folder.clone(), &self.file.name)? else { return Ok(()) };
@@ -247,34 +250,34 @@ impl Profile {
 
     fn write(&self) -> Result<(), Failure> {
         let path = self.folder.join("profile.toml");
-        replace(&path, &toml::to_string_pretty(&self.file).map_err(|error| trouble(&path, &error))?)
+        replace(&path, &toml::to_string_pretty(&self.file).map_err(|error| file_error(&path, &error))?)
     }
 
-    /// Whether its folder is there.
+    /// Whether the profile's folder exists.
     pub(crate) fn is_there(&self) -> bool {
         self.folder.exists()
     }
 
-    /// Removes a key that was made for somebody else's name.
+    /// Removes a key that was created for a name that belongs to another user.
     pub(crate) fn discard_key(&self) -> Result<(), Failure> {
-        fs::remove_file(self.key_path()).map_err(|error| trouble(&self.key_path(), &error))
+        fs::remove_file(self.key_path()).map_err(|error| file_error(&self.key_path(), &error))
     }
 
     /// Removes a profile whose name was refused.
     pub(crate) fn discard(&self) -> Result<(), Failure> {
-        fs::remove_dir_all(&self.folder).map_err(|error| trouble(&self.folder, &error))
+        fs::remove_dir_all(&self.folder).map_err(|error| file_error(&self.folder, &error))
     }
 
     /// Locks the profile against other commands, until the result is dropped.
     fn lock(&self) -> Result<File, Failure> {
         let path = self.folder.join("lock");
         let open = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&path);
-        let file = open.map_err(|error| trouble(&path, &error))?;
-        file.lock().map_err(|error| trouble(&path, &error))?;
+        let file = open.map_err(|error| file_error(&path, &error))?;
+        file.lock().map_err(|error| file_error(&path, &error))?;
         Ok(file)
     }
 
-    /// What the person has seen.
+    /// Reads the saved session token.
     pub(crate) fn token(&self) -> Result<SessionToken, Failure> {
         let path = self.folder.join("token");
         // A crash of the machine may leave an empty file.
@@ -287,8 +290,11 @@ impl Profile {
         })
     }
 
-    /// Adds what a command has seen since it knew `base` to what other commands have seen. What it has forgotten since,
-    /// because no host has it, is forgotten here, too; a command that still knows it does not bring it back.
+    /// Saves a command's session token with a three-way merge: the changes from `base` to `seen` are applied to the
+    /// file, which other commands may have updated.
+    ///
+    /// A token shrinks when no host has some of its entries any more. That change is saved too, and a command whose
+    /// token still covers those entries does not bring them back.
     pub(crate) fn merge_token(&self, base: &SessionToken, seen: &SessionToken) -> Result<(), Failure> {
         if base == seen {
             return Ok(());
@@ -341,12 +347,12 @@ mod tests {
     }
 
     #[test]
-    fn profiles_come_back_whatever_the_case() {
+    fn profile_names_ignore_case() {
         let home = tempfile::tempdir().unwrap();
         let profiles = Profiles::at(home.path().join("home"));
         assert!(profiles.all().unwrap().is_empty() && profiles.current().unwrap().is_none());
         let profile = begin(&profiles, "Ann");
-        assert!(profiles.all().unwrap().is_empty(), "begun is not yet there");
+        assert!(profiles.all().unwrap().is_empty(), "an unsaved profile is not listed");
         profile.save().unwrap();
         profiles.set_current(&profile.file.name).unwrap();
         let found = profiles.find(&"ANN".parse().unwrap()).unwrap().unwrap();
@@ -395,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_at_the_same_time_lose_nothing_of_the_token() {
+    fn concurrent_token_merges_lose_nothing() {
         let home = tempfile::tempdir().unwrap();
         let profile = begin(&Profiles::at(home.path().into()), "ann");
         std::thread::scope(|scope| {
@@ -415,12 +421,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lost_is_forgotten_and_not_brought_back() {
+    fn lost_entries_are_removed_from_the_token_for_good() {
         let home = tempfile::tempdir().unwrap();
         let profile = begin(&Profiles::at(home.path().into()), "ann");
         let seen = || profile.token().unwrap().vector;
         profile.merge_token(&SessionToken::default(), &token(1, 9)).unwrap();
-        // One command learns that 8 and 9 are lost. Another one, which runs for long, has seen them and does not.
+        // One command learns that entries 8 and 9 are lost. A long-running command still has them in its token.
         profile.merge_token(&token(1, 9), &token(1, 7)).unwrap();
         assert_eq!(seen(), token(1, 7).vector);
         let mut both = token(1, 9);
@@ -428,14 +434,14 @@ mod tests {
         profile.merge_token(&token(1, 9), &both).unwrap();
         assert_eq!(seen().get(token(1, 1).vector.iter().next().unwrap().0), Seq(7));
         assert_eq!(seen().len(), 2);
-        // What others have seen since is no part of the loss.
+        // A late report of the loss does not undo newer progress by other commands.
         profile.merge_token(&token(1, 7), &token(1, 12)).unwrap();
         profile.merge_token(&token(1, 9), &token(1, 7)).unwrap();
         assert!(seen().covers(&token(1, 12).vector));
     }
 
     #[test]
-    fn a_damaged_token_is_named_and_an_empty_one_is_none() {
+    fn a_damaged_token_is_an_error_and_an_empty_one_is_the_default() {
         let home = tempfile::tempdir().unwrap();
         let profile = begin(&Profiles::at(home.path().into()), "ann");
         fs::write(profile.folder.join("token"), "").unwrap();

@@ -1,5 +1,5 @@
-//! Draws a view again and again at the top of a terminal. It never has more rows than the terminal, or its top would
-//! scroll away, and it is overwritten without being cleared, or it would flicker.
+//! Redraws a full-screen view in a terminal. The view is cut to the terminal's height so that its top does not scroll
+//! away, and it overwrites the previous one without clearing the screen, to avoid flicker.
 
 use crate::failure::Failure;
 use crate::output::Output;
@@ -19,12 +19,12 @@ pub(crate) struct Screen {
 }
 
 impl Screen {
-    /// The terminal of standard output, if a person reads there.
+    /// Returns the screen if standard output is an interactive terminal.
     pub(crate) fn of(output: Output) -> Option<Self> {
         output.is_screen().then_some(Self { output })
     }
 
-    /// Draws the view, and below it as many of the last lines as there is room for.
+    /// Draws `view`, and below it as much of the end of `last` as fits.
     pub(crate) fn draw(self, view: &str, last: &[String]) -> Result<(), Failure> {
         let (rows, columns) = size();
         // The cursor needs the last row.
@@ -46,7 +46,7 @@ fn fit(view: &str, last: &[String], rows: usize, columns: usize) -> Vec<String> 
     lines
 }
 
-/// The rows of painted text. A long link is cut: it would take another row.
+/// Wraps coloured text into rows. A link that is wider than the terminal is truncated, so that it takes only one row.
 fn rows_of(text: &str, columns: usize) -> Vec<String> {
     painted_rows(text, columns).iter().map(|row| cut(row, columns)).collect()
 }
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_goes_on_in_the_next_row() {
+    fn long_lines_wrap_and_long_links_are_truncated() {
         let last = ["1234567890".into(), "https://example.org/".into()];
         assert_eq!(fit("abc", &last, 9, 9), ["abc", "", "123456789", "    0", "https://e"]);
     }

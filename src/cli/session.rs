@@ -1,5 +1,6 @@
-//! What commands need beside the client library: failures with exit statuses, and a token that is on disk before the answer to a
-//! write is printed, so that the next command sees no less. `bench`, whose people share connections, and `doctor` do without.
+//! Wraps the client library for commands. It turns errors into failures with exit statuses, and saves the session token
+//! before a write's result is printed, so that the next command sees that write. `doctor` and `bench`, whose users
+//! share connections, use the library directly.
 
 mod commands;
 mod find;
@@ -36,17 +37,17 @@ use gaggle_client::v2::{
 };
 use gaggle_client::{self as client, ClientOptions, Identity, Notice, PostId, ServerAddr, Standby, Written, read_code};
 
-/// How long closing may take: servers notice the end by themselves, too.
-const GOODBYE_WAIT: Duration = Duration::from_millis(300);
-/// When people are told that no host answers.
+/// How long closing may take. It can be short, because servers also detect a lost client.
+const CLOSE_WAIT: Duration = Duration::from_millis(300);
+/// How long to wait for a host before warning the user.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 /// How often the token is saved while a feed runs.
 const SAVE_EVERY: Duration = Duration::from_secs(1);
 
-/// Who asks.
+/// The identity with which a session connects.
 #[derive(Debug)]
 pub(crate) enum Credentials {
-    /// Nobody: `status` needs no name.
+    /// No account, as for `status`.
     None,
     /// The owner of a key, without a profile: `drain`, and the load of `bench`.
     Key(Identity),
@@ -63,9 +64,9 @@ struct Inner {
     client: Client,
     profile: Option<Profile>,
     output: Output,
-    /// What of the token the profile holds. A plain mutex: held for a copy, never across an await.
+    /// The token as this session last loaded or saved it. The mutex is never held across an await.
     saved: Mutex<SessionToken>,
-    /// The cluster, and what names its processes.
+    /// The cluster's name and the source of its process list, for display.
     cluster: String,
     /// The base URLs of its gateways.
     gateways: Vec<String>,
@@ -73,34 +74,34 @@ struct Inner {
     is_set_to_federate: bool,
     /// Held while a post's mentions are fetched. It is fair, so later posts keep their order.
     post_turn: tokio::sync::Mutex<()>,
-    /// Whether the person knows that the token cannot be saved.
+    /// Whether the user has been warned that the token cannot be saved.
     warned: AtomicBool,
-    /// Whether the person is told at the next write whose profile it is.
+    /// Whether the next write first prints the account and the cluster.
     tells_source: AtomicBool,
     /// Whether the newest post got no acknowledgement.
     has_post_failed: AtomicBool,
-    /// The hosts of the cluster: what `--ack all` means.
+    /// The number of hosts, which is the number of copies that `--ack all` requires.
     hosts: u32,
-    /// Writes without an answer. A plain mutex: held for one insertion, never across an await.
+    /// The writes that await a response. The mutex is never held across an await.
     pending: Mutex<BTreeMap<RequestId, Retry>>,
-    /// The last posts that were shown, with their authors: more than the profile keeps. A plain mutex, too.
+    /// The recently shown posts, with their authors. It holds more than the profile's file does.
     shown: Mutex<VecDeque<(PostId, String)>>,
 }
 
 /// A write that was acknowledged.
 #[derive(Debug, Clone)]
 pub(crate) struct Acknowledged {
-    /// The server's answer.
+    /// The server's response.
     pub(crate) written: Written,
     /// When it was written.
     pub(crate) date: Wall,
     /// What this session has seen, this write included.
     pub(crate) token: SessionToken,
-    /// The hosts of the cluster.
+    /// The number of hosts in the cluster.
     hosts: u32,
 }
 
-/// Which part of a timeline somebody wants; all of it by default.
+/// The part of a timeline to read. The default is all of it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Period {
     /// The first posts after this cursor, instead of the newest.
@@ -113,33 +114,33 @@ pub(crate) struct Period {
     pub(crate) upto: Option<VersionVector>,
 }
 
-/// Who somebody is, and who answers.
+/// The logged-in account, and the process that serves it.
 #[derive(Debug, Clone)]
 pub(crate) struct Account {
     /// The name, with its suffix if it is contested.
     pub(crate) name: String,
-    /// The person's id.
+    /// The account's id.
     pub(crate) user: UserId,
-    /// The host and process that answer.
+    /// The host and process that serve the session.
     pub(crate) served_by: Option<(HostId, ProcessId)>,
 }
 
 impl Acknowledged {
-    /// Prints these fields or words, and what every write tells: its copies, and the token.
+    /// Prints `text`, or with `--json` prints `fields` plus the number of copies and the session token.
     pub(crate) fn print(&self, output: Output, mut fields: Value, text: &str) -> Result<(), Failure> {
         fields["copies"] = json!(self.written.copies);
         fields["token"] = json!(convert::to_text(&self.token));
         let printed = output.print(fields, text);
         self.warn_of_copies(output);
         match printed {
-            // Its exit status would say that nothing was stored, and people would ask again.
+            // A failing exit status would suggest that nothing was stored, and the user would repeat the write.
             Err(failure) if failure.kind == Kind::Failed => output.notice("not-printed", &failure.message),
             printed => printed?,
         }
         Ok(())
     }
 
-    /// Says so if fewer hosts have it than were asked for.
+    /// Warns if the write has fewer copies than were requested.
     pub(crate) fn warn_of_copies(&self, output: Output) {
         if self.lacks_copies() {
             let (copies, wanted) = (self.written.copies, self.written.ack.copies(self.hosts));
@@ -150,18 +151,18 @@ impl Acknowledged {
         }
     }
 
-    /// Whether fewer hosts have it than were asked for.
+    /// Whether the write has fewer copies than were requested.
     pub(crate) fn lacks_copies(&self) -> bool {
         self.written.lacks_copies(self.hosts)
     }
 
-    /// Prints what was done to a person.
+    /// Prints `verb` and the name of the account that the write affected.
     pub(crate) fn print_person(&self, output: Output, verb: &str) -> Result<(), Failure> {
         let name = &self.written.accepted.name;
         self.print(output, json!({"name": name}), &format!("{verb} {}", escape(name)))
     }
 
-    /// Prints what was done to a post.
+    /// Prints `verb` and the id of the post that the write affected.
     pub(crate) fn print_post(&self, output: Output, verb: &str) -> Result<(), Failure> {
         let id = &self.written.accepted.name;
         self.print(output, json!({"id": id}), &format!("{verb} {}", short_id(id)))
@@ -169,7 +170,7 @@ impl Acknowledged {
 }
 
 impl Account {
-    /// Prints who it is, behind these words.
+    /// Prints `words`, followed by the account's name and its server.
     pub(crate) fn print(&self, output: Output, words: &str) -> Result<(), Failure> {
         let (host, process) = self.served_by.unzip();
         let value = json!({
@@ -203,7 +204,7 @@ pub(crate) fn notice_text(notice: &Notice) -> (&'static str, String) {
     }
 }
 
-/// The way to a cluster, for nobody yet.
+/// The options for connecting to `target`, without an identity.
 pub(crate) fn options(context: &Context, target: &Target) -> Result<ClientOptions, Failure> {
     let mut rows: Vec<_> = target.processes.iter().collect();
     // Masters are asked first; the sort keeps the file's order among equals.
@@ -213,7 +214,7 @@ pub(crate) fn options(context: &Context, target: &Target) -> Result<ClientOption
     Ok(ClientOptions::new(servers).topology(file).via(context.via(target)?).timeout(context.options.timeout))
 }
 
-/// Connects, or says early that nothing runs.
+/// Connects, or fails before the timeout if the cluster is clearly not running.
 pub(crate) async fn connect(
     output: Output,
     target: &Target,
@@ -232,7 +233,7 @@ impl Session {
         let mut token = SessionToken::default();
         let profile = match credentials {
             Credentials::None => {
-                // On a machine of the cluster, the operator sees more.
+                // Use a process's key if this machine has one, because operators get more details.
                 options = target.operator().into_iter().fold(options, ClientOptions::identity);
                 None
             }
@@ -274,17 +275,17 @@ impl Session {
         &self.0.gateways
     }
 
-    /// The client. For writes, prefer [`write`](Self::write): it saves the token before anybody sees the answer.
+    /// The client. For writes, prefer [`write`](Self::write), which saves the token before it returns.
     pub(crate) fn client(&self) -> &Client {
         &self.0.client
     }
 
-    /// Whom its commands print for.
+    /// The output settings of the session's commands.
     pub(crate) fn output(&self) -> Output {
         self.0.output
     }
 
-    /// The host and process that answer now; none during a failover.
+    /// The host and process that serve the session, or `None` during a failover.
     pub(crate) fn served_by(&self) -> Option<(HostId, ProcessId)> {
         self.0.client.served_by()
     }
@@ -302,9 +303,9 @@ impl Session {
         Ok(self.account(accepted.name, accepted.user))
     }
 
-    /// Adds this key to the devices of the person who has this name.
+    /// Adds this session's key as a device of the account `name`.
     pub(crate) async fn login_as_device(&self, name: &str, op: Operation) -> Result<Account, Failure> {
-        // An earlier attempt may have succeeded without an answer. Its code is used up.
+        // An earlier attempt may have succeeded and used up the code, although its response was lost.
         if let Ok(account) = self.who_am_i().await
             && account.name.split('~').take(1).chain([&*account.name]).any(|own| own.eq_ignore_ascii_case(name))
         {
@@ -321,7 +322,7 @@ impl Session {
         Account { name, user, served_by: self.served_by() }
     }
 
-    /// A new id for a write, though this machine's clock may be wrong.
+    /// A new request id, which is valid even if this machine's clock is behind.
     pub(crate) fn new_id(&self) -> RequestId {
         self.0.client.new_request_id()
     }
@@ -338,7 +339,7 @@ impl Session {
         self.write_with(Retry::ById, id, op, ack).await
     }
 
-    /// Writes for a command that has no `--id`, because it may as well be run twice.
+    /// Writes with a new request id, for commands that have no `--id` because they are safe to repeat.
     pub(crate) async fn write_anew(&self, mut op: Operation, ack: Option<AckLevel>) -> Result<Acknowledged, Failure> {
         self.shorten_names(&mut op);
         self.write_with(Retry::Anew, self.new_id(), op, ack).await
@@ -351,7 +352,7 @@ impl Session {
         op: Operation,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
-        // Nobody asked for the marker of what was read.
+        // A read marker is a side effect of reading, so it is written silently.
         if !matches!(&op, Operation::Record(record) if record.collection == Collection::ConversationRead) {
             self.name_account();
         }
@@ -363,7 +364,7 @@ impl Session {
         } else {
             None
         };
-        // A command also ends the post's uploads.
+        // These go as a compound request, which also releases the post's uploads.
         let mut result = if deleted.is_some() || matches!(&op, Operation::Post(post) if post.attachments.is_some()) {
             self.change(retry, id.clone(), Action::Write(vec![op]), ack).await
         } else {
@@ -406,12 +407,12 @@ impl Session {
         change(&mut self.0.pending.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The first write that has no answer yet, how to ask for it again, and how many there are.
+    /// The first write that awaits a response, how to retry it, and the number of such writes.
     pub(crate) fn unanswered(&self) -> Option<(RequestId, Retry, usize)> {
         self.pending(|pending| pending.first_key_value().map(|(id, retry)| (id.clone(), *retry, pending.len())))
     }
 
-    /// Who the profile's owner is.
+    /// Queries the account that the session is logged in to.
     pub(crate) async fn who_am_i(&self) -> Result<Account, Failure> {
         let me = self.0.client.who_am_i().await?;
         Ok(self.account(me.name, me.user))
@@ -441,25 +442,25 @@ impl Session {
         Ok(names)
     }
 
-    /// What a list of posts holds of a period.
+    /// Reads the part of a timeline that lies within `period`.
     pub(crate) async fn timeline_in(&self, of: Timeline, limit: u32, period: Period) -> Result<TimelinePage, Failure> {
         let Period { since, from, until, upto } = period;
         let request = self.0.client.timeline().posts(of).limit(limit);
         Ok(request.since(since).not_before(from).before(until).upto(upto).await?)
     }
 
-    /// Prints posts that have just come, and keeps them, so that people can name them in the next commands.
+    /// Prints posts that just arrived, and records them so that later commands can refer to them.
     pub(crate) fn show(&self, posts: &[PostView]) -> Result<(), Failure> {
         self.show_list(posts, Reading::Later)
     }
 
-    /// As [`show`](Self::show), for a list that somebody has asked for.
+    /// Like [`show`](Self::show), with a choice of how times are formatted.
     pub(crate) fn show_list(&self, posts: &[PostView], reading: Reading) -> Result<(), Failure> {
         self.keep_ids(posts);
         self.0.output.posts(posts, reading)
     }
 
-    /// Keeps posts that are shown.
+    /// Records shown posts, in memory and in the profile.
     pub(crate) fn keep_ids(&self, posts: &[PostView]) {
         if let Some(profile) = &self.0.profile {
             posts::keep(&profile.posts_path(), posts);
@@ -470,10 +471,10 @@ impl Session {
         shown.drain(..surplus);
     }
 
-    /// The line that tells an item of a feed of posts, if it has one. Keeps the id of a post.
+    /// Formats a stream event, or returns `None` if it should not be printed. Records any post that it shows.
     pub(crate) fn line_of(&self, item: &StreamEvent) -> Option<String> {
         match item {
-            // A bot would take it for a new post.
+            // A bot would mistake the edit of a post that it never saw for a new post.
             StreamEvent::Edited(post) if self.shown_author(&post.post_id()).is_none() => None,
             StreamEvent::Post(post) | StreamEvent::Edited(post) => {
                 self.keep_ids(std::slice::from_ref(post));
@@ -500,38 +501,38 @@ impl Session {
         self.0.profile.as_ref().map(|profile| posts::kept(&profile.posts_path())).unwrap_or_default()
     }
 
-    /// The cluster, and what names its processes.
+    /// The cluster's name and the source of its process list, for display.
     pub(crate) fn cluster(&self) -> &str {
         &self.0.cluster
     }
 
-    /// Tells who writes to which cluster, before that is done.
+    /// Makes the next write first print the account and the cluster.
     pub(crate) fn tell_source_at_write(&self) {
         self.0.tells_source.store(true, Ordering::Relaxed);
     }
 
-    /// Prints notices for as long as the session lives, and once that no host answers, if that lasts.
+    /// Prints notices until the session ends. Also warns once if no host serves it after [`SILENCE_MAX`].
     pub(crate) fn print_notices(&self) -> JoinHandle<()> {
         let (mut notices, output) = (self.0.client.notices(), self.0.output);
         let weak = Arc::downgrade(&self.0);
         spawn(async move {
-            let tell = async {
+            let print_all = async {
                 while let Some(notice) = notices.next().await {
                     let (code, text) = notice_text(&notice);
                     output.notice(code, &text);
                 }
             };
-            let tell_silence = async {
+            let warn_if_unserved = async {
                 tokio::time::sleep(SILENCE_MAX).await;
                 if weak.upgrade().is_some_and(|inner| inner.client.served_by().is_none()) {
                     output.notice("waiting", "waiting for an available host; `gaggle status` shows which hosts are up");
                 }
             };
-            tokio::join!(tell, tell_silence);
+            tokio::join!(print_all, warn_if_unserved);
         })
     }
 
-    /// Saves the token now and then: a feed may run until its process is killed.
+    /// Saves the token periodically, because a command that follows a feed may run until it is killed.
     pub(crate) fn save_token_regularly(&self) -> JoinHandle<()> {
         // A weak reference, so that the session can end.
         let weak = Arc::downgrade(&self.0);
@@ -539,23 +540,23 @@ impl Session {
             loop {
                 tokio::time::sleep(SAVE_EVERY).await;
                 let Some(inner) = weak.upgrade() else { return };
-                // The end of the session tries again, and tells of a failure.
+                // Closing the session tries again, and reports a failure.
                 let _ = inner.save_token();
             }
         })
     }
 
-    /// Saves the token, and says goodbye.
+    /// Saves the token and the director, and closes the connection.
     pub(crate) async fn close(self) {
         self.0.warn_if_unsaved(self.0.save_token().and_then(|()| self.0.save_director()));
         if let Some(inner) = Arc::into_inner(self.0) {
-            let _ = tokio::time::timeout(GOODBYE_WAIT, inner.client.close()).await;
+            let _ = tokio::time::timeout(CLOSE_WAIT, inner.client.close()).await;
         }
     }
 }
 
 impl Inner {
-    /// A profile whose login was refused has no folder any more.
+    /// The profile, unless a rejected login has removed its folder.
     fn kept_profile(&self) -> Option<&Profile> {
         self.profile.as_ref().filter(|profile| profile.is_there())
     }
@@ -574,7 +575,8 @@ impl Inner {
         if profile.file.director == Some(director) { Ok(()) } else { profile.save_director(director) }
     }
 
-    /// A token that cannot be saved is no failure: that would say that nothing was stored, and people would post again.
+    /// Warns once that the token was not saved. A failure would suggest that the write was lost, and invite a
+    /// duplicate.
     fn warn_if_unsaved(&self, result: Result<(), Failure>) {
         let Err(failure) = result else { return };
         if !self.warned.swap(true, Ordering::Relaxed) {

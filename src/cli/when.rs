@@ -1,4 +1,4 @@
-//! When: a point in time as people type and read it. Dates and times are those of the machine's time zone.
+//! Parses and formats times for users, in the machine's time zone.
 
 use jiff::civil::{DateTime, Time};
 use jiff::{Span, Timestamp, ToSpan, Zoned};
@@ -21,9 +21,9 @@ pub(crate) fn parse(text: &str, now: &Zoned) -> Option<Wall> {
             let zone = || now.time_zone().clone();
             let exact = text.parse::<Timestamp>().ok().map(|at| at.to_zoned(zone()));
             let date = || text.parse::<DateTime>().ok()?.to_zoned(zone()).ok();
-            // People write 9:30 for 09:30, and 2026 is not 20:26.
+            // Accept 9:30 for 09:30. Require the colon, so that 2026 is not read as 20:26.
             let whole = text.find(':').map(|colon| format!("{}{text}", if colon == 1 { "0" } else { "" }));
-            // A time of day has no offset: it would be dropped without a word.
+            // Reject a time of day with an offset, which the parser would silently ignore.
             let whole = whole.filter(|time| time.chars().all(|char| char.is_ascii_digit() || char == ':'));
             let time = || now.date().to_datetime(whole?.parse::<Time>().ok()?).to_zoned(zone()).ok();
             let span = || now.checked_sub(text.parse::<Span>().ok()?.abs()).ok();
@@ -33,24 +33,24 @@ pub(crate) fn parse(text: &str, now: &Zoned) -> Option<Wall> {
     u64::try_from(zoned?.timestamp().as_microsecond()).ok().map(Wall)
 }
 
-/// Reads when something began: at 00:10, 23:30 was yesterday.
+/// Like [`parse`], but a time of day that is still ahead means yesterday: at 00:10, `23:30` was 40 minutes ago.
 pub(crate) fn parse_start(text: &str, now: &Zoned) -> Option<Wall> {
     let is_past = |at: &Wall| i64::try_from(at.0).is_ok_and(|at| at <= now.timestamp().as_microsecond());
     parse(text, now).filter(is_past).or_else(|| parse(text, &now.checked_sub(1.day()).ok()?))
 }
 
-/// How a time is shown to somebody at a terminal.
+/// When the output will be read, which decides how a time is formatted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reading {
-    /// It is read now: `2 min ago`.
+    /// The output is read at once, so recent times are relative: `2 min ago`.
     Now,
-    /// It stays on the screen, where `2 min ago` would soon be wrong.
+    /// The output stays on the screen, where a relative time would soon be wrong.
     Later,
-    /// It stays among the lines of CHAT, which have no seconds.
+    /// The output stays among the lines of CHAT, whose times have no seconds.
     InChat,
 }
 
-/// A time for somebody at a terminal, in 12 columns but for CHAT.
+/// Formats a time for a terminal. Except in CHAT, it is padded to 12 columns.
 pub(crate) fn short(at: Wall, now: &Zoned, reading: Reading) -> String {
     let Some(at) = i64::try_from(at.0).ok().and_then(|micros| Timestamp::from_microsecond(micros).ok()) else {
         return format!("{:12}", "?");
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fresh_times_are_relative_and_columns_stay() {
+    fn recent_times_are_relative_and_columns_stay_aligned() {
         let now: Zoned = "2026-12-17T10:30:00+02:00[+02:00]".parse().unwrap();
         let shown = |text: &str, reading| {
             let at: Timestamp = text.parse().unwrap();
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn people_write_dates_times_and_spans() {
+    fn dates_times_and_spans_are_parsed() {
         let now: Zoned = "2026-12-17T10:30:00+02:00[+02:00]".parse().unwrap();
         let shown = |at: Wall| Timestamp::from_microsecond(at.0.try_into().unwrap()).unwrap().to_string();
         let utc = |text| parse(text, &now).map(shown);

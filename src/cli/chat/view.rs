@@ -131,20 +131,20 @@ impl Chat {
         format!("{left}{gap}{right}")
     }
 
-    /// Who posted lately, and how to learn what else can be done; on a narrow terminal one of them.
+    /// The recent authors and the hint about help, or only one of them on a narrow terminal.
     fn who_is_there(&self, room: usize) -> String {
         let help = format!("{}help lists the commands", self.prefix());
         let beside_help = self.recent_authors(room.saturating_sub("; ".len() + help.width()));
         if !beside_help.is_empty() {
             return format!("{beside_help}; {help}");
         }
-        let lately = self.recent_authors(room);
-        let text = if lately.is_empty() { help } else { lately };
+        let recent_authors = self.recent_authors(room);
+        let text = if recent_authors.is_empty() { help } else { recent_authors };
         if text.width() > room { String::new() } else { text }
     }
 
-    /// Who posted lately, as far as there is room.
-    fn lately(&self, room: usize) -> String {
+    /// Lists as many recent authors as fit into `room` columns.
+    fn recent_authors(&self, room: usize) -> String {
         let mut text = String::new();
         for (name, at) in &self.recent_authors {
             let more = format!("{} {}", escape(name), minutes_text(*at));

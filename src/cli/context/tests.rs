@@ -1,9 +1,10 @@
-//! Which cluster is meant.
+//! Tests of how the topology file and the profile determine which cluster a command connects to.
 
 use super::*;
 use crate::profile::ProfileFile;
 
-/// Makes the repository, which has the default topology, the current folder. Every caller sets the same one.
+/// Changes to the repository's root, which has the default topology. All callers choose the same folder, so parallel
+/// tests do not conflict.
 fn enter_repository() {
     std::env::set_current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")).unwrap();
 }
@@ -18,7 +19,7 @@ fn row(id: &str) -> ProcessRow {
     }
 }
 
-/// A home whose current profile, of the cluster `other`, knows two processes, and a topology file of `cluster`.
+/// A context with a topology file for `cluster`, and a current profile that knows two processes of the cluster `other`.
 fn context(home: &Path, cluster: &str) -> Context {
     context_of(home, cluster, "other")
 }
@@ -63,14 +64,14 @@ fn a_named_file_needs_no_profile() {
     let context = context(home.path(), "mine");
     assert_eq!(ways(&context.target().unwrap()), ["A1 7001"]);
     assert_eq!(context.target_of_profile(&context.profile().unwrap()).unwrap_err().kind, Kind::Usage);
-    // Not even one that can be read.
+    // The file also works if the profile is damaged.
     std::fs::write(home.path().join("home/profiles/ann/profile.toml"), "").unwrap();
     assert_eq!(ways(&context.target().unwrap()), ["A1 7001"]);
     assert!(context.profile().is_err());
 }
 
 #[test]
-fn who_has_a_key_that_fits_is_an_operator() {
+fn an_operator_needs_a_private_key_that_matches_a_published_one() {
     let home = tempfile::tempdir().unwrap();
     let context = context(home.path(), "mine");
     let key = Identity::load_or_make(&home.path().join("certs/private/A1.key")).unwrap();
@@ -80,14 +81,14 @@ fn who_has_a_key_that_fits_is_an_operator() {
 }
 
 #[test]
-fn a_path_is_shown_without_detours() {
+fn paths_are_shown_in_their_shortest_form() {
     enter_repository();
     assert_eq!(shown(Path::new("topology/../certs")), "certs");
     assert_eq!(shown(&std::env::current_dir().unwrap().join(DEFAULT_TOPOLOGY)), DEFAULT_TOPOLOGY);
 }
 
 #[test]
-fn the_advice_starts_what_belongs_to_this_machine() {
+fn the_suggested_start_command_names_the_local_host() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("t.toml");
     let host = |name: &str, ip: &str| {
@@ -95,7 +96,7 @@ fn the_advice_starts_what_belongs_to_this_machine() {
             "[[host]]\nname = \"{name}\"\n[[host.process]]\nid = \"{name}1\"\nrole = \"worker\"\naddr = \"{ip}:7001\"\n"
         )
     };
-    // Two addresses of no machine.
+    // The addresses in 203.0.113.0/24 are reserved for documentation, so they are never local.
     let started = |b: &str| {
         let hosts = [host("a", "203.0.113.1"), host("b", b)].concat();
         std::fs::write(&path, format!("cluster = \"mine\"\n{hosts}")).unwrap();
@@ -106,12 +107,13 @@ fn the_advice_starts_what_belongs_to_this_machine() {
     assert!(started("203.0.113.2").ends_with("--host NAME, on the machine of that host"));
 }
 
-/// Whoever goes into a folder that somebody else has filled would post there, and show the password.
+/// Otherwise a user who enters a folder that an attacker prepared would send posts and passwords to the attacker's
+/// cluster.
 #[test]
-fn a_file_that_nobody_named_does_not_keep_a_profile_from_its_cluster() {
+fn a_topology_in_the_current_folder_does_not_redirect_a_profile() {
     enter_repository();
     assert!(Path::new(DEFAULT_TOPOLOGY).exists());
-    // That of this folder is of a cluster `lenss`.
+    // The current folder's topology is for a cluster named `lenss`.
     for of_profile in ["other", "lenss"] {
         let home = tempfile::tempdir().unwrap();
         let mut context = context_of(home.path(), "mine", of_profile);
@@ -120,9 +122,9 @@ fn a_file_that_nobody_named_does_not_keep_a_profile_from_its_cluster() {
     }
 }
 
-/// The machine of A9 was removed, and whoever has it now could answer as the cluster.
+/// A9's machine was removed from the cluster, and its next owner could use the old key to impersonate the cluster.
 #[test]
-fn a_profile_forgets_what_its_own_file_names_no_more() {
+fn a_profile_forgets_processes_that_were_removed_from_its_topology() {
     let home = tempfile::tempdir().unwrap();
     let context = context(home.path(), "other");
     let mut profile = context.profile().unwrap();
@@ -133,7 +135,7 @@ fn a_profile_forgets_what_its_own_file_names_no_more() {
 }
 
 #[test]
-fn the_file_and_the_profile_both_name_ways_in() {
+fn the_processes_of_the_file_and_the_profile_are_merged() {
     let home = tempfile::tempdir().unwrap();
     let context = context(home.path(), "other");
     assert_eq!(ways(&context.target().unwrap()), ["A1 7001", "A9 7009"]);
@@ -141,13 +143,13 @@ fn the_file_and_the_profile_both_name_ways_in() {
 }
 
 #[test]
-fn a_profile_does_not_believe_who_has_made_its_file_anew() {
+fn a_profile_ignores_its_topology_file_once_another_user_owns_it() {
     let home = tempfile::tempdir_in("/tmp").unwrap();
     let mut context = context(home.path(), "other");
     let mut profile = context.profile().unwrap();
     profile.file.topology = context.options.topology.take().map(|path| path.canonicalize().unwrap());
     assert_eq!(ways(&context.target_of_profile(&profile).unwrap()), ["A1 7001"]);
-    // Only root can give a file away.
+    // Only root can change a file's owner.
     if std::os::unix::fs::chown(home.path().join("t.toml"), Some(54_321), None).is_ok() {
         assert_eq!(ways(&context.target_of_profile(&profile).unwrap()), ["A1 7009", "A9 7009"]);
     }

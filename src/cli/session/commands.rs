@@ -51,7 +51,7 @@ impl Session {
         self.change(retry, id, Action::Moderate(vec![event], ops), Some(AckLevel::All)).await
     }
 
-    /// Says once which account writes.
+    /// Prints the account and the cluster once, if [`Self::tell_source_at_write`] requested that.
     pub(super) fn name_account(&self) {
         if let Some(profile) = &self.0.profile
             && self.0.tells_source.swap(false, Ordering::Relaxed)
@@ -60,7 +60,8 @@ impl Session {
         }
     }
 
-    /// Awaits a call. If it is interrupted or gets no response, the user is told how to retry it.
+    /// Awaits a write and tracks it as pending, so that an interruption or an unknown outcome can print how to retry
+    /// it.
     pub(super) async fn track<T>(
         &self,
         retry: Retry,
