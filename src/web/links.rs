@@ -1,7 +1,7 @@
-//! The network links between hosts, as far as one status shows them.
+//! Infers the state of the network links between hosts from one status response.
 //!
-//! Each host reports which others it hears. So a host that is silent here but heard elsewhere is known to be running. One
-//! that nobody hears may be down or isolated, and nothing can tell which.
+//! Each host reports whose heartbeats it receives. If the responding host gets none from a host but another host does,
+//! that host is running and a link is cut. If no host gets any, a crash cannot be distinguished from isolation.
 
 use serde::Serialize;
 
@@ -11,11 +11,11 @@ use gaggle_client::{HostId, HostStatus};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reach {
-    /// It hears that host, or is that host.
+    /// The responding host receives its heartbeats, or is that host.
     Direct,
-    /// Only other hosts hear it.
+    /// Only other hosts receive its heartbeats.
     Indirect,
-    /// No reachable host hears it.
+    /// No reachable host receives its heartbeats.
     None,
 }
 
@@ -24,7 +24,7 @@ pub enum Reach {
 #[serde(rename_all = "snake_case")]
 pub enum LinkState {
     Up,
-    /// Both hosts run, and at least one does not hear the other.
+    /// Both hosts are running, but heartbeats are lost in at least one direction.
     Cut,
     /// One of its hosts may be down, or neither reports on it.
     Unknown,
@@ -39,18 +39,18 @@ pub struct Link {
     pub via: Vec<HostId>,
 }
 
-/// `None` if `by` has no current report about `of`.
-fn hears(by: &HostStatus, of: &HostStatus) -> Option<bool> {
+/// Whether `by` receives the heartbeats of `of`, or `None` if there is no current report on that.
+fn receives_from(by: &HostStatus, of: &HostStatus) -> Option<bool> {
     let heard = &by.report.as_ref().filter(|_| by.up)?.health.heard;
     heard.iter().find(|heard| heard.host == of.name).map(|heard| !heard.is_silent())
 }
 
 /// How `host`, which is one of `all`, is reached.
 pub fn reach(host: &HostStatus, all: &[HostStatus]) -> Reach {
-    let is_reported = |verdict| all.iter().any(|other| hears(other, host) == Some(verdict));
+    let is_reported = |verdict| all.iter().any(|other| receives_from(other, host) == Some(verdict));
     if host.up {
         Reach::Direct
-    // Just after a death, all reports are still those from before it.
+    // Require a report of silence too, because just after a crash all reports still list the host as alive.
     } else if is_reported(true) && is_reported(false) {
         Reach::Indirect
     } else {
@@ -59,7 +59,7 @@ pub fn reach(host: &HostStatus, all: &[HostStatus]) -> Reach {
 }
 
 fn state(one: &HostStatus, other: &HostStatus, all: &[HostStatus]) -> LinkState {
-    let reports = [hears(one, other), hears(other, one)];
+    let reports = [receives_from(one, other), receives_from(other, one)];
     if reports == [None, None] || [one, other].iter().any(|host| reach(host, all) == Reach::None) {
         LinkState::Unknown
     } else if reports.contains(&Some(false)) {

@@ -1,4 +1,4 @@
-//! Whether this gateway really serves. It reports that to its node for `gaggle status`, and at `/readyz`.
+//! Checks whether this gateway can serve requests, and reports the result at `/readyz` and in `gaggle status`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ const FAILOVER_GRACE: Duration = Duration::from_secs(1);
 pub(crate) struct Readiness {
     problem: watch::Sender<Option<Alarm>>,
     host: Option<HostId>,
-    /// Whether it hands the floating address over.
+    /// Whether the gateway is handing the floating address over to another host.
     is_leaving: Arc<AtomicBool>,
 }
 
@@ -49,12 +49,13 @@ impl Readiness {
         Self { problem: watch::Sender::new(Some(no_primary())), host, is_leaving: Arc::default() }
     }
 
-    /// Fails `/readyz` from now on, so that keepalived moves the floating address. It is no problem in the status.
+    /// Fails `/readyz` from now on, so that keepalived moves the floating address. The status does not report this as a
+    /// problem.
     pub(crate) fn leave(&self) {
         self.is_leaving.store(true, Ordering::Relaxed);
     }
 
-    /// Checks the gateway again and again. `certificate` is `None` for plain HTTP.
+    /// Checks the gateway periodically. `certificate` is `None` for plain HTTP.
     pub(super) async fn monitor(
         &self,
         client: Client,
@@ -74,7 +75,7 @@ impl Readiness {
             let problem = problem.or_else(|| is_starting.then(starting));
             let validity = certificate.as_ref().and_then(|certificate| certificate.get()?.validity);
             let pause = if problem.is_none() { PAUSE } else { PAUSE_UNREADY };
-            // First, so that whoever sees `ready` in the status gets the same at `/readyz`.
+            // Update `/readyz` first, so that it already succeeds when the status shows `ready`.
             self.problem.send_replace(problem.clone());
             LocalStatus::get().set_gateway(build!(GatewayReport {
                 problem,
@@ -115,7 +116,8 @@ async fn readyz(
     (status, [(header::CACHE_CONTROL, "no-store")], format!("{}\n", code.as_deref().unwrap_or("ok")))
 }
 
-/// The first gateway that can write. One without a valid certificate counts, because it must report that.
+/// The first gateway that can write. A gateway without a valid certificate qualifies, because that problem must be
+/// reported too.
 pub(crate) fn leader(health: &ClusterHealth) -> Option<ProcessId> {
     let can_write = |gateway: &&GatewayStatus| gateway.is_listening && gateway.problem != Some(no_primary());
     health.gateways.iter().find(can_write).map(|gateway| gateway.process)

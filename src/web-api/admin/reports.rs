@@ -102,7 +102,7 @@ fn decision((id, report): (Hlc, &ReportView), action: &str, triage: &Triage) -> 
     (*triage != report.triage).then_some((event, op))
 }
 
-/// The decision that resolves a report, unless somebody has done so.
+/// The audit event and the write that resolve a report, or `None` if it is already resolved.
 pub(super) fn resolution(staff: &Staff, id: Hlc, report: &ReportView) -> Option<(Event, Operation)> {
     let resolved = report.triage.resolved.or_else(|| Some((staff.user, listing::now())));
     decision((id, report), "resolve_report", &Triage { resolved, ..report.triage.clone() })

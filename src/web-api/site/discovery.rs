@@ -62,7 +62,8 @@ struct WebfingerParams {
     resource: String,
 }
 
-/// On a site that federates, anybody may look up an account. Otherwise the response has only the URL of its profile.
+/// A federating site serves WebFinger without a login. Any other site requires read access, and returns only the URL of
+/// the profile.
 async fn webfinger(
     visitor: Visitor,
     caller: ApiResult<Caller>,

@@ -42,7 +42,7 @@ fn respond(migration: &Migration) -> ApiResult {
     json(&json!({"aliases": migration.aliases, "moved_to": migration.moved_to}))
 }
 
-/// The write also tells the servers of the account's followers.
+/// Stores the caller's aliases and successor. The change is also delivered to the servers of the account's followers.
 async fn save(caller: &Caller, migration: &Migration) -> ApiResult<()> {
     Ok(caller.client.write_all(vec![Operation::set_own(Collection::Migration, Value::of(migration))]).await?)
 }
@@ -54,7 +54,7 @@ async fn show(User(caller): User) -> ApiResult {
     }
 }
 
-/// The id and the URI of another account than the caller's, by its handle or URL.
+/// Resolves a handle or URL to an account's id and URI. The caller's own account is rejected.
 async fn find(caller: &Caller, site: &Site, text: &str) -> ApiResult<(UserId, String)> {
     let found = match Handle::parse(text).filter(|handle| domain::is_own(&caller.gateway, &handle.domain)) {
         Some(handle) => {
@@ -86,7 +86,7 @@ async fn set_aliases(User(caller): User, Params(params): Params<AliasParams>) ->
     for text in &params.also_known_as_uris {
         let uri = match text.trim() {
             "" => continue,
-            // The server of an earlier alias may be gone.
+            // An existing alias is not resolved again, because its server may be gone.
             text if before.aliases.iter().any(|known| known == text) => text.to_owned(),
             text => find(&caller, &site, text).await?.1,
         };
@@ -105,7 +105,8 @@ struct MoveParams {
     password: Option<String>,
 }
 
-/// Repeating the request moves the local followers that an interrupted one has left.
+/// Moves the caller's followers to the new account. If the request is interrupted, repeating it moves the remaining
+/// local followers.
 async fn move_account(User(caller): User, Params(params): Params<MoveParams>) -> ApiResult {
     let (site, me, target) = (federating(&caller).await?, caller.me()?.user, params.moved_to_uri.trim());
     confirm_password(&caller, params.password.clone()).await?;
@@ -125,7 +126,7 @@ async fn move_account(User(caller): User, Params(params): Params<MoveParams>) ->
     respond(&migration)
 }
 
-/// Ends the pointer to the new account. Followers who have moved stay there.
+/// Removes the redirect to the new account. Followers who have already moved stay there.
 async fn cancel(User(caller): User) -> ApiResult {
     let site = federating(&caller).await?;
     let migration = Migration { moved_to: None, ..of_account(&site, caller.me()?.user).await? };

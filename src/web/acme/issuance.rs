@@ -1,4 +1,5 @@
-//! One attempt to obtain a certificate and store it. Gateways answer the challenge, so any operator's client can make one.
+//! One attempt to obtain a certificate and store it. The gateways respond to the CA's challenge, so the attempt itself
+//! can run in any client with an operator's key.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -49,7 +50,7 @@ pub(super) fn account_key(settings: &Acme) -> UserId {
 }
 
 impl Issuance {
-    /// `client` acts as the operators.
+    /// Prepares to obtain certificates for `name`. `client` must have an operator's key.
     pub fn new(client: Client, settings: Acme, base: PathBuf, name: &str) -> Self {
         Self { client, settings, base, name: name.to_ascii_lowercase() }
     }
@@ -59,7 +60,7 @@ impl Issuance {
         key_of(format!("{} {}", self.settings.directory, self.name))
     }
 
-    /// Makes an [attempt](Self::attempt) in the name of a gateway, whatever the schedule says.
+    /// Makes an [attempt](Self::attempt) on behalf of a gateway, regardless of the schedule.
     pub async fn renew_now(&self, gateway: ProcessId) -> Result<u64, AttemptError> {
         // The backoff starts again, so that an operator's tries never postpone the next automatic one for long.
         let begun = schedule::begin(unix_now(), gateway, None);
@@ -67,7 +68,7 @@ impl Issuance {
         self.attempt(&begun).await
     }
 
-    /// Orders, and records the outcome. Returns when the new certificate expires, in seconds since 1970.
+    /// Orders a certificate and records the outcome. Returns the certificate's expiry, in seconds since 1970.
     pub(super) async fn attempt(&self, begun: &Attempt) -> Result<u64, AttemptError> {
         let (ended, outcome) = match self.obtain().await {
             Ok(validity) => (schedule::succeeded(unix_now(), begun, validity), Ok(validity.until)),
@@ -116,12 +117,12 @@ impl Issuance {
         }
         let account = authority.register().await?;
         self.client.put_record(key, &account).await.map_err(unstored)?;
-        // Until then, a gateway may answer with what it has cached.
+        // Wait until no gateway can respond to a challenge with the old account's cached thumbprint.
         sleep(THUMBPRINT_TTL).await;
         authority.order(&account, &self.name, None).await
     }
 
-    /// Writes the issuers first, so that whoever sees the certificate sees its whole chain.
+    /// Stores a certificate. Its issuers are written first, so that a gateway that sees it also sees its whole chain.
     async fn store(&self, issued: &Issued) -> Result<(), ClientError> {
         let mut chain = issued.chain.iter().map(|der| der.to_vec());
         let mut certificate =

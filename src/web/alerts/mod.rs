@@ -1,6 +1,7 @@
-//! Watches the cluster's alarms, and stores those that last as incidents. Each such write causes the jobs that send it.
+//! Watches the cluster's alarms, and stores those that last as incidents. Storing an incident creates the jobs that
+//! send its alert.
 //!
-//! [`IncidentTracker`] decides. `tests/it/access/alerts.rs` tests the whole path.
+//! [`IncidentTracker`] makes the decisions. `tests/it/access/alerts.rs` tests the whole path.
 
 mod channels;
 pub(crate) mod delivery;
@@ -29,7 +30,7 @@ const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// The longest pause between two calls of `[alerts] ping`.
 const PING_PAUSE_MAX: Duration = Duration::from_secs(60);
-/// The events that admins are told about.
+/// The kinds of events that are reported to admins.
 const FAULTS: [EventKind; 3] = [EventKind::Repair, EventKind::Damage, EventKind::Clock];
 
 struct Monitor {
@@ -41,7 +42,7 @@ struct Monitor {
     unstored: BTreeMap<String, Incident>,
 }
 
-/// Runs until it is dropped.
+/// Monitors the cluster until the future is dropped. Every gateway observes, but only the leader reports.
 pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let Some(host) = gateway.topology.process(me).map(|process| process.host) else { return };
     let (after, started) = (gateway.settings.alerts.after, Instant::now());

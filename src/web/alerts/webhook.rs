@@ -28,14 +28,15 @@ pub(super) fn payload(url: &Url, mut message: Value) -> (&'static str, String) {
     let is_discord =
         ["discord.com", "discordapp.com"].iter().any(|name| format!(".{host}").ends_with(&format!(".{name}")));
     if is_discord && !url.path().trim_end_matches('/').ends_with("/slack") {
-        // An alarm may quote another server's error, which must not mention anybody.
+        // Disable mentions, because an alarm may quote an error text that another server controls.
         message =
             json!({"content": &text[..text.floor_char_boundary(DISCORD_BYTES_MAX)], "allowed_mentions": {"parse": []}});
     }
     ("application/json", message.to_string())
 }
 
-/// Calls a URL, which may have a login. An operator's may be private; an admin's goes through the `guarded` client.
+/// Calls a URL, and sends any credentials in it as basic authentication. An operator's URL may lead to a private
+/// address. An admin's must not, so it goes through the `guarded` client.
 pub(super) async fn call(
     guarded: Option<&Outbound>,
     method: Method,

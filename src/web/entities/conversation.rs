@@ -13,7 +13,7 @@ use gaggle_client::v2::Conversation;
 pub struct Entity<'a> {
     id: String,
     unread: bool,
-    /// The other participants. In a conversation with oneself it holds the viewer, because apps expect an account.
+    /// The other participants. If there are none, it holds the viewer, because apps expect at least one account.
     accounts: Vec<&'a RawValue>,
     last_status: Status<'a>,
 }

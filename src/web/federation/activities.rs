@@ -26,7 +26,8 @@ pub(super) enum Applied {
     Unknown,
 }
 
-/// Applies an activity that its actor has signed. If `if_unknown` is `Done`, it goes ahead without what is unknown.
+/// Applies an activity that its actor has signed, and returns `if_unknown` if it refers to something that this host
+/// does not know. With `Done`, a reply is stored even if its local parent is missing.
 pub(super) async fn apply(
     fetcher: &mut Fetcher<'_>,
     sender: &Remote,
@@ -111,7 +112,7 @@ async fn undo(site: &Site, activity: &Activity, object: &Reference) -> ApiResult
     })
 }
 
-/// A boost for the sender's followers. One for single accounts is ignored.
+/// Converts a followers-only boost. A boost that is addressed only to individual accounts is ignored.
 async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Activity) -> ApiResult<Option<Received>> {
     let is_for_followers =
         activity.recipients.iter().any(|uri| sender.actor.followers.as_deref() == Some(uri.as_str()));
@@ -123,8 +124,8 @@ async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Ac
     Ok(Some(Received::PrivateBoost(id_of(fetcher.site, activity), posts::find(fetcher, object).await?)))
 }
 
-/// Applies what another account than its actor has signed, such as a reply that is passed on to a thread's readers.
-/// Only the origin is believed.
+/// Applies an activity that was signed by an account other than its actor, such as a reply that is forwarded to a
+/// thread's readers. The forwarded copy is not trusted, so the object is fetched from its origin.
 pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activity) -> ApiResult<()> {
     let site = fetcher.site;
     if let Kind::Create(object) | Kind::Update(object) = &activity.kind
@@ -134,7 +135,7 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
         let author = accounts::find(fetcher, &note.author).await?;
         return post(fetcher, &author, (&note, arrival(activity)), Applied::Done).await;
     }
-    // A private post is not found either, so only a public one can be known to be gone.
+    // Fetching a private post also gives "not found", so only a public post's deletion can be confirmed.
     if let Kind::Delete(object) = &activity.kind
         && let Some(author) = accounts::stored(site, activity.actor.as_str()).await?
         && let Some(id) = posts::stored(site, object).await?.filter(|post| post.author == author.user)
@@ -153,7 +154,7 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
     Ok(())
 }
 
-/// The URI of an activity. One without it cannot be recognised when it comes again.
+/// The URI of an activity. An activity without one gets a new id, so its redelivery is not recognised.
 fn id_of(site: &Site, activity: &Activity) -> String {
     activity.id.as_ref().map_or_else(|| site.client.new_request_id().into(), Url::to_string)
 }
@@ -162,7 +163,7 @@ fn arrival(activity: &Activity) -> Arrival {
     if matches!(activity.kind, Kind::Update(_)) { Arrival::Update } else { Arrival::Create }
 }
 
-/// Stores a post or a vote, if it concerns anybody here.
+/// Stores a vote, or a post whose author is followed here or that refers to a local account or a stored post.
 async fn post(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
@@ -203,7 +204,7 @@ pub(super) fn boosted(activity: &Activity) -> Option<&Url> {
     }
 }
 
-/// What an activity turns on. Follows, blocks and likes of remote accounts and posts are for their servers to count.
+/// The toggle that an activity turns on. Follows, blocks and likes of remote objects are left to their own servers.
 async fn toggle(site: &Site, activity: &Activity) -> ApiResult<Option<Toggle>> {
     let uri = if let Kind::Follow(object) | Kind::Block(object) | Kind::Like(object) = &activity.kind {
         Some(object).filter(|uri| site.is_local(uri))
@@ -221,7 +222,8 @@ async fn toggle(site: &Site, activity: &Activity) -> ApiResult<Option<Toggle>> {
     })
 }
 
-/// [`toggle`], after fetching the post that a followed account boosts. Pixelfed names that by the URL of its web page.
+/// Like [`toggle`], but first fetches the post that a followed account boosts. Pixelfed identifies that post by the URL
+/// of its web page.
 async fn toggle_with_fetch(
     fetcher: &mut Fetcher<'_>,
     sender: &Remote,
@@ -305,7 +307,8 @@ async fn pin(fetcher: &mut Fetcher<'_>, sender: &Remote, kind: &Kind, (object, t
     Ok(sender.client.receive(Received::Pins(pinned)).await?)
 }
 
-/// Makes the local followers of an account follow its successor, if that names it as an alias. A retry continues.
+/// Makes an account's local followers follow its successor, if the successor lists it as an alias. A retry continues an
+/// interrupted move.
 async fn move_followers(fetcher: &mut Fetcher<'_>, from: &Url, to: &Url) -> ApiResult<()> {
     let (site, old) = (fetcher.site, accounts::refresh(fetcher, from).await?);
     let new = match site.client.lookup_uri(to.as_str()).await?.and_then(Object::into_account) {

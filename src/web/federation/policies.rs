@@ -12,11 +12,11 @@ use gaggle_client::v2::consent::{Group, Interaction, InteractionRule};
 use gaggle_client::v2::federation_model::{Object, Received, remote_post_id};
 use gaggle_federation::{Document, Note, PUBLIC, Policy, Rule, same_origin};
 
-/// The groups in one list of a rule. The eight lists of a policy then fit in a record.
+/// The most groups in one list of a rule, chosen so that the eight lists of a policy fit in a record.
 const GROUPS_MAX: usize = limits::RECORD_BYTES_MAX / 8 / 32;
 
-/// The rules as far as they concern local accounts. That for quotes is kept even if it is open, because it shows that
-/// the server issues stamps.
+/// Converts the parts of a policy that affect local accounts. Rules that allow everyone are dropped, except the rule
+/// for quotes, which shows that the server issues stamps (proofs that a quote was approved).
 pub(super) fn rules(site: &Site, author: &Remote, policy: &Policy) -> Vec<InteractionRule> {
     let group = |url: &Url| match url.as_str() {
         PUBLIC => Some(Group::Everybody),
@@ -44,8 +44,8 @@ pub(super) fn rules(site: &Site, author: &Remote, policy: &Policy) -> Vec<Intera
         .collect()
 }
 
-/// Asks the quoted author's server for the stamp that a quote names, and stores the result. If that server is
-/// unreachable, the quote stays as it is until somebody opens it.
+/// Fetches a quote's stamp from the quoted author's server, and stores the approval or rejection. If that server is
+/// unreachable, the quote keeps its state until a user opens it.
 pub(super) async fn verify_stamp(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,

@@ -1,9 +1,10 @@
-//! Subscribes to relays, and stores the public posts that they pass on.
+//! Subscribes to ActivityPub relays, and stores the public posts that they forward.
 //!
-//! A relay's word is not believed: each post is fetched from its origin. It is no boost, and expires like any other.
+//! A relay is not trusted, so each post is fetched from its origin. It is not stored as a boost, and it expires like
+//! any other remote post.
 //!
-//! A relayed post causes no job, and gets its link preview when somebody opens it, so nothing of it outlasts its
-//! retention.
+//! A relayed post creates no job, and gets its link preview only when a user opens it, so it leaves nothing behind when
+//! it expires.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,12 +24,12 @@ use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_engine::jobs::Attempt;
 use gaggle_federation::{Activity, Kind, PUBLIC, PublicIn, outgoing, same_origin};
 
-/// The pause between two looks at the subscriptions.
+/// The pause between two checks of the subscriptions.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The pause before a relay is asked again. It doubles, up to about eight hours.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 const DOUBLINGS_MAX: u32 = 10;
-/// Characters of a stored error.
+/// The most characters of an error that are stored.
 const ERROR_CHARS_MAX: usize = 300;
 
 fn follow_id(site: &Site, relay: &Relay) -> String {

@@ -38,7 +38,7 @@ pub struct Credentials {
     /// A code from the authenticator app, or a recovery code.
     otp_attempt: Option<String>,
     invite_code: Option<String>,
-    /// What a sign-up tells those who approve it.
+    /// The applicant's message to the staff who approve sign-ups.
     reason: Option<String>,
     email: Option<String>,
 }
@@ -125,7 +125,7 @@ pub fn registration_notice(registration: Registration) -> Option<&'static str> {
     }
 }
 
-/// What became of a sign-up.
+/// The result of a sign-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SignedUp {
     Registered,

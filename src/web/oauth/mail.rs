@@ -35,8 +35,8 @@ pub fn read_address(typed: &str) -> ApiResult<String> {
     address.map(str::to_owned).ok_or_else(|| ApiError::invalid("E-mail address is invalid"))
 }
 
-/// The login code behind a reset link. Nobody can type it, and only a gateway may present it, so the link sets a password
-/// and cannot log in. Otherwise it would be a way around two-factor authentication.
+/// The login code that a reset link stands for. The login form cannot submit it, and only a gateway may present it, so
+/// the link can set a password but cannot log in. Otherwise it would bypass two-factor authentication.
 pub(super) fn reset_code(code: &str) -> String {
     format!("{GRANT}reset {code}")
 }
@@ -61,7 +61,7 @@ pub async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiRes
     Ok(operator.enqueue(task).await?)
 }
 
-/// Stores an invite in the name of whoever queued it. Returns `false` if that user may no longer invite.
+/// Stores an invite on behalf of the user who queued it. Returns `false` if that user may no longer invite.
 async fn store_invite(operator: &Client, task: &Task, ops: Vec<Operation>) -> Result<bool, ClientError> {
     let key = RecordKey::Id(key_of(task.request_id().as_str()));
     let queued = operator.account_record(operator_id(), Collection::AuditLog, key).await?.get::<Event>();
@@ -125,7 +125,7 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
             let (code, name) = (new_code()?, handle(&mailbox.name));
             let op = Operation::invite_back(*user, &reset_code(&code), client.time_in(RESET_LIFETIME));
             client.write(op.map_err(Retry::of)?).ack(AckLevel::All).await?;
-            // Only a change of address after that write ends the link.
+            // A change of address invalidates the link only if it follows that write, so check for an earlier one.
             if client.read(reads::auth::mailboxes(format!("~{user}"))).await?.last() != Some(&mailbox) {
                 return Ok(());
             }
@@ -150,11 +150,11 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
 
 enum Outcome {
     Sent,
-    /// The server has refused it for good.
+    /// The server has rejected the message permanently.
     Rejected,
 }
 
-/// One message's way to the SMTP server.
+/// Sends one message to the SMTP server.
 pub(crate) struct Sender<'a> {
     pub(crate) config: &'a Email,
     /// Decides which addresses an admin's server may have.
@@ -165,7 +165,7 @@ pub(crate) struct Sender<'a> {
 }
 
 impl Sender<'_> {
-    /// Sends a message whose rejection somebody must hear of.
+    /// Sends a message, and treats a permanent rejection as an error so that the caller can report it.
     pub(crate) async fn send_or_fail(&self, to: &str, subject: &str, body: String) -> Result<(), Retry> {
         match self.send(to, subject, body).await? {
             Outcome::Sent => Ok(()),

@@ -1,4 +1,4 @@
-//! "Forgot password?", and the page behind a reset link that was sent by e-mail.
+//! The "Forgot password?" page, and the page that an e-mailed reset link opens.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ use gaggle_client::v2::access::Mail;
 use gaggle_client::v2::{Action, Client, Operation, reads};
 use gaggle_client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_key};
 
-/// An account gets one e-mail in each such period, however often somebody asks.
+/// An account gets at most one e-mail per period, however many resets are requested.
 const PERIOD: Duration = Duration::from_mins(15);
 
 pub(super) fn routes() -> Routes {
@@ -149,7 +149,8 @@ async fn change_password(visitor: &Visitor, ResetParams { username, code, passwo
     ops.extend(revocations(client, own).await?);
     ops.truncate(limits::COMMAND_ITEMS_MAX);
     client.perform_as(client.new_request_id(), Action::Write(ops), Some(AckLevel::All)).await?;
-    // The devices that did not fit, or that logged in meanwhile. They go singly, because a quota could reject a command.
+    // Revoke the devices that did not fit or that logged in meanwhile, one by one, because a quota could reject a
+    // compound request.
     for op in revocations(client, own).await? {
         client.write_unless(ErrorCode::NotJoined, op).await?;
     }

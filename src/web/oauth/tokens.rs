@@ -154,7 +154,7 @@ async fn revoke_earlier_token(gateway: &Gateway, user: String, device_code: &str
         Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::NotJoined | ErrorCode::Suspended) => {
             return Ok(());
         }
-        // After a failover, a retry differs from its entry, which names the device.
+        // After a failover, a retry looks like a different request, because the stored entry names the device.
         Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => {}
         result => drop(result?),
     }
@@ -176,8 +176,8 @@ struct RevokeParams {
     token: Option<String>,
 }
 
-/// `POST /oauth/revoke`. Whoever holds a token may revoke it, but an app that identifies itself only its own. A token that is
-/// unknown or already revoked is no error.
+/// `POST /oauth/revoke`. Possession of a token is enough to revoke it, but an app that identifies itself may revoke
+/// only its own tokens. An unknown or already revoked token is not an error.
 async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, ClientParams, Values)>>) -> ApiResult {
     let (Params((params, client, values)), gateway) = (params?, &visitor.gateway);
     check_unambiguous(&values)?;
@@ -192,7 +192,7 @@ async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, Clien
     let revoked = async {
         if let Some(token) = AppToken::parse(text) {
             token.authenticate(gateway, visitor.addr).await?;
-            // Anyone can make up a token of the older form, but not its app.
+            // A token in the older format can be forged, so check that its app exists.
             let app = find_app(gateway, token.app).await?;
             check_holder(Some(token.app))?;
             return token.revoke(gateway, app.storage()).await;
@@ -204,7 +204,7 @@ async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, Clien
         log_out(&caller).await
     };
     match revoked.await {
-        // After any other error the token is still valid, and the app must be told.
+        // After any other error the token is still valid, so the app must not see a success.
         Err(error) if !error.is_unauthorized() => Err(error),
         Ok(()) | Err(_) => Ok(empty_object()),
     }

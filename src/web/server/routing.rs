@@ -1,7 +1,8 @@
 //! axum's `get` and `post` for boxed handlers.
 //!
-//! axum compiles a dozen service types anew for each type of handler, and there are hundreds. Boxed handlers share one copy.
-//! Combine them with `merge`: the chained methods of a `MethodRouter` would not box.
+//! A dozen of axum's service types are compiled separately for each type of handler, and there are hundreds of
+//! handlers. Boxed handlers share one copy. Combine them with `merge`, because the chained methods of a `MethodRouter`
+//! do not box.
 
 use std::sync::Arc;
 

@@ -64,7 +64,8 @@ impl StatusCache {
     ) -> ApiResult<Option<StatusJson>> {
         let Some(status) = status::status(post, accounts, base) else { return Ok(None) };
         let json = StatusJson::from(to_raw_value(&status).map_err(ApiError::internal)?);
-        // A mention of an unknown name becomes a link as soon as somebody registers it.
+        // A status that mentions an unknown name is not cached, because the mention becomes a link once that name is
+        // registered.
         let account = |name: String| Some(AccountRef::new(accounts.get(&name.to_lowercase())?.as_ref()?, base));
         if is_reusable(post)
             && self.lock().would_keep(post.timestamp.hlc)

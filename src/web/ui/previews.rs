@@ -1,7 +1,7 @@
 //! What other sites and feed readers get from a public site: OpenGraph tags, RSS feeds and oEmbed.
 //!
-//! All of it is read as an anonymous client, whoever asks. A private site, a restricted post and a missing one therefore
-//! get the same response. A remote profile or post is not the site's own, so it only gets a link to its original.
+//! Everything is read as an anonymous client, even for a logged-in user. A private site, a restricted post and a
+//! missing one therefore get the same response. A remote profile or post only gets a link to its original.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ use gaggle_client::v2::{PostRef, PostView, Profile, Timeline, Visibility};
 /// How long a page waits for its tags. The web UI must load while the cluster is unavailable.
 const WAIT: Duration = Duration::from_secs(2);
 const SUMMARY_CHARS_MAX: usize = 200;
-/// A feed has up to so many items, chosen from the newest [`FEED_POSTS_READ`] posts.
+/// The most items in a feed. They are chosen from the newest [`FEED_POSTS_READ`] posts.
 const FEED_ITEMS_MAX: usize = 20;
 const FEED_POSTS_READ: u32 = 100;
 
@@ -178,7 +178,8 @@ async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Ma
     })
 }
 
-/// The tags of a copy of something that another server has published. Any name in the path leads to a post.
+/// The tags of a remote profile or post, which point to its original. The name in a post's path is not checked, so the
+/// path alone does not show whether the post is remote.
 fn elsewhere(url: &str) -> Markup {
     html! { (PreEscaped(assets::NO_INDEX)) link rel="canonical" href=(url); }
 }

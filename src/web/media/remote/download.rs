@@ -16,7 +16,7 @@ use gaggle_client::v2::key_of;
 use gaggle_federation::authority;
 use gaggle_media::{Finished, Job, Limits, Purpose};
 
-/// Servers are spread over so many lanes, so that a slow one holds up only a part of the others.
+/// The number of download queues. Servers are hashed to lanes, so a slow server delays only those in its own lane.
 const LANES: usize = 8;
 /// The most files in progress in one lane. Each is a file on disk.
 const LANE_FILES_MAX: usize = 4;
@@ -34,7 +34,7 @@ pub(super) struct Downloads {
     videos: Semaphore,
 }
 
-/// The error for whatever is the other server's fault. Anybody may get it, so the reason is only logged.
+/// The error for any failure of the other server. Anonymous clients can see it, so the reason is only logged.
 fn failed(reason: impl std::fmt::Display) -> ApiError {
     tracing::debug!(%reason, "cannot load a file of another server");
     ApiError::new(StatusCode::BAD_GATEWAY, "The file cannot be loaded from its server")
@@ -86,7 +86,7 @@ async fn receive(site: &Site, url: &Url, purpose: Purpose) -> ApiResult<Job> {
     Ok(job)
 }
 
-/// Follows redirects itself, because each hop has a domain of its own.
+/// Starts a download. Redirects are followed here, so that the domain rules are checked at each hop.
 async fn open(site: &Site, mut url: Url) -> ApiResult<Body> {
     for _ in 0..=REDIRECTS_MAX {
         if !is_allowed(site, &url) {
