@@ -42,14 +42,14 @@ mod silence;
 
 const PASSWORD: &str = "correct horse";
 
-/// The way from a browser to the gateways.
+/// Whether the browser can reach the gateways.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Network {
     Cut,
     Whole,
 }
 
-/// A browser of one person.
+/// One user's browser.
 struct Page {
     agent: Agent,
     session: String,
@@ -63,7 +63,7 @@ impl Page {
     fn register(driver: &Driver, gateway: &str, name: &'static str, password: &str) -> Self {
         let (page, mut user) = (Self::new(driver, name), Browser::at(gateway));
         user.post("/signup", json!({"username": name, "password": password})).ok();
-        // Only the first user has an offer to decline.
+        // Only the first user is offered the admin role, so this fails for the others.
         user.send("DELETE", "/api/gaggle/admin/offer", &Value::Null);
         let (key, value) = user.cookie.split_once('=').unwrap();
         let cookie = json!({"name": key, "value": value, "url": user.base, "httpOnly": true, "sameSite": "Lax"});
@@ -104,12 +104,12 @@ impl Page {
         self.send("/url", &json!({"url": format!("http://{place}")}));
     }
 
-    /// What a script returns.
+    /// Runs a script in the page, and returns its result.
     fn ask(&self, script: &str) -> Value {
         self.send("/execute/sync", &json!({"script": script, "args": []}))
     }
 
-    /// Waits until an element is there that can be used, and returns its path in the session.
+    /// Waits for an enabled element that matches `selector`, and returns its WebDriver path.
     fn wait_for(&self, selector: &str) -> String {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -146,7 +146,7 @@ impl Page {
         }
     }
 
-    /// Follows somebody, or mutes, and so on.
+    /// Performs an action such as `follow` or `mute` on another account, through the API.
     fn act(&self, action: &str, other: &str) {
         let act = format!(
             "return fetch('/api/v1/accounts/lookup?acct={other}').then((found) => found.json())
@@ -204,7 +204,7 @@ async fn in_browser(test: impl FnOnce(&Driver, &str)) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_registered_with_a_name_alone_sets_a_password_to_log_out_and_can_delete_all() {
+async fn a_user_without_a_password_sets_one_to_log_out_and_can_delete_the_account() {
     in_browser(|driver, gateway| {
         let cat = Page::sign_up(driver, gateway, "cat", "");
         let log_in = || {
@@ -242,7 +242,7 @@ async fn whoever_registered_with_a_name_alone_sets_a_password_to_log_out_and_can
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_like_without_a_connection_is_kept_through_a_reload() {
+async fn an_offline_like_survives_a_reload() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.post("hello");
@@ -262,7 +262,7 @@ async fn a_like_without_a_connection_is_kept_through_a_reload() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn posts_that_were_hidden_come_back_in_their_place() {
+async fn unmuted_posts_return_in_chronological_order() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let bob = Page::register(driver, gateway, "bob", PASSWORD);
@@ -286,7 +286,7 @@ async fn posts_that_were_hidden_come_back_in_their_place() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_logs_out_without_a_connection_is_logged_out_later() {
+async fn an_offline_logout_completes_after_reconnecting() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.open(&format!("{gateway}/settings"));
@@ -303,7 +303,7 @@ async fn whoever_logs_out_without_a_connection_is_logged_out_later() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
+async fn an_open_page_shows_changes_made_elsewhere() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.post("hello");
@@ -314,7 +314,7 @@ async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
         bob.write("dialog textarea", "hi");
         bob.click("dialog [data-action=send]");
         ann.wait_for("main article [aria-label='Reply, 1']");
-        // Everybody's posts are shown without answers to others.
+        // The public timeline omits replies to other users.
         bob.wait_for("main article [aria-label='Reply, 1']");
         assert_eq!(bob.ask("return document.querySelectorAll('main article').length"), 1);
 
@@ -348,10 +348,10 @@ async fn an_open_page_keeps_step_with_what_is_done_elsewhere() {
     .await;
 }
 
-/// The browser keeps the page for times without a connection. Somebody may have logged in since.
+/// The browser caches the page for offline use, and a user may have logged in since it was cached.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_page_that_was_kept_waits_for_a_door_and_knows_who_is_logged_in() {
+async fn a_cached_page_waits_for_a_gateway_and_knows_who_is_logged_in() {
     let Some(driver) = Driver::start() else { return };
     let mut cluster = Cluster::start_small(Ups::One).await;
     let [gateway, ..] = cluster.gateways();
@@ -383,7 +383,7 @@ async fn a_page_that_was_kept_waits_for_a_door_and_knows_who_is_logged_in() {
     tokio::task::block_in_place(|| ann.wait_for(".compose-here textarea"));
 }
 
-/// Posts a text as a reply, and returns its id.
+/// Posts `text` through the API, as a reply unless `to` is empty, and returns its id.
 fn answer(person: &Page, to: &str, text: &str) -> String {
     let body = json!({"status": text, "in_reply_to_id": to});
     let headers = "{ 'Content-Type': 'application/json' }";
@@ -396,8 +396,8 @@ fn answer(person: &Page, to: &str, text: &str) -> String {
         .to_owned()
 }
 
-/// What was refused is changed as it was, behind its warning, and apart from what else was begun. What somebody else wrote in this browser is
-/// not shown.
+/// A rejected post reopens for editing with its content warning and parent, and leaves other drafts alone. The rejected
+/// posts of another user of this browser are not shown.
 fn check_refused(ann: &Page, gateway: &str, post: &str) {
     let me = ann.ask("return JSON.parse(localStorage.getItem('me')).id");
     let refused =
@@ -416,7 +416,7 @@ fn check_refused(ann: &Page, gateway: &str, post: &str) {
     let shown = "return ['textarea', '.about'].map((one) => document.querySelector(`dialog ${one}`)?.value)
         .concat(document.querySelector('dialog blockquote .text').innerText.trim())";
     assert_eq!(ann.ask(shown), json!(["hot tea", "a tea", "who comes?"]));
-    // A tab counts as the spaces that the service makes of it, and the warning counts, too.
+    // The character count includes the warning, and counts a tab as the spaces that the server expands it to.
     ann.ask(
         "const area = document.querySelector('dialog textarea');
         area.value = 'hot\\ttea';
@@ -434,7 +434,7 @@ fn check_refused(ann: &Page, gateway: &str, post: &str) {
     let answers = format!("return fetch('/api/v1/statuses/{post}/context').then((found) => found.json())");
     let is_answer = |answer: &Value| answer["spoiler_text"] == "a tea" && answer["in_reply_to_id"] == post;
     assert!(ann.ask(&answers)["descendants"].as_array().unwrap().iter().any(is_answer));
-    // Unchanged, it keeps its key: an earlier attempt may be stored.
+    // A post that is resent unchanged keeps its idempotency key, because an earlier attempt may have been stored.
     let again = json!([{"key": "first", "by": me, "text": "once", "warning": "", "refusal": "no room"}]);
     ann.ask(&format!("localStorage.setItem('outbox', JSON.stringify({again}))"));
     ann.open(gateway);
@@ -448,7 +448,7 @@ fn check_refused(ann: &Page, gateway: &str, post: &str) {
     ann.ask("localStorage.clear()");
 }
 
-/// A dialog is left with its place, and a thread is found again where it was scrolled.
+/// Navigating back closes an open dialog and restores the thread's scroll position.
 fn check_places(ann: &Page, gateway: &str, post: &str) {
     for number in 0..12 {
         answer(ann, post, &format!("I do {number}"));
@@ -467,7 +467,7 @@ fn check_places(ann: &Page, gateway: &str, post: &str) {
     assert_eq!(ann.ask("return [scrollY, document.querySelector('dialog')]"), json!([700, null]));
 }
 
-/// The key that ends a word of an input method chooses nothing.
+/// The Enter key that confirms an input method's composition does not accept a suggestion.
 fn check_composing(ann: &Page, gateway: &str) {
     ann.open(gateway);
     ann.write(".compose-here textarea", "hi @an");
@@ -483,7 +483,8 @@ fn check_composing(ann: &Page, gateway: &str) {
     assert_eq!([press(true), press(false)], ["hi @an", "hi @ann "]);
 }
 
-/// Ctrl+Enter sends what is written, not what is suggested. Letters in a menu lead to its items, and do nothing to the post behind it.
+/// Ctrl+Enter sends the typed text without accepting a suggestion. In a menu, letters select items and do not act as
+/// shortcuts on the post.
 fn check_keys(ann: &Page, gateway: &str) {
     ann.open(gateway);
     ann.write(".compose-here textarea", "hi @an");
@@ -501,7 +502,7 @@ fn check_keys(ann: &Page, gateway: &str) {
     assert_eq!(ann.ask(chosen), json!(["trash", "false"]));
 }
 
-/// A link that lets somebody else in asks first.
+/// A login link for another account asks before it switches accounts.
 fn check_link(ann: &Page, gateway: &str) {
     ann.open(&format!("{gateway}/login?username=Bob&code=used"));
     ann.wait_for("[data-action=confirm]");
@@ -514,7 +515,7 @@ fn check_link(ann: &Page, gateway: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn what_was_begun_is_found_again() {
+async fn the_editor_and_navigation_preserve_unfinished_work() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let post = answer(&ann, "", "who comes?");
@@ -530,7 +531,7 @@ async fn what_was_begun_is_found_again() {
 /// The tabs of a browser share its cookie.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn nobody_speaks_for_who_logged_in_in_another_tab() {
+async fn a_post_is_not_sent_as_the_user_who_logged_in_from_another_tab() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let body = json!({"username": "bob", "agreement": true});

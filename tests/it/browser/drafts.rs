@@ -1,22 +1,22 @@
-//! What one writes is the same in all editors and tabs, and nothing of it is lost.
+//! Drafts are shared between editors and tabs, and are not lost.
 
 use serde_json::{Value, json};
 
 use super::{PASSWORD, Page, answer, in_browser};
 
-/// What another tab tells may be older than what was written here since.
+/// A stale storage event from another tab does not overwrite a newer draft.
 fn check_tabs(ann: &Page) {
     ann.write(".compose-here textarea", "hello, world");
     let stored = "return Object.entries(localStorage).find(([key]) => /^draft \\d+ post$/.test(key))";
     let [key, _] = ann.ask(stored).as_array().unwrap().clone().try_into().unwrap();
     ann.ask(&format!("dispatchEvent(new StorageEvent('storage', {{ key: {key}, newValue: 'hel' }}))"));
     assert_eq!(ann.ask(stored)[1], "hello, world");
-    // Another tab has sent it.
+    // Simulate another tab that has sent the draft.
     ann.ask(&format!("localStorage.removeItem({key}); dispatchEvent(new StorageEvent('storage', {{ key: {key} }}))"));
     ann.wait_until("document.querySelector('.compose-here textarea').value === ''");
 }
 
-/// What was begun behind a warning stays behind it.
+/// A draft keeps its content warning when it moves to another editor.
 fn check_warning(ann: &Page) {
     ann.click("[data-action=write]");
     ann.write("dialog textarea", "everybody dies");
@@ -28,7 +28,7 @@ fn check_warning(ann: &Page) {
     let shown = "return [document.querySelector('main article').innerText.includes('the end of the film'),
         document.querySelector('.compose-here .about')]";
     assert_eq!(ann.ask(shown), json!([true, Value::Null]));
-    // An answer would give it away.
+    // Replies inherit the warning, because they could reveal what it hides.
     ann.click("main article [data-action=reply]");
     ann.wait_until("document.querySelector('dialog .about')?.value === 'the end of the film'");
     assert_eq!(ann.ask("return document.activeElement.tagName"), "TEXTAREA");
@@ -43,7 +43,7 @@ fn check_warning(ann: &Page) {
     }
 }
 
-/// The page has not heard yet that a post was changed elsewhere.
+/// Editing loads the current text and warning, even if the page's copy of the post is stale.
 fn check_edit(ann: &Page, gateway: &str) {
     let post = answer(ann, "", "hello");
     ann.open(&format!("{gateway}/@ann/{post}"));
@@ -68,8 +68,8 @@ fn check_edit(ann: &Page, gateway: &str) {
     assert_eq!(ann.ask(shown), json!(["hello, world", "greetings"]));
 }
 
-/// Somebody deletes the question while it is answered.
-fn check_answer(ann: &Page, gateway: &str) {
+/// The draft of a reply survives the deletion of its parent.
+fn check_reply(ann: &Page, gateway: &str) {
     let post = answer(ann, "", "who comes?");
     ann.open(&format!("{gateway}/@ann/{post}"));
     ann.write(".thread textarea", "I do");
@@ -77,12 +77,12 @@ fn check_answer(ann: &Page, gateway: &str) {
     ann.wait_until("document.querySelector('.thread .empty')");
     let kept = "document.querySelector('.thread textarea')?.value === 'I do'";
     assert_eq!(ann.ask(&format!("return {kept}")), true);
-    // Phones reload by themselves.
+    // It also survives a reload, which phones perform without being asked.
     ann.open(&format!("{gateway}/@ann/{post}"));
     ann.wait_until(kept);
 }
 
-/// Escape closes the form, and so does a way elsewhere.
+/// The profile form keeps its text when it closes, since Escape or any navigation closes it.
 fn check_profile(ann: &Page, gateway: &str) {
     ann.open(&format!("{gateway}/@ann"));
     ann.click("[data-action=edit-profile]");
@@ -92,7 +92,7 @@ fn check_profile(ann: &Page, gateway: &str) {
     ann.wait_until("document.querySelector('dialog textarea')?.value === 'I watch birds'");
 }
 
-/// The next one at this browser may look where it keeps things.
+/// Logging out deletes drafts, because the browser's next user could read its storage.
 fn check_logout(ann: &Page, gateway: &str) {
     ann.open(gateway);
     ann.write(".compose-here textarea", "my draft");
@@ -106,12 +106,12 @@ fn check_logout(ann: &Page, gateway: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn editors_and_tabs_share_what_is_written() {
+async fn editors_and_tabs_share_drafts() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         check_tabs(&ann);
         check_warning(&ann);
-        check_answer(&ann, gateway);
+        check_reply(&ann, gateway);
         check_profile(&ann, gateway);
         check_logout(&ann, gateway);
     })
@@ -120,6 +120,6 @@ async fn editors_and_tabs_share_what_is_written() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_edits_begins_with_what_is_there_now() {
+async fn editing_starts_from_the_current_revision() {
     in_browser(|driver, gateway| check_edit(&Page::register(driver, gateway, "ann", ""), gateway)).await;
 }

@@ -1,10 +1,10 @@
-//! An answer that arrives late hides nothing that came meanwhile.
+//! A late response must not overwrite anything that arrived while it was in flight.
 
 use serde_json::json;
 
 use super::{PASSWORD, Page, answer, in_browser};
 
-/// What is answered from now on at addresses with this part waits for `let_in`.
+/// Holds back the responses to later requests whose path contains `part`, until [`release`].
 fn hold(ann: &Page, part: &str) {
     ann.ask(&format!(
         "const {{ fetch }} = window;
@@ -19,13 +19,13 @@ fn hold(ann: &Page, part: &str) {
     ));
 }
 
-fn let_in(ann: &Page) {
+fn release(ann: &Page) {
     ann.ask("window.late.forEach((go) => go()); return new Promise((done) => setTimeout(done))");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
+async fn a_stale_timeline_response_does_not_hide_a_new_post() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.ask("document.querySelector('[data-place=\"/everybody\"]').click()");
@@ -35,16 +35,16 @@ async fn a_list_that_was_read_before_a_post_does_not_hide_it() {
         ann.wait_until("window.late.length > 0");
         ann.post("hello");
         ann.check(&["hello".into()]);
-        let_in(&ann);
+        release(&ann);
         ann.check(&["hello".into()]);
     })
     .await;
 }
 
-/// After a long time offline, one's own post may get through before the stream does.
+/// After a long time offline, the user's own post may succeed before the stream has caught up.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn an_own_post_does_not_hide_what_came_before_it() {
+async fn the_users_own_post_does_not_hide_earlier_missed_posts() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         answer(&ann, "", "old");
@@ -55,17 +55,17 @@ async fn an_own_post_does_not_hide_what_came_before_it() {
         ann.ask(&format!("list.add('{own}', {{ isOwn: true }}); return list.refresh()"));
         assert_eq!(ann.ask("list.reveal(); return list.state.value.ids"), json!([own, missed]));
 
-        let [told, own] = ["told late", "own again"].map(|text| answer(&ann, "", text));
+        let [streamed, own] = ["told late", "own again"].map(|text| answer(&ann, "", text));
         let add =
-            format!("list.isShown = true; list.add('{own}', {{ isOwn: true }}); list.add('{told}'); list.reveal()");
-        assert_eq!(ann.ask(&format!("{add}; return list.state.value.ids.slice(0, 2)")), json!([own, told]));
+            format!("list.isShown = true; list.add('{own}', {{ isOwn: true }}); list.add('{streamed}'); list.reveal()");
+        assert_eq!(ann.ask(&format!("{add}; return list.state.value.ids.slice(0, 2)")), json!([own, streamed]));
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn what_was_deleted_is_not_counted_any_more() {
+async fn deleted_posts_are_removed_from_counts() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let delete =
@@ -91,7 +91,7 @@ async fn what_was_deleted_is_not_counted_any_more() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
+async fn a_stale_thread_response_does_not_hide_a_new_reply() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let post = answer(&ann, "", "who comes?");
@@ -99,12 +99,12 @@ async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
         ann.wait_until(&format!("document.querySelector('main a[href$=\"/{post}\"]')"));
         hold(&ann, "/context");
         ann.ask(&format!("document.querySelector('main a[href$=\"/{post}\"]').click()"));
-        // It is read once more when its stream begins.
+        // The thread is read a second time when its stream opens.
         ann.wait_until("window.late.length === 2");
         answer(&ann, &post, "I come, too");
         let is_shown = |text: &str| format!("document.querySelector('.thread')?.innerText.includes('{text}')");
         ann.wait_until(&is_shown("I come, too"));
-        let_in(&ann);
+        release(&ann);
         ann.wait_until(&is_shown("I do"));
         assert_eq!(ann.ask(&format!("return {}", is_shown("I come, too"))), true);
     })
@@ -113,7 +113,7 @@ async fn a_thread_that_was_read_before_an_answer_does_not_hide_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_post_that_opens_late_for_a_change_is_not_written_into() {
+async fn a_late_response_for_an_edit_does_not_replace_a_new_draft() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.post("old");
@@ -127,7 +127,7 @@ async fn a_post_that_opens_late_for_a_change_is_not_written_into() {
         ann.click("dialog [aria-label=Close]");
         ann.click("[data-action=write]");
         ann.write("dialog textarea", "new");
-        let_in(&ann);
+        release(&ann);
         ann.write("dialog textarea", "est");
         let seen =
             "return [document.querySelector('dialog').ariaLabel, document.querySelector('dialog textarea').value]";
@@ -136,7 +136,7 @@ async fn a_post_that_opens_late_for_a_change_is_not_written_into() {
     .await;
 }
 
-/// What was suggested for the first letters does not take the place of another word.
+/// A stale suggestion for a word's first letters does not replace a word that no longer matches it.
 fn check_word(ann: &Page, gateway: &str) {
     answer(ann, "", "#teatime");
     ann.open(gateway);
@@ -147,7 +147,7 @@ fn check_word(ann: &Page, gateway: &str) {
     assert_eq!(ann.ask("return document.querySelector('.compose-here textarea').value"), "#teams\n");
 }
 
-/// What was marked stays so while the first answer is narrowed down.
+/// The selected suggestion stays selected while further typing filters the first response.
 fn check_mark(ann: &Page, gateway: &str) {
     answer(ann, "", "#caa #cab #coa #cob");
     ann.open(gateway);
@@ -162,7 +162,7 @@ fn check_mark(ann: &Page, gateway: &str) {
     assert!(written.as_str().unwrap().ends_with(&format!("{marked} ")), "{written} lacks {marked}");
 }
 
-/// Somebody follows a person and goes on to another one.
+/// The late response to a follow does not affect the profile that the user has opened since.
 fn check_profile(ann: &Page, gateway: &str) {
     ann.open(&format!("{gateway}/@bob"));
     ann.wait_for(".profile [data-action=follow]");
@@ -172,14 +172,14 @@ fn check_profile(ann: &Page, gateway: &str) {
     ann.ask("document.querySelector('nav [href=\"/@ann\"]').click()");
     let is_shown = "document.querySelector('.profile h2')?.innerText === 'ann'";
     ann.wait_until(is_shown);
-    let_in(ann);
+    release(ann);
     ann.wait_until("!Object.keys(localStorage).some((key) => key.startsWith('outbox'))");
     assert_eq!(ann.ask(&format!("return {is_shown}")), true);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_late_answer_is_not_taken_for_one_about_something_else() {
+async fn a_late_response_is_not_applied_to_another_profile_or_word() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         Page::register(driver, gateway, "bob", PASSWORD);
@@ -190,10 +190,10 @@ async fn a_late_answer_is_not_taken_for_one_about_something_else() {
     .await;
 }
 
-/// The socket breaks, and the next one never opens. The lid of the laptop was closed for an hour, and a post was deleted meanwhile.
+/// The socket breaks, and the next one never opens. The laptop slept for an hour, and a post was deleted meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_page_that_slept_gives_up_a_silent_socket_and_hears_what_it_missed() {
+async fn after_sleep_a_page_replaces_a_stuck_socket_and_catches_up() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let old = answer(&ann, "", "oldest");

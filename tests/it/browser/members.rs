@@ -54,7 +54,7 @@ fn inbox(app: &App) -> Vec<Value> {
     app.get("/api/v1/conversations").as_array().unwrap().clone()
 }
 
-/// Naming somebody in a chat sends nothing to that account without a confirmation.
+/// Mentioning an account that is not part of a chat sends it nothing until the user confirms.
 fn check_outsiders(ann: &Page, dora: &App, gateway: &str) {
     ann.open(&format!("{gateway}/@bob"));
     ann.click(".profile [data-action=message]");
@@ -73,7 +73,7 @@ fn check_outsiders(ann: &Page, dora: &App, gateway: &str) {
     assert!(text(&inbox(dora)[0]["last_status"]["content"]).contains("Welcome"));
 }
 
-/// Messages are neither notifications nor posts on a profile. More of them arrive than a page of notifications holds.
+/// Direct messages appear neither as notifications nor on a profile, even if they would fill a page of notifications.
 fn check_messages_stay(ann: &Page, bob: &App, gateway: &str) {
     const BADGE: &str = "[href='/notifications'] .badge";
     ann.open(gateway);

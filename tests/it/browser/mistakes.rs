@@ -1,11 +1,12 @@
-//! Nothing is done that somebody has taken back, or pressed by mistake.
+//! The web UI does not perform actions that the user has cancelled or triggered by accident.
 
 use serde_json::{Value, json};
 
 use super::{Driver, PASSWORD, Page, answer, in_browser};
 use gaggle_testkit::processes::{Cluster, Ups};
 
-/// No request is answered from now on. `pass` ends all pauses, and tells which methods are asked for again.
+/// A script that makes all requests fail and suspends all new timers. Its `pass()` fires those timers, and returns the
+/// HTTP methods of the requests that were retried.
 const CUT: &str = "
     const wait = setTimeout;
     const paused = [];
@@ -22,50 +23,50 @@ const CUT: &str = "
         return asked;
     }";
 
-/// Opens the menu of a post of one's own.
+/// Opens the menu of one of the user's own posts.
 fn open_menu(ann: &Page, gateway: &str, post: &str) {
     ann.open(&format!("{gateway}/@ann/{post}"));
     ann.click("main article [aria-haspopup=menu]");
 }
 
-/// Presses a button without a connection, then takes that back: nothing more is sent.
-fn check_taken_back(ann: &Page, button: &str, method: &str, take_back: impl FnOnce()) {
+/// Presses a button while offline, cancels the action, and checks that its request is no longer retried.
+fn check_cancelled(ann: &Page, button: &str, method: &str, cancel: impl FnOnce()) {
     let is_asked = |asked: &Value| asked.as_array().unwrap().contains(&json!(method));
     ann.wait_for(button);
     ann.ask(CUT);
     ann.click(button);
     ann.wait_until(&format!("asked.includes('{method}')"));
-    assert!(is_asked(&ann.ask("return pass()")), "it is repeated until then");
-    take_back();
+    assert!(is_asked(&ann.ask("return pass()")), "it is retried until it is cancelled");
+    cancel();
     ann.wait_until("!document.querySelector('dialog')");
-    assert!(!is_asked(&ann.ask("return pass()")), "{method} is sent after that was taken back");
+    assert!(!is_asked(&ann.ask("return pass()")), "{method} is sent after it was cancelled");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_closes_a_dialog_takes_back_what_it_has_not_done_yet() {
+async fn closing_a_dialog_cancels_its_pending_request() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
         ann.open(&format!("{gateway}/settings"));
         ann.click("[data-action=delete-account]");
-        check_taken_back(&ann, "[data-action=confirm]", "DELETE", || ann.click("dialog .quiet-button"));
+        check_cancelled(&ann, "[data-action=confirm]", "DELETE", || ann.click("dialog .quiet-button"));
         open_menu(&ann, gateway, &post);
         ann.click("[data-action=edit]");
-        check_taken_back(&ann, "dialog [data-action=send]", "PUT", || ann.click("dialog [aria-label=Close]"));
+        check_cancelled(&ann, "dialog [data-action=send]", "PUT", || ann.click("dialog [aria-label=Close]"));
     })
     .await;
 }
 
-/// Each tab sends what waits. The other one has sent it, and the person may have taken it back there.
+/// Every tab sends the shared outbox. Here another tab has sent the boost, and the user may have undone it there.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_boost_that_was_taken_back_does_not_come_again() {
+async fn a_boost_that_another_tab_sent_is_not_retried() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
         ann.open(&format!("{gateway}/@ann/{post}"));
-        check_taken_back(&ann, "main article [data-action=boost]", "POST", || {
+        check_cancelled(&ann, "main article [data-action=boost]", "POST", || {
             ann.ask(
                 "const key = Object.keys(localStorage).find((key) => key.startsWith('outbox'));
                 localStorage.removeItem(key);
@@ -76,10 +77,10 @@ async fn a_boost_that_was_taken_back_does_not_come_again() {
     .await;
 }
 
-/// A tab without a connection leaves to another one what was done in it.
+/// If one tab is offline, another tab sends its queued actions.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_tab_hears_what_another_one_has_done_for_it() {
+async fn an_offline_tab_shows_the_result_of_an_action_that_another_tab_sent() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         Page::register(driver, gateway, "bob", "");
@@ -95,8 +96,8 @@ async fn a_tab_hears_what_another_one_has_done_for_it() {
     .await;
 }
 
-/// Holds Enter on a button that asks first: the key that opens the question does not answer it, also if the browser fills in the password.
-/// `focused` is the text of what has the focus then.
+/// Holds Enter on a button that opens a confirmation. The key's auto-repeat must not confirm it, even if the browser
+/// fills in the password. `focused` is the text of the element that should have the focus afterwards.
 fn check_held(ann: &Page, button: &str, focused: &str) {
     ann.wait_for(button);
     ann.ask(CUT);
@@ -135,10 +136,10 @@ async fn a_key_that_is_held_too_long_deletes_nothing() {
     .await;
 }
 
-/// Words that are dictated, or typed with the focus elsewhere, act on posts unless the keys are off.
+/// Dictated words, or words typed outside a text field, trigger shortcuts unless those are turned off.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn single_keys_can_be_turned_off() {
+async fn single_key_shortcuts_can_be_turned_off() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
@@ -149,7 +150,7 @@ async fn single_keys_can_be_turned_off() {
         ann.press("job well done");
         let seen = "return [document.activeElement.tagName, document.querySelector('dialog')]";
         assert_eq!(ann.ask(seen), json!(["BODY", null]));
-        // Somebody turns them on in another tab.
+        // The user turns the shortcuts on in another tab.
         ann.ask("dispatchEvent(new StorageEvent('storage', { key: 'single-keys', newValue: 'on' }))");
         ann.press("n");
         ann.wait_for("dialog textarea");
@@ -157,14 +158,14 @@ async fn single_keys_can_be_turned_off() {
     .await;
 }
 
-/// What the open dialog is for, and what is written in it.
+/// A script that returns the open dialog's label and text.
 const WRITTEN: &str = "const dialog = document.querySelector('dialog');
     return dialog && [dialog.ariaLabel, dialog.querySelector('textarea').value]";
 
-/// The answer to the first of two quick presses does not know of the second yet.
+/// The response to the first of two quick clicks does not reflect the second.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_pressed_button_stays_pressed_while_another_is_answered() {
+async fn a_response_does_not_reset_another_button_that_is_pending() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
@@ -183,10 +184,10 @@ async fn a_pressed_button_stays_pressed_while_another_is_answered() {
     .await;
 }
 
-/// Letters of an answer must not open an editor, which would take the rest of them for a new post.
+/// A letter in a reply must not act as the shortcut for a new post, whose editor would receive the remaining text.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn an_answer_is_never_posted_as_something_else() {
+async fn a_reply_never_becomes_a_new_post() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
@@ -197,7 +198,7 @@ async fn an_answer_is_never_posted_as_something_else() {
         ann.click("dialog [aria-label=Close]");
         ann.press("Thanks, see you on Monday");
         assert_eq!(ann.ask(WRITTEN), Value::Null);
-        // In a list, nobody knows which post is meant.
+        // In a timeline with no selected post, the reply shortcut has no target.
         ann.open(&format!("{gateway}/everybody"));
         ann.wait_for("main article [data-action=reply]");
         ann.press("rnice to see you");
@@ -208,13 +209,13 @@ async fn an_answer_is_never_posted_as_something_else() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_types_beside_the_field_likes_and_boosts_nothing() {
+async fn typing_outside_a_text_field_likes_and_boosts_nothing() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         let post = answer(&ann, "", "hello");
         ann.open(&format!("{gateway}/@ann/{post}"));
         ann.wait_for(".post.main [data-action=like]");
-        // Each word takes longer than the page waits for its next letter.
+        // Fake the clock, so that a whole word takes longer than the page's timeout between two letters.
         ann.ask(
             "window.now = 10_000; performance.now = () => now; addEventListener('keydown', () => (now += 300), true)",
         );
@@ -230,7 +231,7 @@ async fn whoever_types_beside_the_field_likes_and_boosts_nothing() {
         ann.ask("now += 2_000");
         ann.write("[aria-label=Back]", "jb");
         assert_eq!(ann.ask(pressed), 2);
-        // After a wrong key, j leads to the post again, though it is the only one.
+        // After a key that is no shortcut, `j` selects the post again, although it is the only one.
         ann.press("f");
         ann.ask("now += 2_000");
         ann.press("js");
@@ -272,12 +273,12 @@ async fn an_open_dialog_says_what_went_wrong() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_was_logged_out_from_elsewhere_reads_as_a_stranger() {
+async fn a_user_whose_token_was_revoked_reads_anonymously() {
     in_browser(|driver, gateway| {
         let bob = Page::register(driver, gateway, "bob", "");
         answer(&bob, "", "hello");
         let ann = Page::register(driver, gateway, "ann", "");
-        // Her token ends, and the browser does not know.
+        // Invalidate the token without the web UI noticing.
         let headers = "{ 'Content-Type': 'application/json' }";
         let end =
             format!("return fetch('/api/gaggle/account', {{ method: 'DELETE', headers: {headers}, body: '{{}}' }})");
@@ -290,10 +291,10 @@ async fn whoever_was_logged_out_from_elsewhere_reads_as_a_stranger() {
     .await;
 }
 
-/// Somebody without a password has nothing but the browser's token.
+/// The browser must keep its token, because a user without a password has no other way to log in.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_was_suspended_by_mistake_comes_back() {
+async fn a_user_is_still_logged_in_after_a_suspension_is_lifted() {
     let Some(driver) = Driver::start() else { return };
     let cluster = Cluster::start_small(Ups::One).await;
     let [gateway, ..] = cluster.gateways();
@@ -312,7 +313,7 @@ async fn whoever_was_suspended_by_mistake_comes_back() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
+async fn an_invalid_url_does_not_break_an_older_browser() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         ann.ask("delete URL.parse");
@@ -322,10 +323,10 @@ async fn a_link_that_is_no_address_does_not_stop_an_older_browser() {
     .await;
 }
 
-/// It may be on the other side of a split.
+/// The post may still exist on the other side of a partition.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
+async fn deleting_a_post_that_the_host_lacks_shows_a_notice() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         open_menu(&ann, gateway, &answer(&ann, "", "hello"));
@@ -339,7 +340,7 @@ async fn whoever_deletes_a_post_that_the_host_lacks_is_told() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
+async fn blocked_site_data_shows_what_to_allow() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
         let source =
@@ -352,10 +353,10 @@ async fn a_browser_that_forbids_site_data_is_told_what_to_allow() {
     .await;
 }
 
-/// Some browsers say of whatever the worker sends that it comes from our page.
+/// Some browsers mark every request from a service worker as same-origin, so a forwarded form would bypass that check.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn the_worker_of_the_page_sends_no_form_on() {
+async fn the_service_worker_does_not_forward_form_posts() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let worker = ann.ask(
@@ -378,7 +379,7 @@ async fn the_worker_of_the_page_sends_no_form_on() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_change_of_the_profile_that_was_given_up_can_be_discarded() {
+async fn an_abandoned_profile_edit_can_be_discarded() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.open(&format!("{gateway}/@ann"));

@@ -1,17 +1,17 @@
-//! What phones need: a small screen, a slow line, and a page that sleeps and is loaded anew.
+//! The web UI on phones, which have small screens and slow connections, and which suspend and reload pages.
 
 use serde_json::json;
 
 use super::{PASSWORD, Page, answer, in_browser};
 
 impl Page {
-    /// Gives the page the size of another screen.
+    /// Sets the size of the viewport.
     pub(super) fn set_size(&self, width: u32, height: u32) {
         let size = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
         self.send("/goog/cdp/execute", &json!({"cmd": "Emulation.setDeviceMetricsOverride", "params": size}));
     }
 
-    /// Scrolls an element out from under a phone's navigation bar, where chromedriver would take it for visible.
+    /// Scrolls an element out from under a phone's navigation bar, where chromedriver would consider it visible.
     pub(super) fn uncover(&self, selector: &str) {
         self.ask(&format!(
             "const element = document.querySelector({selector:?});
@@ -26,8 +26,9 @@ impl Page {
     }
 }
 
-/// A response whose headers come at once and whose parts come every four seconds, by a clock of its own.
-const SLOW_ANSWER: &str = r#"
+/// A script that fetches a response whose headers arrive at once, and whose body arrives one byte every four seconds of
+/// a fake clock. It returns the body and the number of attempts.
+const SLOW_RESPONSE: &str = r#"
     const { get } = await import(document.querySelector("[href$='/api.js']").href);
     const timers = [];
     let [now, asked] = [0, 0];
@@ -50,11 +51,11 @@ const SLOW_ANSWER: &str = r#"
     };
     return [await get("/slow"), asked];"#;
 
-fn check_slow_line(ann: &Page) {
-    assert_eq!(ann.ask(&format!("return (async () => {{ {SLOW_ANSWER} }})()")), json!([[1, 2, 3, 4, 5, 6, 7], 1]));
+fn check_slow_connection(ann: &Page) {
+    assert_eq!(ann.ask(&format!("return (async () => {{ {SLOW_RESPONSE} }})()")), json!([[1, 2, 3, 4, 5, 6, 7], 1]));
 }
 
-/// People to follow are looked for once: beside the list where there is room, else in it.
+/// Follow suggestions appear in one place: in the sidebar on a wide screen, and in the main column on a narrow one.
 fn check_suggestions(ann: &Page) {
     ann.set_size(360, 640);
     ann.reload();
@@ -67,7 +68,8 @@ fn check_suggestions(ann: &Page) {
 const FIRST: &str = "[...document.querySelectorAll('main article')]
     .find((post) => post.getBoundingClientRect().bottom > 0)?.querySelector('.text').innerText.trim()";
 
-/// More is new than a page of the list holds, after a time in which nothing was heard. Whoever reads further down keeps the place.
+/// More than a page of posts arrives while the stream is disconnected. A user who has scrolled down keeps that
+/// position.
 fn check_absence(ann: &Page, bob: &Page) {
     for number in 0..25 {
         answer(bob, "", &format!("old {number}"));
@@ -103,7 +105,7 @@ fn check_absence(ann: &Page, bob: &Page) {
     ann.wait_until("document.querySelector('main').innerText.includes('new 0')");
 }
 
-/// A post that was read further down is there again after a reload, though another one has come before it.
+/// A reload restores the post that the user was reading, although a new post has shifted the timeline.
 fn check_reload(ann: &Page, bob: &Page) {
     ann.wait_until("document.querySelectorAll('main article').length >= 40");
     ann.ask("scrollTo(0, document.querySelectorAll('main article')[35].offsetTop + 30)");
@@ -113,7 +115,7 @@ fn check_reload(ann: &Page, bob: &Page) {
     ann.wait_until(&format!("{FIRST} === {first}"));
 }
 
-/// The arrow leads back to where one came from in the page, also after a reload, and then home.
+/// The back arrow returns to the web UI's previous view, even after a reload, and finally to the home timeline.
 fn check_back(ann: &Page, gateway: &str, post: &str) {
     ann.open(&format!("{gateway}/everybody"));
     ann.open(&format!("{gateway}/@bob/{post}"));
@@ -127,7 +129,7 @@ fn check_back(ann: &Page, gateway: &str, post: &str) {
     ann.wait_until("document.querySelector('main').dataset.place === '/'");
 }
 
-/// What comes while other tabs are in front is unread until somebody sees it.
+/// Notifications that arrive in a hidden tab stay unread until the tab is shown.
 fn check_unseen(ann: &Page, bob: &Page, gateway: &str) {
     ann.open(&format!("{gateway}/notifications"));
     ann.wait_until("document.querySelector('main .empty')");
@@ -144,7 +146,7 @@ fn check_unseen(ann: &Page, bob: &Page, gateway: &str) {
     ann.wait_until("!document.querySelector('nav .badge')");
 }
 
-/// The keyboard leaves half of the screen. What sends a long text is in it.
+/// The send button of a long reply stays visible when the keyboard covers half of the screen.
 fn check_keyboard(ann: &Page, gateway: &str, post: &str) {
     ann.set_size(360, 370);
     ann.open(&format!("{gateway}/@bob/{post}"));
@@ -156,19 +158,19 @@ fn check_keyboard(ann: &Page, gateway: &str, post: &str) {
     assert_eq!(ann.ask(seen), true);
 }
 
-/// Where the search has a page of its own, its key leads into the field there.
+/// On a narrow screen, the search shortcut opens the search page and focuses its field.
 fn check_search(ann: &Page) {
     ann.click("dialog [aria-label=Close]");
     ann.press("/");
     ann.wait_until("document.activeElement.matches('main [type=search]')");
 }
 
-/// A long word leaves room for the button that shows what is behind a warning.
+/// A long word in a content warning leaves space for the button that expands the post.
 fn check_warning(ann: &Page) {
     ann.set_size(320, 640);
     ann.write(".compose-here textarea", "some ");
     ann.click("main [data-action=warn]");
-    // Enter leads to the text.
+    // Enter moves the focus from the warning to the text.
     ann.write("main .about", &format!("{}\n", "long".repeat(20)));
     ann.wait_until(
         "document.activeElement.matches('.compose-here textarea') && document.activeElement.value === 'some '",
@@ -176,7 +178,7 @@ fn check_warning(ann: &Page) {
     ann.post("word");
     ann.click("main [data-action=unfold]");
     ann.wait_for("main [data-action=unfold][aria-expanded=true]");
-    // So does the title of a dialog, for the button that closes it.
+    // A dialog's long title leaves space for its close button.
     ann.click("[data-action=write]");
     ann.wait_for("dialog textarea");
     let is_whole = "const dialog = document.querySelector('dialog');
@@ -184,7 +186,7 @@ fn check_warning(ann: &Page) {
         return dialog.scrollWidth <= dialog.clientWidth";
     assert_eq!(ann.ask(is_whole), true);
     ann.click("dialog [aria-label=Close]");
-    // A menu stays inside, also if its button is at the left. Here, a scroll bar takes 15 pixels.
+    // A menu stays within the viewport even if its button is at the left edge. The scroll bar takes 15 pixels here.
     ann.set_size(335, 640);
     ann.ask("document.querySelector('nav [href=\"/@ann\"]').click()");
     ann.wait_for(".profile [aria-haspopup=menu]");
@@ -195,7 +197,7 @@ fn check_warning(ann: &Page) {
     ann.set_size(1280, 800);
 }
 
-/// A name that is one long word is broken where it has room. Beside a long handle, it stays whole.
+/// A very long display name wraps instead of widening the page. A short one is not truncated beside a long handle.
 fn check_names(ann: &Page, bob: &Page, gateway: &str) {
     let change = json!({"display_name": "W".repeat(50)});
     let headers = "{ 'Content-Type': 'application/json' }";
@@ -215,7 +217,7 @@ fn check_names(ann: &Page, bob: &Page, gateway: &str) {
     ann.set_size(1280, 800);
 }
 
-/// More is new than a page of the list holds. What somebody did who is muted does not count.
+/// The badge counts more than one page of notifications, and excludes those from muted accounts.
 fn check_count(ann: &Page, bob: &Page, gateway: &str) {
     for number in 0..32 {
         answer(bob, "", &format!("@ann {number}"));
@@ -227,7 +229,7 @@ fn check_count(ann: &Page, bob: &Page, gateway: &str) {
     ann.wait_until("!document.querySelector('nav .badge')");
 }
 
-/// The browser gets a file with all that one wrote.
+/// The user can download a file with their posts.
 pub(super) fn check_saved(cat: &Page) {
     cat.ask(
         "URL.createObjectURL = (file) => (file.text().then((text) => (window.saved = JSON.parse(text))), 'data:,');
@@ -241,7 +243,7 @@ pub(super) fn check_saved(cat: &Page) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn a_phone_keeps_the_place_and_asks_for_no_more_than_it_shows() {
+async fn the_web_ui_fits_a_phone_and_keeps_the_reading_position() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let bob = Page::register(driver, gateway, "bob", PASSWORD);
@@ -255,7 +257,7 @@ async fn a_phone_keeps_the_place_and_asks_for_no_more_than_it_shows() {
         ann.act("follow", "bob");
         check_absence(&ann, &bob);
         check_reload(&ann, &bob);
-        check_slow_line(&ann);
+        check_slow_connection(&ann);
         check_names(&ann, &bob, gateway);
         check_count(&ann, &bob, gateway);
     })

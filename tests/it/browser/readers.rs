@@ -1,4 +1,4 @@
-//! What the keyboard reaches, and what screen readers are told.
+//! Keyboard navigation, and what screen readers announce.
 
 use serde_json::json;
 
@@ -14,7 +14,7 @@ impl Page {
     }
 }
 
-/// People in a list are reached like posts.
+/// The shortcut that selects the next post also works in a list of accounts.
 fn check_people(ann: &Page, gateway: &str) {
     ann.open(&format!("{gateway}/search"));
     ann.wait_until("document.querySelectorAll('main .person').length === 2");
@@ -24,42 +24,44 @@ fn check_people(ann: &Page, gateway: &str) {
     assert_eq!(ann.ask("return document.activeElement.ariaLabel"), json!("bob @bob"));
 }
 
-/// The author of a post is told from others of the same display name, and whom the post answers.
+/// A post's label includes its author's handle, since display names are not unique, and its description says whom it
+/// replies to.
 fn check_post(ann: &Page, bob: &Page, gateway: &str) {
     answer(ann, &answer(bob, "", "who comes?"), "I do");
     ann.open(gateway);
     ann.wait_until("document.querySelector('main .reply-to')?.innerText.includes('bob')");
-    let told = "const post = document.querySelector('main .post[data-author=ann]');
+    let announced = "const post = document.querySelector('main .post[data-author=ann]');
         const parts = post.getAttribute('aria-describedby').split(' ').map((id) => document.getElementById(id));
         return [post.ariaLabel.split(',')[0], ...parts.filter(Boolean).map((part) => part.innerText.trim())]";
-    assert_eq!(ann.ask(told), json!(["ann @ann", "Replying to @bob", "I do"]));
+    assert_eq!(ann.ask(announced), json!(["ann @ann", "Replying to @bob", "I do"]));
 }
 
-/// What changes by itself is read out: each post that comes, but not each letter that is left.
+/// Live regions announce each new post, but announce the remaining characters only at thresholds.
 fn check_news(ann: &Page, bob: &Page, gateway: &str) {
     ann.open(&format!("{gateway}/everybody"));
     ann.wait_until("document.querySelector('main article')");
     answer(bob, "", "news");
     ann.wait_until("document.querySelector('.waiting[role=status]').innerText.trim() === '1 new post'");
-    // What was read out, or seen, is not news any more.
+    // The announcement is cleared once the new posts are shown.
     ann.press("j");
     answer(bob, "", "more news");
     ann.click("[data-action=show-new]");
     ann.wait_until("document.querySelector('.waiting').innerText.trim() === ''");
     ann.click("[data-action=write]");
     ann.click("dialog [data-action=warn]");
-    for (field, length, told) in [
+    for (field, length, announced) in [
         ("textarea", 905, "Fewer than 100 characters left"),
         ("textarea", 3, "Fewer than 100 characters left"),
-        // It counts, too.
+        // The content warning counts towards the limit.
         (".about", 93, "Too long"),
     ] {
         ann.write(&format!("dialog {field}"), &"a".repeat(length));
-        assert_eq!(ann.ask("return document.querySelector('dialog .count [role=status]').innerText"), json!(told));
+        assert_eq!(ann.ask("return document.querySelector('dialog .count [role=status]').innerText"), json!(announced));
     }
 }
 
-/// After a wrong password, the form of an app has the name still. The keyboard selects the code, and all of it is seen.
+/// The authorization form keeps the username after a wrong password. The resulting code has the focus and is fully
+/// visible.
 fn check_app(ann: &Page, gateway: &str) {
     let app = json!({"client_name": "tea", "redirect_uris": "urn:ietf:wg:oauth:2.0:oob"});
     let headers = "{ 'Content-Type': 'application/json' }";
@@ -80,14 +82,14 @@ fn check_app(ann: &Page, gateway: &str) {
     let is_whole = "const { scrollWidth, clientWidth, scrollHeight, clientHeight } = document.activeElement;
         return scrollWidth <= clientWidth && scrollHeight <= clientHeight";
     assert_eq!(ann.ask(is_whole), true);
-    // An app may have registered with a service that was here before.
+    // An app may have registered with an earlier server at the same address.
     ann.open(&format!("{gateway}/oauth/authorize?client_id=1"));
     ann.wait_until("document.querySelector('h1')?.innerText === 'Unknown app'");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
-async fn whoever_does_not_see_the_page_finds_the_way() {
+async fn the_web_ui_works_with_a_keyboard_and_a_screen_reader() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);
         let bob = Page::register(driver, gateway, "bob", "");
