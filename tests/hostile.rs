@@ -1,8 +1,8 @@
-//! Bytes from anywhere: no decoder panics, whatever it is given, and no request of a client ends the process.
+//! Checks that no input makes a decoder panic, and that no client request crashes a process.
 //!
-//! Random bytes mostly fail at the first field, so valid messages are also changed in a few places: those get far into
-//! the decoders, and many still decode. What decodes is handed on to whoever would take it (a node, a store), since a
-//! value that its sender made up must not end a process either. `fuzz/` holds the same decoders for longer runs.
+//! Random bytes mostly fail at the first field, so valid messages are also mutated in a few places. Those get deep into
+//! the decoders, and many still decode. A decoded value is passed on to the node or the store, because forged values
+//! must not crash those either. `fuzz/` has targets for longer runs of the same decoders.
 
 #![expect(clippy::unwrap_used, reason = "test code: these values are made here")]
 
@@ -99,7 +99,7 @@ fn bytes<T: Serialize>(message: &T) -> Vec<u8> {
     convert::encode(message)
 }
 
-/// One valid message of every kind, and of the variants that hold something.
+/// Valid encodings of each kind of message, including variants that carry data.
 fn samples() -> Vec<Vec<u8>> {
     let refusal = Refusal::new(ErrorCode::Busy, "in a moment");
     let write = WriteOp::post("hello".parse().unwrap());
@@ -198,22 +198,22 @@ fn from_receiver(message: ReceiverMessage) -> PeerMessage {
     PeerMessage::FromReceiver { stream: 1, message }
 }
 
-/// A whole snapshot of these rows.
+/// A snapshot that consists of a single part.
 fn part(bytes: Vec<u8>, vector: VersionVector) -> Part {
     Part { at: Vec::new(), bytes, next: None, vector }
 }
 
-/// Decodes, and if that succeeds finds what was encoded again.
+/// Decodes a message and, if that succeeds, checks that it survives a round trip.
 fn decode<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) -> Option<T> {
     let message: T = frame::decode_body(bytes).ok()?;
     assert_eq!(frame::decode_body::<T>(&self::bytes(&message)).as_ref(), Ok(&message));
     Some(message)
 }
 
-/// Hands these bytes to everybody who reads bytes.
-fn swallow(bytes: &[u8]) {
+/// Passes the bytes to every decoder, and what they decode to a node or a store.
+fn feed_decoders(bytes: &[u8]) {
     if let Some(frame) = decode::<ClientFrame>(bytes) {
-        drop(survive(frame));
+        drop(run_node(frame));
     }
     decode::<ServerFrame>(bytes);
     decode::<FeedFrame>(bytes);
@@ -245,8 +245,8 @@ fn swallow(bytes: &[u8]) {
     let _ = Topology::parse(&String::from_utf8_lossy(bytes), "lenss.toml");
 }
 
-/// A process that serves alone in its host takes this from a client, and goes on for a while. What it answers.
-fn survive(frame: ClientFrame) -> Vec<Output> {
+/// Passes a client's frame to a primary, runs its timers for a few simulated seconds, and returns its outputs.
+fn run_node(frame: ClientFrame) -> Vec<Output> {
     let at = |ms: u64| {
         let mono = Instant::from_micros(ms * 1_000);
         Now { mono, boot: mono, wall: Wall(1_700_000_000_000_000 + ms * 1_000) }
@@ -317,27 +317,27 @@ fn every_sample_is_valid() {
             || **bytes == snapshot()
     });
     assert_eq!(decoded.count(), samples.len());
-    samples.iter().for_each(|bytes| swallow(bytes));
+    samples.iter().for_each(|bytes| feed_decoders(bytes));
 }
 
 #[test]
-fn a_clients_clock_at_the_end_of_time_harms_nobody() {
+fn the_maximum_timestamp_in_a_token_does_not_panic() {
     let token = SessionToken { vector: VersionVector::new(), hlc: Hlc(u64::MAX) };
     let follow = ClientFrame::Follow { list: LiveList::Home.into(), token: token.clone(), since: VersionVector::new() };
-    drop(survive(follow));
-    drop(survive(ClientFrame::Request(Request { number: u64::MAX, token, key: None, body: RequestBody::Status })));
+    drop(run_node(follow));
+    drop(run_node(ClientFrame::Request(Request { number: u64::MAX, token, key: None, body: RequestBody::Status })));
 }
 
 #[test]
-fn seqs_at_the_end_of_a_log_harm_nobody() {
+fn the_maximum_sequence_number_does_not_panic() {
     let far: VersionVector = [(origin(), Seq(u64::MAX))].into_iter().collect();
-    drop(survive(ClientFrame::Follow {
+    drop(run_node(ClientFrame::Follow {
         list: LiveList::Home.into(),
         token: SessionToken { vector: far.clone(), hlc: Hlc::ZERO },
         since: far.clone(),
     }));
     let body = RequestBody::PROBE;
-    drop(survive(ClientFrame::Request(Request {
+    drop(run_node(ClientFrame::Request(Request {
         number: 0,
         token: SessionToken { vector: far, hlc: Hlc::ZERO },
         key: None,
@@ -345,15 +345,15 @@ fn seqs_at_the_end_of_a_log_harm_nobody() {
     })));
 }
 
-/// So many origins, all unheard of.
+/// A vector with `count` origins that the node does not know.
 fn origins(count: usize) -> VersionVector {
     let host = origin().host;
     (0..count).map(|n| (Origin { host, incarnation: u32::try_from(n).unwrap() }, Seq(1))).collect()
 }
 
-/// Whether this is refused as what no good client sends.
+/// Whether the node rejects the frame as a bad request.
 fn is_refused(frame: ClientFrame) -> bool {
-    survive(frame).iter().any(|output| {
+    run_node(frame).iter().any(|output| {
         if let Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }
         | Output::Feed { frame: FeedFrame::Ended(refusal), .. } = output
         {
@@ -387,15 +387,15 @@ fn a_token_or_cursor_of_more_origins_than_a_cluster_has_is_refused() {
     }
 }
 
-/// A change of some bytes: overwritten, cut off, or put in.
-fn changed(mut bytes: Vec<u8>, changes: &[(prop::sample::Index, u8, u8)]) -> Vec<u8> {
+/// Mutates bytes by truncating, inserting, removing or overwriting. Each change is `(position, kind, value)`.
+fn mutated(mut bytes: Vec<u8>, changes: &[(prop::sample::Index, u8, u8)]) -> Vec<u8> {
     for (at, kind, value) in changes {
         let at = at.index(bytes.len() + 1);
         match kind {
             0 => bytes.truncate(at),
             1 | 2 => bytes.insert(at, *value),
             3 if at < bytes.len() => drop(bytes.remove(at)),
-            // What a varint ends with, or goes on with.
+            // Flip a varint's continuation bit.
             4 | 5 if at < bytes.len() => bytes[at] ^= 0x80,
             _ if at < bytes.len() => bytes[at] = *value,
             _ => {}
@@ -409,7 +409,7 @@ proptest! {
 
     #[test]
     fn arbitrary_bytes_are_refused_or_read(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
-        swallow(&bytes);
+        feed_decoders(&bytes);
     }
 
     #[test]
@@ -417,6 +417,6 @@ proptest! {
         which in any::<prop::sample::Index>(),
         changes in prop::collection::vec((any::<prop::sample::Index>(), 0_u8..12, any::<u8>()), 1..6),
     ) {
-        swallow(&changed(which.get(&samples()).clone(), &changes));
+        feed_decoders(&mutated(which.get(&samples()).clone(), &changes));
     }
 }

@@ -1,4 +1,4 @@
-//! What is wrong with a host is told by every host, within seconds, and ends with its cause.
+//! Every host reports another host's problem within seconds, and the alarm clears when its cause does.
 
 use std::fs;
 use std::os::unix::fs::{FileExt, PermissionsExt};
@@ -10,8 +10,8 @@ use tokio::time::{Instant, sleep};
 use gaggle_testkit::processes::cluster::signal;
 use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli, clock, skip};
 
-/// Waits until each host says this when it is asked, and nothing else.
-async fn wait_everywhere(cluster: &Cluster, begins: &str) {
+/// Waits until every host reports exactly one alarm, which starts with `prefix`.
+async fn wait_everywhere(cluster: &Cluster, prefix: &str) {
     let begun = Instant::now();
     for host in HOSTS {
         loop {
@@ -19,21 +19,21 @@ async fn wait_everywhere(cluster: &Cluster, begins: &str) {
             let status: Option<Status> = serde_json::from_str(&ended.out).ok();
             if let Some(status) = &status
                 && let [alarm] = status.alarms.as_slice()
-                && alarm.starts_with(begins)
+                && alarm.starts_with(prefix)
             {
                 assert_eq!(ended.status, Some(8));
                 break;
             }
-            assert!(begun.elapsed() < PATIENCE, "{host} does not say {begins:?}: {status:#?} {}", ended.err);
+            assert!(begun.elapsed() < PATIENCE, "{host} does not say {prefix:?}: {status:#?} {}", ended.err);
             sleep(LOOK).await;
         }
     }
-    println!("{begins:?} was told everywhere after {:?}", begun.elapsed());
+    println!("{prefix:?} was reported everywhere after {:?}", begun.elapsed());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs faketime"]
-async fn every_host_tells_what_is_wrong_with_another_one() {
+async fn every_host_reports_the_problems_of_the_others() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     let file = cluster.path("clock");
     let has_clock = clock::library().is_some();
@@ -59,17 +59,17 @@ async fn every_host_tells_what_is_wrong_with_another_one() {
     }
 
     cluster.kill_host("lenss4").await;
-    // A file of its own: running processes would take over what changes in theirs.
+    // Use a separate file, because the running processes would reload a change to theirs.
     let other = cluster.path("other.toml");
     fs::write(&other, cluster.lenss().replacen("public = true", "public = false", 1)).unwrap();
     cluster.start_host_with("lenss4", other);
     wait_everywhere(&cluster, "lenss4 uses a different topology file").await;
 }
 
-/// After a dead battery a clock may stand decades back, and then nobody could write there, nor let anybody in.
+/// A dead battery can set a client's clock back by decades. Its request ids and codes must not look expired.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs faketime"]
-async fn where_the_clock_is_behind_people_write_and_let_others_in() {
+async fn a_client_whose_clock_is_behind_can_post_and_issue_codes() {
     if clock::library().is_none() {
         return skip("no clock can be wrong, because libfaketime is not installed");
     }
@@ -94,18 +94,18 @@ async fn where_the_clock_is_behind_people_write_and_let_others_in() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_doctor_finds_what_is_wrong_here() {
+async fn doctor_finds_bad_keys_and_a_damaged_journal() {
     let cluster = Cluster::start(Ups::One).await;
     let find = async || {
         let ended = cluster.gaggle(&["doctor", "--json"]).await;
         let findings = ended.out.lines().map(|line| serde_json::from_str(line).unwrap());
         let findings: Vec<serde_json::Value> = findings.collect();
         assert_eq!(ended.status, Some(if findings.iter().all(|one| one["ok"] == true) { 0 } else { 8 }), "{ended:?}");
-        // The disk, the buffers and the load are this machine's.
+        // Ignore findings about the disk, the buffers and the load, which depend on the test machine.
         let ours = ["keys", "ports", "data", "network"];
-        let ill =
+        let failed =
             findings.into_iter().filter(|one| one["ok"] == false && ours.contains(&one["check"].as_str().unwrap()));
-        ill.map(|one| one["message"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
+        failed.map(|one| one["message"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
     assert_eq!(find().await, [""; 0]);
 
@@ -133,7 +133,7 @@ async fn the_doctor_finds_what_is_wrong_here() {
     assert!(status.status == Some(8) && status.out.contains("is missing W6.pub"), "{status:?}");
     let found = find().await;
     assert!(found.len() == 2 && found[0].contains("W5.key") && found[1].contains("W6.pub is missing"), "{found:?}");
-    // Stopped, the host cannot repair it first.
+    // Stop the host, so that it cannot repair the damage before `doctor` runs.
     cluster.pids_of("lenss3").await.into_iter().for_each(|pid| signal(pid, Signal::STOP));
     let journal = fs::File::options().write(true).open(cluster.path("data/lenss3/store/journal")).unwrap();
     journal.write_all_at(&[0xaa; 100], 0).unwrap();
@@ -141,7 +141,7 @@ async fn the_doctor_finds_what_is_wrong_here() {
     assert!(found.iter().any(|message| message.starts_with("lenss3: ") && message.contains("is damaged")), "{found:?}");
 }
 
-/// What stands before the text in the row of that post.
+/// The bytes that precede the text in the row of the "needle" post.
 const BEFORE_NEEDLE: &[u8] = b"in-the-hay\x00\x06";
 
 /// Posts "needle", and then more than the journal holds, so that it is in the tables of every host.
@@ -153,7 +153,7 @@ async fn post_needle_in_hay(cluster: &Cluster) -> Status {
     cluster.wait("converged", |status| status.is_healthy() && status.is_converged()).await
 }
 
-/// Changes a letter of it on the disk of lenss3, also in free pages, wherever the bytes before it are chosen.
+/// Corrupts each "needle" in the data file of lenss3, free pages included, if `is_chosen` accepts the preceding bytes.
 fn damage_needle(cluster: &Cluster, is_chosen: impl Fn(&[u8]) -> bool) {
     let path = cluster.path("data/lenss3/store/data.mdb");
     let (bytes, file) = (fs::read(&path).unwrap(), fs::File::options().write(true).open(&path).unwrap());
@@ -167,12 +167,12 @@ fn damage_needle(cluster: &Cluster, is_chosen: impl Fn(&[u8]) -> bool) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: a long series of faults"]
-async fn a_host_that_cannot_replace_a_damaged_row_goes_on_and_every_host_tells_of_it() {
+async fn a_host_with_an_unrepairable_row_keeps_running_and_raises_an_alarm() {
     let cluster = Cluster::start(Ups::One).await;
     let before = post_needle_in_hay(&cluster).await;
-    // It has already set aside as many stores as it may.
+    // Prevent a repair: the host has already set aside the maximum number of damaged stores.
     (1..=3).for_each(|number| fs::create_dir(cluster.path(&format!("data/lenss3/damaged-{number}"))).unwrap());
-    // The row of the post, but not its entry in the log.
+    // Damage the post's row, but not its log entry.
     damage_needle(&cluster, |before| before.ends_with(BEFORE_NEEDLE));
     let all = ["timeline", "--user", "ann", "-n", "1000"];
     let refused = cluster.gaggle(&[&all[..], &["--via", "lenss3", "--timeout", "2"]].concat()).await;
@@ -181,7 +181,7 @@ async fn a_host_that_cannot_replace_a_damaged_row_goes_on_and_every_host_tells_o
     let timeline = cluster.gaggle(&all).await;
     assert!(timeline.status == Some(0) && timeline.out.contains("needle"), "another host has it: {timeline:?}");
     let pids = |status: &Status| status.processes().map(|process| process.pid).collect::<Vec<_>>();
-    assert_eq!(pids(&cluster.status().await.unwrap()), pids(&before), "nobody died of it");
+    assert_eq!(pids(&cluster.status().await.unwrap()), pids(&before), "no process crashed");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -190,12 +190,14 @@ async fn an_empty_host_is_filled_from_one_whose_log_is_damaged() {
     post_needle_in_hay(&cluster).await;
     cluster.kill_host("lenss4").await;
     cluster.kill_host("lenss1").await;
-    // The entry of the post, but not its row.
+    // Damage the post's log entry, but not its row.
     damage_needle(&cluster, |before| !before.ends_with(BEFORE_NEEDLE));
     fs::remove_dir_all(cluster.path("data/lenss4")).unwrap();
-    cluster.wait("told", |status| status.alarms.iter().any(|alarm| alarm.contains("lenss3 is damaged"))).await;
+    cluster
+        .wait("reporting the damage", |status| status.alarms.iter().any(|alarm| alarm.contains("lenss3 is damaged")))
+        .await;
     cluster.start_host("lenss4");
-    // It answers when it has all that ann has seen.
+    // The host responds once it has caught up with ann's session token.
     let timeline = ["timeline", "--user", "ann", "-n", "1000", "--via", "lenss4", "--timeout", "25"];
     let timeline = cluster.gaggle(&timeline).await;
     assert!(timeline.out.contains("needle"), "{timeline:?}");
@@ -206,17 +208,17 @@ async fn an_empty_host_is_filled_from_one_whose_log_is_damaged() {
 async fn the_doctor_says_once_why_a_host_is_down() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     fs::create_dir_all(cluster.path("certs")).unwrap();
-    let told = cluster.gaggle(&["doctor"]).await.out;
-    assert!(told.contains("has never run here") && !told.contains(".pub"), "{told}");
+    let report = cluster.gaggle(&["doctor"]).await.out;
+    assert!(report.contains("has never run here") && !report.contains(".pub"), "{report}");
     cluster.start_again().await;
     let frozen = cluster.pids_of("lenss3").await;
     cluster.kill_host("lenss4").await;
     frozen.iter().for_each(|pid| signal(*pid, Signal::STOP));
     cluster.wait("two hosts are down", |status| !status.host("lenss3").up && !status.host("lenss4").up).await;
-    let told = cluster.gaggle(&["doctor"]).await.out;
+    let report = cluster.gaggle(&["doctor"]).await.out;
     frozen.iter().for_each(|pid| signal(*pid, Signal::CONT));
-    assert!(told.contains("W5, W6, W7 of lenss3") && told.contains("no process of lenss4 is running"), "{told}");
+    assert!(report.contains("W5, W6, W7 of lenss3") && report.contains("no process of lenss4 is running"), "{report}");
     for wrong in ["gaggle doctor", "is down or unreachable", "every process"] {
-        assert!(!told.contains(wrong), "{wrong}: {told}");
+        assert!(!report.contains(wrong), "{wrong}: {report}");
     }
 }

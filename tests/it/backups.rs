@@ -1,4 +1,4 @@
-//! A backup of a host that is made under load, and put back after its disk was lost.
+//! Backs up a host under load, and restores it after its disk is lost.
 
 use std::path::Path;
 
@@ -7,10 +7,10 @@ use tokio::time::{Instant, sleep};
 
 use gaggle_testkit::processes::{Cluster, LOOK, Load, PATIENCE, Status, Ups};
 
-const PEOPLE: usize = 8;
+const AUTHORS: usize = 8;
 const HOST: &str = "lenss3";
 
-/// Asks for a restore that must be refused; tells why it was.
+/// Runs a restore that must fail with `status`, and returns its error message.
 async fn refused(cluster: &Cluster, file: &str, host: &str, status: i32) -> String {
     let ended = cluster.gaggle(&["backup", "restore", file, "--host", host, "--json"]).await;
     assert_eq!(ended.status, Some(status), "{ended:?}");
@@ -30,8 +30,8 @@ fn names(folder: &Path) -> Vec<String> {
 #[ignore = "slow: a long series of faults"]
 async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
-    let load = Load::start(&cluster, PEOPLE).await;
-    load.wait_for_posts(10 * PEOPLE).await;
+    let load = Load::start(&cluster, AUTHORS).await;
+    load.wait_for_posts(10 * AUTHORS).await;
     cluster.gaggle(&["login", "yan", "--via", HOST, "--json"]).await.json();
     let several = cluster.gaggle(&["backup", "create", "file", "--json"]).await;
     assert_eq!(several.status, Some(2), "{several:?}");
@@ -42,17 +42,17 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
     let again = cluster.gaggle(&["backup", "create", "file", "--host", HOST]).await;
     assert_eq!(again.status, Some(1), "{again:?}");
 
-    load.wait_for_posts(10 * PEOPLE).await;
+    load.wait_for_posts(10 * AUTHORS).await;
     let origin = |name: &str| name.starts_with(&format!("{HOST}."));
     let former: String = made["vector"].as_object().unwrap().keys().find(|name| origin(name)).unwrap().clone();
     assert!(refused(&cluster, "file", HOST, 1).await.contains("processes of lenss3 are running"));
     let (data, moved) = (cluster.path("data/lenss3"), cluster.path("moved"));
     cluster.kill_host(HOST).await;
     cluster.wait("seen as down", |status| !status.host(HOST).up).await;
-    // The kernel may need a moment to end the last of them.
+    // The killed processes may take a moment to exit.
     let deadline = Instant::now() + PATIENCE;
     while !refused(&cluster, "file", HOST, 1).await.contains("already has a store") {
-        assert!(Instant::now() < deadline, "somebody of {HOST} lives");
+        assert!(Instant::now() < deadline, "a process of {HOST} is still running");
         sleep(LOOK).await;
     }
     std::fs::rename(&data, &moved).unwrap();
@@ -65,11 +65,12 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
 
     cluster.start_host(HOST);
     cluster.wait("back", |status| status.is_healthy()).await;
-    load.wait_for_posts(10 * PEOPLE).await;
-    // Nobody saw an error, and every host shows everything, in one order.
+    load.wait_for_posts(10 * AUTHORS).await;
+    // Check that no client saw an error, and that every host shows all posts in the same order.
     let (history, _people) = load.finish(&cluster).await;
     cluster.wait_converged(&history.vector()).await;
-    // The new incarnation shows with its first entry. The people of the load may all have stayed at the other host.
+    // An incarnation appears in the vector only with its first entry. The load may never have returned to this host, so
+    // write one.
     let login = cluster.gaggle(&["login", "zoe", "--via", HOST]).await;
     assert_eq!(login.status, Some(0), "{login:?}");
     let renewed = |name: &String| origin(name) && *name != former;
@@ -81,7 +82,7 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
     assert!(refused(&cluster, "file", HOST, 1).await.contains("processes of lenss3 are running"));
 }
 
-/// The timer would put it in the place of last week's.
+/// A scheduled backup of an empty host would replace a good one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_that_waits_for_its_data_makes_no_backup() {
     let mut cluster = Cluster::start_small(Ups::ForEachHost).await;

@@ -1,4 +1,5 @@
-//! A load on a temporary cluster: all that was acknowledged is stored, and nothing is left behind. Nothing is judged by its speed.
+//! Runs `gaggle bench` on a temporary cluster, and checks that every acknowledged post is stored and that no files or
+//! processes remain. Speed is not asserted.
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -8,7 +9,7 @@ use gaggle_testkit::processes::cli;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: writes much data"]
-async fn people_who_share_connections_are_all_served() {
+async fn users_who_share_connections_are_all_served() {
     let folder = TempDir::with_prefix("gaggle-it-").unwrap();
     let few = ["--clients", "4", "--connections", "2", "--people", "30", "--seconds", "0.5"];
     for (workload, more) in [("retwis", &[][..]), ("live", &["--rate", "50"])] {

@@ -1,4 +1,4 @@
-//! What happens in a cluster, outside of it: exports, imports into another cluster, and a mirror in a database.
+//! Copying a cluster's data elsewhere: exports, imports into another cluster, and the mirror in PostgreSQL.
 
 use std::collections::BTreeSet;
 use std::process::Stdio;
@@ -19,14 +19,14 @@ fn lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-/// What was said, in order.
+/// The texts of the posts among these lines, in order.
 fn texts(lines: &[Value]) -> Vec<&str> {
     lines.iter().filter_map(|line| line["text"].as_str()).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: writes much data"]
-async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_once() {
+async fn a_live_export_survives_failovers_and_imports_idempotently() {
     let cluster = Cluster::start(Ups::One).await;
     for arguments in
         [&["login", "ann"][..], &["login", "bob"], &["post", "one", "--as", "ann"], &["join", "ann", "--as", "bob"]]
@@ -35,17 +35,17 @@ async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_on
     }
     let mut command = cluster.command(&["export", "--follow"]);
     let mut export = command.kill_on_drop(true).stdout(Stdio::piped()).spawn().unwrap();
-    let mut told = BufReader::new(export.stdout.take().unwrap()).lines();
+    let mut printed = BufReader::new(export.stdout.take().unwrap()).lines();
     let (mut all, mut killed) = (String::new(), BTreeSet::new());
     for text in ["one", "two", "three"] {
         if text != "one" {
             cluster.gaggle(&["post", text, "--as", "ann"]).await;
         }
         while !all.contains(&format!(r#""text":"{text}""#)) {
-            all += &timeout(PATIENCE, told.next_line()).await.expect("a line").unwrap().expect("no end");
+            all += &timeout(PATIENCE, printed.next_line()).await.expect("a line").unwrap().expect("no end");
             all.push('\n');
         }
-        // What one process knows of others may be a second old.
+        // A status may be a second old, so wait until it lists no killed process.
         let is_new = |status: &Status| status.processes().all(|process| !killed.contains(&process.pid));
         let status = cluster.wait("healthy again", |status| status.is_healthy() && is_new(status)).await;
         for process in status.processes().filter(|process| process.duties.iter().any(|duty| duty == "serve")) {
@@ -59,13 +59,13 @@ async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_on
     let ids: BTreeSet<&str> = followed.iter().map(|line| line["id"].as_str().unwrap()).collect();
     assert_eq!(ids.len(), followed.len(), "each once");
     let since = followed[followed.len() - 2]["cursor"].as_str().unwrap();
-    // Its server may have begun a moment ago, and not know yet that the last post has its copies.
+    // A primary that has just started may not know yet that the last post is replicated.
     cluster.wait("healthy", Status::is_healthy).await;
     let rest = cluster.gaggle(&["export", "--since", since]).await;
     assert_eq!(texts(&lines(&rest.out)), ["three"], "{rest:?}");
 
     let other = Cluster::start(Ups::One).await;
-    // All before a broken line is imported.
+    // The lines before a malformed one are imported.
     std::fs::write(other.path("cut.jsonl"), format!("{all}\n{{\"v\":")).unwrap();
     let cut = other.gaggle(&["import", "cut.jsonl"]).await;
     assert_eq!((cut.status, cut.out), (Some(2), format!("imported {} lines\n", followed.len())));
@@ -74,7 +74,7 @@ async fn an_export_goes_on_while_its_server_dies_and_another_cluster_takes_it_on
         let imported = other.gaggle(&["import", "all.jsonl", "--json"]).await.json();
         assert_eq!((&imported["imported"], &imported["idle"]), (&followed.len().into(), &0.into()));
     }
-    // Her key lets ann in there.
+    // Ann's key also works in the other cluster.
     let mut timeline = other.command(&["timeline", "--all", "--json", "--as", "ann"]);
     let shown = cli::run(timeline.env("GAGGLE_HOME", cluster.path("home")), "").await;
     assert_eq!(texts(&lines(&shown.out)), ["one", "two", "three"]);
@@ -98,17 +98,17 @@ pub(crate) fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for timers"]
-async fn a_mirror_tells_of_a_database_that_does_not_answer() {
+async fn a_mirror_reports_an_unresponsive_database() {
     let (cluster, silent) = (Cluster::start_small(Ups::One).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let address = format!("postgres://gaggle@{}/gaggle?sslmode=disable", silent.local_addr().unwrap());
     let mut child = cluster.command(&["mirror", &address]).kill_on_drop(true).stderr(Stdio::piped()).spawn().unwrap();
-    let mut told = BufReader::new(child.stderr.take().unwrap()).lines();
-    while !timeout(PATIENCE, told.next_line()).await.unwrap().unwrap().unwrap().contains("is not responding") {}
+    let mut printed = BufReader::new(child.stderr.take().unwrap()).lines();
+    while !timeout(PATIENCE, printed.next_line()).await.unwrap().unwrap().unwrap().contains("is not responding") {}
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn a_mirror_ends_at_an_error_that_will_not_pass() {
+async fn a_mirror_exits_on_a_permanent_error() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");
     };
@@ -118,7 +118,7 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
     database.batch_execute("DROP TABLE gaggle_cursor").await.unwrap();
     assert!(ended.status == Some(1) && ended.err.contains("database: "), "{ended:?}");
 
-    // Tables that were dropped are no such error, also while it runs: they are filled anew.
+    // A dropped table is not a permanent error. Even a running mirror recreates and refills it.
     let _running = mirror(&cluster, &postgres);
     let deadline = Instant::now() + PATIENCE;
     for (name, tables) in [("ann", "gaggle_people"), ("bob", "gaggle_cursor, gaggle_people"), ("cat", "gaggle_people")]
@@ -136,7 +136,7 @@ async fn a_mirror_ends_at_an_error_that_will_not_pass() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn a_database_has_everything_once_whoever_is_killed() {
+async fn posts_are_mirrored_once_despite_crashes_of_mirror_database_and_primaries() {
     let Some(mut postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");
     };
@@ -199,7 +199,7 @@ async fn a_database_has_everything_once_whoever_is_killed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: writes much data"]
-async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
+async fn an_import_longer_than_the_retained_log_reaches_all_hosts() {
     let mut cluster = Cluster::prepare_small(Ups::One);
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 50\n").unwrap();
     cluster.start_again().await;
@@ -222,9 +222,9 @@ async fn a_long_import_reaches_all_hosts_also_if_the_log_is_short() {
     assert_eq!(cluster.gaggle(&["export"]).await.out.lines().count(), 1_999, "from the tables");
 }
 
-/// Who is told that all is there may give up the old cluster.
+/// Without the warning, an operator might shut down the old cluster while the data has only one copy.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_import_at_a_host_that_is_alone_warns_of_that() {
+async fn an_import_at_an_isolated_host_warns_of_too_few_copies() {
     let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     let export = cluster.gaggle(&["export", "--via", "lenss3"]).await.out;
@@ -238,7 +238,7 @@ async fn an_import_at_a_host_that_is_alone_warns_of_that() {
     assert!(imported.status == Some(0) && imported.err.contains("too few copies"), "{imported:?}");
 }
 
-/// An import takes a UUID with hyphens and without for the same id.
+/// An import treats the different spellings of a UUID as one id, so a member can create ids that collide.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_cannot_keep_an_export_from_being_imported() {
     let (cluster, other) = (Cluster::start_small(Ups::One).await, Cluster::start_small(Ups::One).await);
@@ -259,9 +259,9 @@ async fn a_member_cannot_keep_an_export_from_being_imported() {
     assert!(["\"one\"", "its twin", "\"two\""].iter().all(|text| kept.contains(text)), "{kept}");
 }
 
-/// As after a split, in which two people took one name.
+/// An export can contain a name twice if two users registered it during a partition.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_name_may_stand_twice_in_a_file_but_is_not_taken_from_who_has_it() {
+async fn an_import_may_repeat_a_name_but_cannot_take_an_existing_one() {
     let (cluster, other) = (Cluster::start_small(Ups::One).await, Cluster::start_small(Ups::One).await);
     for name in ["zoe", "twin"] {
         cluster.gaggle(&["login", name, "--json"]).await.json();

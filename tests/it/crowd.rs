@@ -1,4 +1,4 @@
-//! Many people at once.
+//! Many users who post concurrently.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use gaggle_testkit::processes::load::{check_hosts, post};
 use gaggle_testkit::processes::{Cluster, HOSTS, History, Ups, User, Watcher};
 
-/// Who joins whom: a mutual pair, a ring of three, a clique of five.
+/// The `(follower, followed)` pairs: a mutual pair, a ring of three, and a clique of five.
 fn friendships() -> Vec<(usize, usize)> {
     let mut pairs = vec![(0, 1), (1, 0), (2, 3), (3, 4), (4, 2)];
     let clique = 5..10;
@@ -18,7 +18,7 @@ fn friendships() -> Vec<(usize, usize)> {
     pairs
 }
 
-/// So many posts, one after the other.
+/// Makes `count` posts, one after the other.
 async fn post_many(person: User, count: usize) -> (User, History) {
     let mut history = History::default();
     for number in 0..count {
@@ -27,40 +27,39 @@ async fn post_many(person: User, count: usize) -> (User, History) {
     (person, history)
 }
 
-/// Lets everybody post at once; the people come back in their order.
-async fn all_post(people: Vec<User>, count: usize) -> (Vec<User>, History) {
+/// Makes all users post concurrently, and returns them in their original order.
+async fn all_post(users: Vec<User>, count: usize) -> (Vec<User>, History) {
     let mut posting = JoinSet::new();
-    for (place, person) in people.into_iter().enumerate() {
-        posting.spawn(async move { (place, post_many(person, count).await) });
+    for (index, person) in users.into_iter().enumerate() {
+        posting.spawn(async move { (index, post_many(person, count).await) });
     }
     let mut all = posting.join_all().await;
-    all.sort_by_key(|(place, _)| *place);
-    let (people, histories): (Vec<_>, Vec<_>) = all.into_iter().map(|(_, done)| done).unzip();
-    (people, History(histories.into_iter().flat_map(|history| history.0).collect()))
+    all.sort_by_key(|(index, _)| *index);
+    let (users, histories): (Vec<_>, Vec<_>) = all.into_iter().map(|(_, done)| done).unzip();
+    (users, History(histories.into_iter().flat_map(|history| history.0).collect()))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ten_people_post_at_once_and_all_timelines_are_complete_and_in_one_order() {
+async fn ten_users_post_at_once_and_all_hosts_show_the_same_complete_timelines() {
     let cluster = Cluster::start(Ups::One).await;
-    let mut people = Vec::new();
+    let mut users = Vec::new();
     for number in 0..10 {
-        people.push(User::login_at(&cluster, &format!("person-{number}"), HOSTS[1 + number % 2]).await);
+        users.push(User::login_at(&cluster, &format!("person-{number}"), HOSTS[1 + number % 2]).await);
     }
     for (from, to) in friendships() {
-        people[from].join(&people[to].name).await;
+        users[from].join(&users[to].name).await;
     }
     let watcher = User::login(&cluster, "watcher").await;
-    for person in &people {
+    for person in &users {
         watcher.join(&person.name).await;
     }
 
-    let (people, history) = all_post(people, 22).await;
+    let (users, history) = all_post(users, 22).await;
     history.assert_no_errors();
     check_hosts(&cluster, &history, &watcher).await;
-    for (place, person) in people.iter().enumerate() {
+    for (index, person) in users.iter().enumerate() {
         let mut authors: BTreeSet<&str> = BTreeSet::from([person.name.as_str()]);
-        authors
-            .extend(friendships().iter().filter(|(from, _)| *from == place).map(|(_, to)| people[*to].name.as_str()));
+        authors.extend(friendships().iter().filter(|(from, _)| *from == index).map(|(_, to)| users[*to].name.as_str()));
         let theirs = history.0.iter().filter(|record| authors.contains(record.author.as_str()));
         check_hosts(&cluster, &History(theirs.cloned().collect()), person).await;
     }
@@ -68,50 +67,50 @@ async fn ten_people_post_at_once_and_all_timelines_are_complete_and_in_one_order
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 #[ignore = "slow: writes much data"]
-async fn two_hundred_people_chat_at_once() {
-    const PEOPLE: usize = 200;
+async fn two_hundred_users_chat_at_once() {
+    const USERS: usize = 200;
     const POSTS: usize = 5;
     let cluster = Cluster::start(Ups::One).await;
     let mut logins = JoinSet::new();
     let options = cluster.options();
-    for number in 0..PEOPLE {
+    for number in 0..USERS {
         let options = options.clone();
         logins.spawn(async move { (number, User::login_with(options, &format!("person-{number}")).await) });
     }
-    let mut people = logins.join_all().await;
-    people.sort_by_key(|(number, _)| *number);
-    let people: Vec<User> = people.into_iter().map(|(_, person)| person).collect();
+    let mut users = logins.join_all().await;
+    users.sort_by_key(|(number, _)| *number);
+    let users: Vec<User> = users.into_iter().map(|(_, person)| person).collect();
 
-    // Everybody watches the next one, and oneself.
-    let names: Vec<String> = people.iter().map(|person| person.name.clone()).collect();
+    // Each user follows the next one, so each feed carries the posts of two authors.
+    let names: Vec<String> = users.iter().map(|person| person.name.clone()).collect();
     let mut starting = JoinSet::new();
-    for (place, person) in people.into_iter().enumerate() {
-        let next = names[(place + 1) % PEOPLE].clone();
-        starting.spawn(async move { (place, Watcher::start(person, &[next]).await) });
+    for (index, person) in users.into_iter().enumerate() {
+        let next = names[(index + 1) % USERS].clone();
+        starting.spawn(async move { (index, Watcher::start(person, &[next]).await) });
     }
     let mut watchers = starting.join_all().await;
-    watchers.sort_by_key(|(place, _)| *place);
-    let everybody = u32::try_from(PEOPLE).unwrap();
+    watchers.sort_by_key(|(index, _)| *index);
+    let everybody = u32::try_from(USERS).unwrap();
     cluster
         .wait("all logged in", |status| status.hosts.iter().map(|host| host.sessions).sum::<u32>() >= everybody)
         .await;
 
     let mut chatting = JoinSet::new();
-    for (place, watcher) in watchers {
+    for (index, watcher) in watchers {
         chatting.spawn(async move {
             let mut history = History::default();
             for number in 0..POSTS {
-                history.0.push(post(&watcher.person, format!("{place} says {number}")).await);
+                history.0.push(post(&watcher.person, format!("{index} says {number}")).await);
             }
-            (place, watcher, history)
+            (index, watcher, history)
         });
     }
     let mut chatted = chatting.join_all().await;
-    chatted.sort_by_key(|(place, ..)| *place);
+    chatted.sort_by_key(|(index, ..)| *index);
     let said: Vec<History> = chatted.iter().map(|(_, _, history)| history.clone()).collect();
     said.iter().for_each(History::assert_no_errors);
-    for (place, mut watcher, own) in chatted {
-        let both = History([own.0, said[(place + 1) % PEOPLE].0.clone()].concat());
+    for (index, mut watcher, own) in chatted {
+        let both = History([own.0, said[(index + 1) % USERS].0.clone()].concat());
         let awaited: BTreeSet<RequestId> = both.acknowledged();
         both.check(&watcher.take(&awaited).await).unwrap();
     }

@@ -1,5 +1,6 @@
-//! What a host does while it is cut off, and how the cluster recovers with no operator: a wrong clock, a cancelled
-//! scheduled post, and a name that both sides give away. The sides run one after the other, so neither hears the other.
+//! What a host does during a partition, and how the cluster recovers without an operator. The cases are a wrong clock,
+//! a cancelled scheduled post, and a name that is registered on both sides. The partition is simulated by running the
+//! sides one after the other.
 
 use std::net::Ipv4Addr;
 use std::process::Stdio;
@@ -205,7 +206,7 @@ async fn the_second_zoe_learns_her_name_logs_in_with_the_old_one_and_gets_her_re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs faketime"]
-async fn a_gateway_with_a_wrong_clock_lets_things_expire_by_that_of_the_cluster() {
+async fn a_gateway_with_a_wrong_clock_uses_the_clusters_time_for_expiry() {
     let Some((site, ann)) = cluster().await else { return };
     let bob = App::register(ann.gateways.clone(), "bob");
     let poll = post(&bob, &json!({"status": "which?", "poll": {"options": ["a", "b"], "expires_in": 3_600}}));

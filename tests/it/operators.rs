@@ -6,7 +6,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{Cluster, PATIENCE, Status, Ups, cli};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn verbs_that_print_no_copies_tell_when_there_is_only_one() {
+async fn commands_that_print_no_copy_count_still_warn_of_too_few_copies() {
     let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--via", "lenss3", "--json"]).await.json();
     for host in ["lenss1", "lenss4"] {
@@ -22,7 +22,7 @@ async fn verbs_that_print_no_copies_tell_when_there_is_only_one() {
     }
 }
 
-/// Whoever is logged in there may add a device meanwhile.
+/// An attacker who is logged in at the unreachable host could still add a device there.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for timers"]
 async fn a_stolen_account_is_not_called_safe_while_a_host_is_away() {

@@ -1,4 +1,4 @@
-//! Bad input, each with its exit status and its words.
+//! The exit statuses and error messages of commands that get bad input or meet a fault.
 
 use std::process::Stdio;
 
@@ -13,9 +13,9 @@ use tokio::time::timeout;
 use gaggle_testkit::processes::cli::refused;
 use gaggle_testkit::processes::{Cluster, PATIENCE, Status, Ups, User, cli, skip};
 
-/// Who runs a machine has the private keys of its processes, and nobody else drains them.
+/// An operator is anyone who holds the private key of a process.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_operator_drains_a_process_and_a_stranger_does_not() {
+async fn draining_requires_an_operators_key() {
     let cluster = Cluster::start(Ups::One).await;
     let (keys, kept) = (cluster.path("certs/private"), cluster.path("kept"));
     std::fs::rename(&keys, &kept).unwrap();
@@ -33,20 +33,20 @@ async fn an_operator_drains_a_process_and_a_stranger_does_not() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: a long series of faults"]
-async fn without_a_cluster_or_with_a_broken_file_commands_say_so() {
+async fn commands_report_a_missing_cluster_or_an_invalid_topology() {
     let mut cluster = Cluster::prepare(Ups::One);
-    // Nothing has ever run here.
+    // The cluster has never been started.
     refused(&cluster, &["status"], 6, "unreachable", "").await;
     refused(&cluster, &["login", "ann"], 6, "unreachable", "").await;
     refused(&cluster, &["list"], 2, "usage", "you are not logged in").await;
     cluster.start_again().await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.stop();
-    // It has run, and is gone.
+    // The cluster has run, but is stopped now.
     refused(&cluster, &["status"], 6, "unreachable", "is not running").await;
     refused(&cluster, &["list"], 6, "unreachable", "is not running").await;
     refused(&cluster, &["post", "x"], 6, "unreachable", "is not running").await;
-    // Something listens, and says nothing: people learn what is waited for.
+    // The port is open but silent, so the command prints what it is waiting for.
     let silent = std::net::UdpSocket::bind(cluster.addr(1)).unwrap();
     let ended = cluster.gaggle(&["list", "--timeout", "5", "--json"]).await;
     assert_eq!(ended.status, Some(6), "{ended:?}");
@@ -55,8 +55,8 @@ async fn without_a_cluster_or_with_a_broken_file_commands_say_so() {
 
     let absent = cluster.path("absent.toml");
     let absent = absent.to_str().unwrap();
-    for verb in [&["up"][..], &["node", "W5"], &["status"], &["config", "check", absent]] {
-        refused(&cluster, &[verb, &["--topology", absent]].concat(), 2, "usage", "absent.toml").await;
+    for subcommand in [&["up"][..], &["node", "W5"], &["status"], &["config", "check", absent]] {
+        refused(&cluster, &[subcommand, &["--topology", absent]].concat(), 2, "usage", "absent.toml").await;
     }
     refused(&cluster, &["node", "W99"], 2, "usage", "W99").await;
     refused(&cluster, &["up", "--host", "lenss9"], 2, "usage", "lenss9").await;
@@ -91,7 +91,7 @@ async fn without_a_cluster_or_with_a_broken_file_commands_say_so() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_second_up_is_refused_and_harms_nobody() {
+async fn a_second_up_fails_and_leaves_the_running_cluster_alone() {
     let cluster = Cluster::start_small(Ups::One).await;
     let pids = |status: &Status| status.processes().map(|process| process.pid).collect::<Vec<_>>();
     let before = pids(&cluster.wait("healthy", |status| status.is_healthy()).await);
@@ -107,9 +107,9 @@ async fn a_second_up_is_refused_and_harms_nobody() {
     assert_eq!(before, after);
 }
 
-/// Somebody has prepared a folder with the cluster's name and its public keys, and ann has unpacked it.
+/// Ann works in a folder that an attacker prepared, with the cluster's name and public keys but the attacker's URL.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_topology_file_that_nobody_named_gets_no_code_and_is_not_remembered() {
+async fn a_topology_in_the_current_folder_gets_no_login_code_and_is_not_saved() {
     let cluster = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     std::fs::create_dir_all(cluster.path("gift/topology")).unwrap();
@@ -149,7 +149,8 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     assert!(matches!(mark_read(2).await, Err(ClientError::Refused(error)) if error.code == ErrorCode::DiskFull));
     bob.close().await;
 
-    // Reads and deletes go on there, and writes at the other host, where new clients are sent and from which copies come.
+    // The full host still serves reads and deletes, and receives replicated entries. New clients write at the other
+    // host.
     cluster.gaggle(&["delete", "last", "--json", "--via", "lenss3"]).await.json();
     let elsewhere = cluster.gaggle(&["post", "elsewhere", "--json", "--ack", "all"]).await.json();
     assert_eq!(elsewhere["host"], "lenss4");
@@ -159,9 +160,9 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
         there.out.lines().map(line).collect::<Vec<_>>()
     };
     assert_eq!(texts().await, ["before", "elsewhere"]);
-    assert!(cluster.status().await.is_some_and(|status| is_full(&status)), "it does not go to and fro");
+    assert!(cluster.status().await.is_some_and(|status| is_full(&status)), "the alarm does not flap");
 
-    // With nothing left at all, reads still go on there.
+    // Reads work even with no free space at all.
     cluster.fill_disk("lenss3", 0);
     let refusal = cluster.gaggle(&["post", "refused", "--json", "--via", "lenss3", "--timeout", "5"]).await;
     assert!(refusal.err.contains(r#""error":"disk-full""#), "{refusal:?}");
@@ -176,7 +177,7 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: a long series of faults"]
-async fn folders_and_keys_of_processes_that_cannot_be_used_are_named() {
+async fn errors_name_an_unusable_data_folder_or_key() {
     let mut cluster = Cluster::start(Ups::One).await;
     cluster.stop();
 
@@ -221,16 +222,16 @@ async fn folders_and_keys_of_processes_that_cannot_be_used_are_named() {
     cluster.start_again().await;
 }
 
-/// As with `| head -1`.
+/// Standard output is closed early, as by `| head -1`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_closed_pipe_loses_no_input_and_no_verdict() {
+async fn a_closed_pipe_loses_neither_input_nor_the_exit_status() {
     let mut cluster = Cluster::start_small(Ups::ForEachHost).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.gaggle(&["post", "first", "--json"]).await.json();
-    let unread = async |cluster: &Cluster, verb: &str, input: &str| {
+    let unread = async |cluster: &Cluster, subcommand: &str, input: &str| {
         std::fs::write(cluster.path("input"), input).unwrap();
         let (input, (_, closed)) = (std::fs::File::open(cluster.path("input")).unwrap(), std::io::pipe().unwrap());
-        cluster.command(&[verb]).stdin(input).stdout(closed).status().await.unwrap().code()
+        cluster.command(&[subcommand]).stdin(input).stdout(closed).status().await.unwrap().code()
     };
     assert_eq!(unread(&cluster, "chat", &"more\n".repeat(300)).await, Some(0));
     assert_eq!(cluster.gaggle(&["timeline", "--json", "-n", "400"]).await.out.lines().count(), 301);
@@ -253,10 +254,13 @@ async fn posting_from_a_pipe_stops_at_an_outage_and_a_retry_posts_the_rest() {
     timeout(PATIENCE, answers.next_line()).await.unwrap().unwrap();
     cluster.kill_all();
     input.write_all(b"2\n").await.unwrap();
-    // Its input is still open.
+    // The command must exit although its input is still open.
     let ended = timeout(PATIENCE, child.wait_with_output()).await.unwrap().unwrap();
-    let told = String::from_utf8(ended.stderr).unwrap();
-    assert!(matches!(ended.status.code(), Some(6 | 7)) && told.contains("nothing after line 2 is posted"), "{told}");
+    let message = String::from_utf8(ended.stderr).unwrap();
+    assert!(
+        matches!(ended.status.code(), Some(6 | 7)) && message.contains("nothing after line 2 is posted"),
+        "{message}"
+    );
     cluster.start_again().await;
     assert_eq!(cli::run(&mut cluster.command(&arguments), "1\n2\n3\n").await.status, Some(0));
     let timeline = cluster.gaggle(&["timeline", "--as", "ann", "--json"]).await.out;

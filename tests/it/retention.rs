@@ -1,4 +1,4 @@
-//! Posts over a count go at every host, on real processes, but only while all hosts are up.
+//! Retention by count, on real processes. Every host removes the oldest posts, but only while all hosts are up.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, Use
 /// How many posts are kept.
 const KEPT: usize = 10;
 
-/// Waits until this person is shown exactly these.
+/// Waits until the user's timeline has exactly the expected posts.
 async fn wait_shown(person: &User, expected: &[RequestId]) {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -37,7 +37,7 @@ fn kept(ids: &[RequestId]) -> &[RequestId] {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for timers"]
-async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
+async fn excess_posts_are_removed_at_every_host_and_a_retry_does_not_restore_them() {
     let mut cluster = Cluster::prepare_small(Ups::ForEachHost);
     let limits = format!("\n[log]\nkept = 5\nmax = 10\n[posts]\nmax_count = {KEPT}\n");
     std::fs::write(cluster.topology(), cluster.lenss() + &limits).unwrap();
@@ -47,7 +47,7 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
     let mut watcher = Watcher::start(bob, &["ann".to_owned()]).await;
     let mut ids = Vec::new();
     post(&ann, &mut ids, 40).await;
-    // A feed may pass over what is gone before it comes by; it has no error and goes on.
+    // A feed may skip posts that were removed before it reached them, but it continues without an error.
     watcher.take(&BTreeSet::from([ids[39].clone()])).await;
     for host in HOSTS {
         wait_shown(&ann.again_at(&cluster, host).await, kept(&ids)).await;
@@ -58,7 +58,7 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
 
     cluster.kill_host("lenss4").await;
     for host in ["lenss1", "lenss3"] {
-        // Until it has noticed, it may still remove posts.
+        // A host may still remove posts until it notices that lenss4 is down.
         let deadline = Instant::now() + PATIENCE;
         while !cluster.gaggle(&["status", "--via", host]).await.out.contains("lenss4 is down") {
             assert!(Instant::now() < deadline, "{host} does not miss lenss4");
@@ -66,14 +66,14 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
         }
     }
     post(&ann, &mut ids, 25).await;
-    // Long enough for several looks: while a host is away, the others remove nothing.
+    // Wait for several retention passes, which must remove nothing while a host is down.
     sleep(3 * gaggle_base::limits::TRIM_INTERVAL_COUNT).await;
     wait_shown(&ann, &ids[ids.len() - KEPT - 25..]).await;
     cluster.start_host("lenss4");
     cluster.wait("the same state everywhere", |status: &Status| status.is_healthy() && status.is_converged()).await;
     let trims = |status: &Status| status.hosts.iter().map(|host| host.trimmed_before.clone()).collect::<BTreeSet<_>>();
     let one = |status: &Status| trims(status).len() == 1 && !trims(status).contains(&None);
-    cluster.wait("every host says up to when posts went", one).await;
+    cluster.wait("every host reports the same cutoff", one).await;
     for host in HOSTS {
         wait_shown(&ann.again_at(&cluster, host).await, kept(&ids)).await;
     }
@@ -81,7 +81,7 @@ async fn posts_over_the_count_go_at_every_host_and_are_not_made_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lower_limit_is_an_alarm_until_it_is_confirmed_or_taken_back() {
+async fn a_lower_limit_raises_an_alarm_until_it_is_reverted() {
     let cluster = Cluster::start_small(Ups::One).await;
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[posts]\nmax_count = 1\n").unwrap();
     cluster

@@ -1,4 +1,4 @@
-//! Snapshots between real processes: taken up where they broke, whoever was killed meanwhile.
+//! A snapshot transfer between real processes resumes where it stopped if its sender or its receiver is killed.
 
 use gaggle_base::id::Seq;
 use gaggle_engine::service::commit::{self, Write, WriterMark};
@@ -11,23 +11,23 @@ use gaggle_testkit::processes::cluster::signal;
 use gaggle_testkit::processes::store::{fill, open, origin};
 use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Status, Ups};
 
-/// As many as make a snapshot of some fifty parts.
+/// Enough posts for a snapshot of about fifty parts.
 const POSTS: u64 = 30_000;
 
-/// How far a snapshot is merged into a store, and who writes there.
-fn look(store: &LmdbStore) -> (Option<Cursor>, Option<WriterMark>) {
+/// The position of the snapshot that a store is receiving, and the store's writer.
+fn progress(store: &LmdbStore) -> (Option<Cursor>, Option<WriterMark>) {
     let mut found = (None, None);
     store.read(&mut |rows| found = (commit::store_state(rows).snapshot, commit::writer(rows))).unwrap();
     found
 }
 
-/// Waits until a snapshot has come further than this; its new place, or none if it is done.
+/// Waits until the snapshot has advanced past `before`. Returns its new position, or `None` if it is complete.
 async fn wait_beyond(store: &LmdbStore, before: &[u8]) -> Option<Vec<u8>> {
     let deadline = Instant::now() + PATIENCE;
     loop {
-        match look(store).0 {
+        match progress(store).0 {
             Some(Cursor { at, .. }) if at.as_slice() > before => return Some(at),
-            Some(Cursor { at, .. }) => assert_eq!(at, before, "it began anew"),
+            Some(Cursor { at, .. }) => assert_eq!(at, before, "the snapshot restarted"),
             None if !before.is_empty() => return None,
             None => {}
         }
@@ -38,7 +38,7 @@ async fn wait_beyond(store: &LmdbStore, before: &[u8]) -> Option<Vec<u8>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: a long series of faults"]
-async fn a_snapshot_goes_on_where_it_broke_whoever_is_killed() {
+async fn a_snapshot_resumes_after_its_receiver_or_sender_is_killed() {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 10\nmax = 1_000_000\n").unwrap();
     for host in ["lenss1", "lenss3"] {
@@ -56,15 +56,15 @@ async fn a_snapshot_goes_on_where_it_broke_whoever_is_killed() {
     let store = open(&cluster, "lenss4");
 
     let first = wait_beyond(&store, &[]).await.expect("a snapshot under way");
-    let primary = look(&store).1.expect("a writer");
+    let primary = progress(&store).1.expect("a writer");
     signal(primary.pid.try_into().unwrap(), Signal::KILL);
-    let second = wait_beyond(&store, &first).await.expect("a snapshot that goes on");
+    let second = wait_beyond(&store, &first).await.expect("a resumed snapshot");
     for pid in relay_pids(&status) {
         signal(pid, Signal::KILL);
     }
-    let mut place = second;
-    while let Some(next) = wait_beyond(&store, &place).await {
-        place = next;
+    let mut position = second;
+    while let Some(next) = wait_beyond(&store, &position).await {
+        position = next;
     }
     drop(store);
     cluster.wait_converged(&[(origin(), Seq(POSTS))].into_iter().collect()).await;

@@ -1,4 +1,4 @@
-//! Apps at the front gateways of a real cluster, while what stands behind the gateways is killed, and the gateways themselves.
+//! Apps use the gateways of a real cluster while its processes, gateways included, are killed in turn.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -20,23 +20,23 @@ fn start<T: Send + 'static>(run: impl FnOnce() -> T + Send + 'static) -> JoinHan
     thread::spawn(run)
 }
 
-/// The texts that a live stream has told.
+/// The texts of the posts that a live stream has delivered.
 #[derive(Debug, Clone, Default)]
-struct Told(Arc<Mutex<Vec<String>>>);
+struct Delivered(Arc<Mutex<Vec<String>>>);
 
-impl Told {
-    /// Reads a person's stream for ever, and goes on at the next gateway when one closes.
+impl Delivered {
+    /// Reads a user's stream forever. When it closes, resumes it at the next gateway.
     fn start(app: App) -> Self {
-        let told = Self::default();
-        let (texts, mut last) = (told.clone(), String::new());
-        // It ends with the test's process.
+        let delivered = Self::default();
+        let (texts, mut last) = (delivered.clone(), String::new());
+        // The thread ends with the test's process.
         start(move || {
             for gateway in app.gateways.iter().cycle() {
                 texts.read(&app, gateway, &mut last);
                 thread::sleep(LOOK);
             }
         });
-        told
+        delivered
     }
 
     fn read(&self, app: &App, gateway: &str, last: &mut String) {
@@ -58,7 +58,7 @@ impl Told {
         }
     }
 
-    /// Has somebody post until the stream tells it. Returns what was posted.
+    /// Posts until the stream delivers something, which proves that it is open. Returns the posted texts.
     fn wait_open(&self, app: &App) -> BTreeSet<String> {
         let mut posted = BTreeSet::new();
         while self.0.lock().unwrap().is_empty() {
@@ -73,12 +73,12 @@ impl Told {
     async fn wait_for(&self, texts: &BTreeSet<String>) -> Vec<String> {
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let told = self.0.lock().unwrap().clone();
-            if texts.iter().all(|text| told.contains(text)) {
-                return told;
+            let delivered = self.0.lock().unwrap().clone();
+            if texts.iter().all(|text| delivered.contains(text)) {
+                return delivered;
             }
-            let missing: Vec<_> = texts.iter().filter(|text| !told.contains(text)).take(5).collect();
-            assert!(Instant::now() < deadline, "not told: {missing:?}");
+            let missing: Vec<_> = texts.iter().filter(|text| !delivered.contains(text)).take(5).collect();
+            assert!(Instant::now() < deadline, "not delivered: {missing:?}");
             sleep(LOOK).await;
         }
     }
@@ -89,17 +89,17 @@ fn plain(status: &Value) -> String {
     text(&status["content"]).replace("<p>", "").replace("</p>", "")
 }
 
-/// People who post until they are told to stop.
+/// Users who post continuously until [`Crowd::stop`].
 struct Crowd {
     stop: Arc<AtomicBool>,
     posted: Arc<AtomicUsize>,
-    people: Vec<JoinHandle<BTreeSet<String>>>,
+    authors: Vec<JoinHandle<BTreeSet<String>>>,
 }
 
 impl Crowd {
     fn start(apps: &[App]) -> Self {
         let (stop, posted) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
-        let people = apps.iter().cloned().map(|app| {
+        let authors = apps.iter().cloned().map(|app| {
             let (stop, posted) = (Arc::clone(&stop), Arc::clone(&posted));
             start(move || {
                 let mut texts = BTreeSet::new();
@@ -112,27 +112,27 @@ impl Crowd {
                 texts
             })
         });
-        Self { people: people.collect(), stop, posted }
+        Self { authors: authors.collect(), stop, posted }
     }
 
     async fn wait_for_posts(&self, more: usize) {
         let wanted = self.posted.load(Ordering::Relaxed) + more;
         let deadline = Instant::now() + PATIENCE;
         while self.posted.load(Ordering::Relaxed) < wanted {
-            let has_failed = self.people.iter().any(JoinHandle::is_finished);
-            assert!(!has_failed && Instant::now() < deadline, "somebody cannot post");
+            let has_failed = self.authors.iter().any(JoinHandle::is_finished);
+            assert!(!has_failed && Instant::now() < deadline, "an app cannot post");
             sleep(LOOK).await;
         }
     }
 
     fn stop(self) -> BTreeSet<String> {
         self.stop.store(true, Ordering::Relaxed);
-        self.people.into_iter().flat_map(|person| person.join().unwrap()).collect()
+        self.authors.into_iter().flat_map(|author| author.join().unwrap()).collect()
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn apps_post_through_two_doors_while_processes_are_killed_in_turn() {
+async fn apps_post_through_two_gateways_while_processes_are_killed_in_turn() {
     let cluster = Cluster::start(Ups::One).await;
     let [first, second, _] = cluster.gateways();
     let register = |number: usize| {
@@ -148,8 +148,8 @@ async fn apps_post_through_two_doors_while_processes_are_killed_in_turn() {
             assert_eq!(followed["following"], true);
         }
     });
-    let told = Told::start(reader.clone());
-    let before_all = tokio::task::block_in_place(|| told.wait_open(&apps[1]));
+    let delivered = Delivered::start(reader.clone());
+    let before_all = tokio::task::block_in_place(|| delivered.wait_open(&apps[1]));
     let crowd = Crowd::start(&apps);
     crowd.wait_for_posts(2 * APPS).await;
     for id in ["W5", "M1", "W8", "M2", "M4", "W7"] {
@@ -160,8 +160,8 @@ async fn apps_post_through_two_doors_while_processes_are_killed_in_turn() {
         crowd.wait_for_posts(2 * APPS).await;
     }
     let posted = tokio::task::block_in_place(|| crowd.stop());
-    let told = told.wait_for(&posted).await;
-    assert_eq!(told.iter().collect::<BTreeSet<_>>().len(), told.len(), "something was told twice");
+    let delivered = delivered.wait_for(&posted).await;
+    assert_eq!(delivered.iter().collect::<BTreeSet<_>>().len(), delivered.len(), "a post was delivered twice");
     let (mut shown, mut before) = (Vec::new(), String::new());
     loop {
         let page = format!("/api/v1/timelines/home?limit=40{before}");

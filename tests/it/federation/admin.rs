@@ -148,7 +148,7 @@ async fn admins_silence_block_and_unblock_a_domain() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_site_limits_whom_it_hears_how_often_and_for_how_long() {
+async fn a_site_enforces_its_allow_list_rate_limit_and_remote_retention() {
     let (here, there) =
         tokio::join!(site("allow_list = true\npost_max_age = \"4s\"\nactivities_per_minute = 8\n"), site(""));
     block_in_place(|| {

@@ -75,8 +75,8 @@ async fn site_that_is_turned_on() -> Single {
     assert_fails(&gaggle(&site, &format!("join {handle}")).await, 3, "this site does not federate");
     assert_eq!(ok(&site, &format!("post --visibility followers @{handle}")).await.err, "", "it is only text");
 
-    let told = ok(&site, "config set federation.allow_http true federation.enabled true").await.err;
-    assert!(told.contains("other servers will see") && told.contains(&site.gateway()), "{told}");
+    let notice = ok(&site, "config set federation.allow_http true federation.enabled true").await.err;
+    assert!(notice.contains("other servers will see") && notice.contains(&site.gateway()), "{notice}");
     until_shown(&site, "federation status --json", "\"ready\":true").await;
     site
 }
@@ -120,7 +120,7 @@ async fn follow_and_read(here: &Single, there: &Single) {
 async fn mention_and_report(here: &Single, there: &Single) {
     let [bob, carl, nobody] = ["bob", "carl", "nobody"].map(|name| format!("{name}@{}", there.gateway()));
     let ann = format!("ann@{}", here.gateway());
-    // The first line waits for a fetch, and stays the first.
+    // The first line waits for its mention to be fetched, but is still posted before the second.
     let batch = here.gaggle(&["post", "-", "--visibility", "direct"], format!("one @{carl}\ntwo\n").as_bytes()).await;
     assert_eq!(batch.status, Some(0), "{batch:?}");
     assert_eq!(json(here, "thread last").await["text"], "two");
@@ -250,6 +250,6 @@ async fn diagnose_and_configure(here: &Single) {
     let init =
         format!("init c --topology new/t.toml --address 127.0.0.1 --port {port} --http 127.0.0.1:{http} --federate");
     assert_fails(&gaggle(here, &format!("{init} --url http://localhost:{http}")).await, 2, "needs an https URL");
-    let told = ok(here, &format!("{init} --behind-proxy --url https://social.example")).await.err;
-    assert!(told.contains("know the site as https://social.example for good"), "{told}");
+    let notice = ok(here, &format!("{init} --behind-proxy --url https://social.example")).await.err;
+    assert!(notice.contains("know the site as https://social.example for good"), "{notice}");
 }

@@ -1,4 +1,4 @@
-//! Who somebody is: handles, moves, accounts that return, suspensions and verified links.
+//! The identity of accounts across servers: handles, moves, restored accounts, suspensions and verified links.
 
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
@@ -125,7 +125,7 @@ fn check_moderation(peer: &Peer, ann: &App, cat: &App) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn people_stay_themselves_across_handles_moves_and_deletions() {
+async fn accounts_keep_their_identity_across_handles_moves_and_deletions() {
     let here = site("").await;
     let peer = Peer::start(here.gateway()).await;
     let vanity = Peer::start(here.gateway()).await;
