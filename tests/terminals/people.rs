@@ -1,4 +1,4 @@
-//! What the five people type, and what each of them must see.
+//! Five simulated users who type into CHAT, and the lines that each one's terminal must show.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use crate::Draw;
 use crate::tmux::{Reach, Tmux};
 use gaggle_testkit::processes::PATIENCE;
 
-/// The people, and the columns of their terminals.
+/// The users' names, and the widths of their terminals.
 pub(crate) const PEOPLE: [(&str, u16); 5] = [("ann", 80), ("bob", 100), ("carl", 120), ("dora", 80), ("eve", 60)];
 
-/// What they say, with a number behind it.
+/// The texts that they post. A number is appended to make each post unique.
 const TEXTS: [&str; 6] = [
     "hello everybody",
     "@bob are you there?",
@@ -21,11 +21,11 @@ const TEXTS: [&str; 6] = [
      second row of the widest of them",
     "#news: it rains",
 ];
-/// Between two looks at the terminals, which is how exactly a wait is known.
-const LOOK: Duration = Duration::from_millis(10);
+/// How often the terminals are read, which limits the precision of the measured delays.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The longest rest between two rounds, in milliseconds.
 const REST_MAX: usize = 2_000;
-/// Posts that may be deleted: CHAT forgets older ones at some point.
+/// How many posts remain candidates for deletion. CHAT eventually forgets older ones.
 const OLD_MAX: usize = 50;
 
 #[derive(Debug, Clone)]
@@ -35,10 +35,10 @@ struct Post {
     text: String,
 }
 
-/// A line that somebody must see.
+/// A line that must appear on one user's terminal.
 struct Awaited {
     viewer: usize,
-    /// How it ends. Before that, a post has its time and its id.
+    /// The end of the line. A post's line starts with its time and id, which are not known in advance.
     end: String,
     /// For a post, its author, its text, and when it was sent.
     post: Option<(usize, String, Instant)>,
@@ -47,9 +47,9 @@ struct Awaited {
 pub(crate) struct People<'a> {
     tmux: &'a Tmux<'a>,
     draw: Draw,
-    /// What each has seen.
+    /// The lines that each user's terminal must contain.
     seen: [Vec<String>; 5],
-    /// Posts of the last round, which people answer and like.
+    /// The posts of the last round, which users reply to and like.
     recent: Vec<Post>,
     /// Posts of earlier rounds, which their authors delete.
     old: Vec<Post>,
@@ -78,7 +78,7 @@ impl<'a> People<'a> {
         }
     }
 
-    /// Everybody types something, and waits until all have seen all of it.
+    /// Makes each user type something, and waits until all resulting lines have appeared.
     async fn round(&mut self) {
         let recent = std::mem::take(&mut self.recent);
         let mut awaited = Vec::new();
@@ -102,7 +102,7 @@ impl<'a> People<'a> {
         self.seen[me].push(format!("{typed}: {reason}"));
     }
 
-    /// Types one thing. Returns who must see what.
+    /// Makes a user like, delete, reply or post, and returns the lines that must appear.
     async fn act(&mut self, me: usize, subject: Option<&Post>) -> Vec<Awaited> {
         let (name, choice) = (PEOPLE[me].0, self.draw.below(10));
         let line = |viewer, end| Awaited { viewer, end, post: None };
@@ -114,10 +114,10 @@ impl<'a> People<'a> {
         if let (1, Some(at)) = (choice, self.old.iter().position(|post| post.author == me)) {
             let Post { id, text, .. } = self.old.remove(at);
             self.tmux.say(name, &format!("/delete {id}")).await;
-            // The author can post it again.
+            // The author is shown the text, so that it can be posted again.
             let deleted = format!("deleted {id}: {}", in_one_line(&text));
-            let told = |viewer| if viewer == me { deleted.clone() } else { format!("{id} was deleted or hidden") };
-            return (0..PEOPLE.len()).map(|viewer| line(viewer, told(viewer))).collect();
+            let expected = |viewer| if viewer == me { deleted.clone() } else { format!("{id} was deleted or hidden") };
+            return (0..PEOPLE.len()).map(|viewer| line(viewer, expected(viewer))).collect();
         }
         self.number += 1;
         let typed = format!("{} {}", TEXTS[self.draw.below(TEXTS.len())], self.number);
@@ -159,11 +159,11 @@ impl<'a> People<'a> {
                 let name = PEOPLE[*viewer].0;
                 panic!("{name} does not see {end:?}:\n{}", self.tmux.rows(name, Reach::Recent).await);
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Drags a terminal while a text stands in its input. [`check`](Self::check) finds what stays behind.
+    /// Resizes a terminal while its input holds text. [`check`](Self::check) detects any stale rows that this leaves.
     pub(crate) async fn drag(&self) {
         let (name, columns) = PEOPLE[0];
         self.tmux.write(name, &format!("{} {} finis", TEXTS[4], TEXTS[4])).await;
@@ -174,15 +174,15 @@ impl<'a> People<'a> {
         self.tmux.press(name, "C-c").await;
     }
 
-    /// Checks that each has seen each line once, and nothing else.
+    /// Checks that each terminal shows each expected line once, and nothing else.
     pub(crate) async fn check(&mut self) {
         for ((name, _), seen) in PEOPLE.iter().zip(&mut self.seen) {
             let mut printed = self.tmux.printed(name, Reach::Whole).await;
             let is_day = |line: &str| line.split(' ').next().is_some_and(|word| word.ends_with("day,"));
-            // While a host is down, an author is told that the post has fewer copies for now.
+            // While a host is down, authors get a warning that a post has too few copies.
             let is_notice = |line: &str| line.starts_with("gaggle: only ");
             let is_greeting = |line: &str| line.starts_with("You are ") || line.starts_with("nothing new yet");
-            // Whoever comes back is told how much was missed.
+            // A returning user is shown the number of missed notifications.
             let is_count = |line: &str| line.ends_with(" /notifications");
             printed.retain(|line| !is_day(line) && !is_notice(line) && !is_greeting(line) && !is_count(line));
             printed.sort_unstable();

@@ -1,4 +1,4 @@
-//! Terminals of a tmux server of its own, into which a test types, and which it reads.
+//! A private tmux server, whose terminals a test types into and reads.
 
 use std::path::PathBuf;
 use std::process::{Child, Stdio};
@@ -10,12 +10,12 @@ use tokio::time::{Instant, sleep};
 use gaggle_testkit::processes::cli::{binary, run};
 use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE};
 
-/// Ends the server when this program is gone, however it went.
+/// A script that kills the server when its input closes, which happens however this program exits.
 const KEEPER: &str = r#"trap '' INT TERM HUP; read -r _; tmux -S "$0" kill-server 2>&-"#;
-/// Rows that a terminal keeps.
+/// The rows of scrollback per terminal.
 const HISTORY: &str = "200000";
 
-/// Columns by which a terminal changes at once while it is dragged.
+/// The change of width in each step of a drag, in columns.
 const DRAG_STEP: u16 = 5;
 
 /// How much of a terminal is read.
@@ -38,7 +38,7 @@ impl<'a> Tmux<'a> {
         Self { cluster, keeper }
     }
 
-    /// Begins CHAT for this person, in a terminal that is called like the person and stays when CHAT ends.
+    /// Starts CHAT for a user, in a tmux session with the user's name. The terminal stays open after CHAT exits.
     pub(crate) async fn open(&self, name: &str, columns: u16) {
         let columns = columns.to_string();
         let settings = ["set", "-g", "history-limit", HISTORY, ";", "set", "-g", "remain-on-exit", "on", ";"];
@@ -47,7 +47,7 @@ impl<'a> Tmux<'a> {
         self.tmux(&[&["start-server", ";"], &settings[..], &session].concat()).await;
     }
 
-    /// Presses these keys, which have the names that tmux gives them.
+    /// Presses a key, given by its tmux name.
     pub(crate) async fn press(&self, name: &str, key: &str) {
         self.tmux(&["send-keys", "-t", name, key]).await;
     }
@@ -71,7 +71,8 @@ impl<'a> Tmux<'a> {
         self.tmux(&["resize-window", "-t", name, "-x", &columns.to_string()]).await;
     }
 
-    /// Changes the columns of a terminal in steps, as somebody does who drags its border, until CHAT is drawn in them.
+    /// Resizes a terminal in steps, like a user who drags its border, and waits until CHAT has redrawn at the new
+    /// width.
     pub(crate) async fn drag(&self, name: &str, columns: u16) {
         let mut now: u16 = self.ask(name, "window_width").await.parse().unwrap();
         while now != columns {
@@ -79,7 +80,7 @@ impl<'a> Tmux<'a> {
             now = if now < columns { now + step } else { now - step };
             self.resize(name, now).await;
         }
-        // Its last row ends at the border.
+        // After the redraw, the status line spans the whole width.
         let is_drawn = |rows: String| {
             let last = rows.trim_end().lines().last().unwrap_or_default();
             last.starts_with("active: ") && last.chars().count() == usize::from(columns)
@@ -91,7 +92,7 @@ impl<'a> Tmux<'a> {
         }
     }
 
-    /// What tmux knows about a terminal, such as `pane_pid`.
+    /// Reads a tmux variable of a terminal, such as `pane_pid`.
     pub(crate) async fn ask(&self, name: &str, what: &str) -> String {
         self.tmux(&["display-message", "-p", "-t", name, &format!("#{{{what}}}")]).await.trim().to_owned()
     }
@@ -101,7 +102,7 @@ impl<'a> Tmux<'a> {
         let server = Pid::from_raw(self.ask(name, "pid").await.parse().unwrap()).unwrap();
         let deadline = Instant::now() + PATIENCE;
         loop {
-            // Now and then tmux misses the end of a process until it is told of one again.
+            // tmux sometimes misses a child's exit until it receives another SIGCHLD.
             kill_process(server, Signal::CHILD).unwrap();
             let status = self.ask(name, "pane_dead_status").await;
             if !status.is_empty() {
@@ -118,7 +119,7 @@ impl<'a> Tmux<'a> {
         self.tmux(&["capture-pane", "-p", "-J", "-S", from, "-t", name]).await
     }
 
-    /// What was printed above the live area, each text in one line, with one blank between two words.
+    /// The lines above the live area, with wrapped rows joined and whitespace collapsed.
     pub(crate) async fn printed(&self, name: &str, reach: Reach) -> Vec<String> {
         let rows = self.rows(name, reach).await;
         let (printed, _) = rows.rsplit_once("\n>").unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Simulated hosts, and what an onlooker writes down of them.
+//! Simulated hosts that exchange heartbeats and frames over real QUIC endpoints, and a record of what each one saw.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -16,18 +16,18 @@ use crate::socket::SimSocket;
 
 /// Where processes listen.
 pub(crate) const PORT: u16 = 4001;
-/// Datagrams that a host's socket holds: as many as a real one's 4 MiB do.
+/// The capacity of a simulated socket in datagrams, which matches a real socket's 4 MiB buffer.
 const SOCKET_DATAGRAMS: usize = 3_000;
-/// Between two heartbeats, and two frames.
+/// The interval at which heartbeats and frames are sent.
 pub(crate) const BEAT: Duration = Duration::from_millis(25);
-/// Between two attempts to connect.
+/// The pause between two attempts to connect.
 const PAUSE: Duration = Duration::from_millis(20);
 /// A heartbeat's usual length. A packet much shorter is not answered by a stateless reset.
 const BEAT_BYTES: usize = 100;
-/// A frame's length differs with its number, up to several packets.
+/// The bound on a frame's filler. Its length varies with the frame's number, up to several packets.
 const FRAME_BYTES_MAX: usize = 5_000;
 
-/// A world in which a datagram travels 1 to 5 ms, so that some overtake others.
+/// A simulation in which each datagram takes 1 to 5 ms, so that some are reordered.
 pub(crate) fn world<'a>(seed: u64) -> Sim<'a> {
     turmoil::Builder::new()
         .rng_seed(seed)
@@ -39,7 +39,7 @@ pub(crate) fn world<'a>(seed: u64) -> Sim<'a> {
         .build()
 }
 
-/// Lets simulated time pass until something holds, and says how much did; fails when it takes longer than `limit`.
+/// Runs the simulation until `holds` is true, and returns the elapsed time. Panics if that takes longer than `limit`.
 pub(crate) fn pass_until(sim: &mut Sim<'_>, limit: Duration, what: &str, holds: impl Fn() -> bool) -> Duration {
     let start = sim.elapsed();
     while !holds() {
@@ -62,12 +62,12 @@ fn now() -> Duration {
     turmoil::sim_elapsed().unwrap()
 }
 
-/// What happened on a host, and when. It is the onlooker's: a crash of the host leaves it as it is.
+/// The events that a host has seen. The test owns this record, so it survives a crash of the host.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Diary(Rc<RefCell<Pages>>);
+pub(crate) struct Diary(Rc<RefCell<Events>>);
 
 #[derive(Debug, Default)]
-struct Pages {
+struct Events {
     ups: Vec<Duration>,
     failures: Vec<DialError>,
     ends: Vec<(Duration, CloseReason)>,
@@ -76,45 +76,45 @@ struct Pages {
 }
 
 impl Diary {
-    /// How many links have stood.
+    /// How many connections were established.
     pub(crate) fn ups(&self) -> usize {
         self.0.borrow().ups.len()
     }
 
-    /// The ends of links, in their order.
+    /// When and why each connection closed, in order.
     pub(crate) fn ends(&self) -> Vec<(Duration, CloseReason)> {
         self.0.borrow().ends.clone()
     }
 
-    /// The attempts that failed, as people read them.
+    /// The error messages of the failed attempts to connect.
     pub(crate) fn failures(&self) -> Vec<String> {
         self.0.borrow().failures.iter().map(ToString::to_string).collect()
     }
 
-    /// The heartbeats that came, in their order.
+    /// The arrival time and number of each heartbeat, in order of arrival.
     pub(crate) fn beats(&self) -> Vec<(Duration, u64)> {
         self.0.borrow().beats.clone()
     }
 
-    /// The frames that came, in their order.
+    /// The arrival time and number of each frame, in order of arrival.
     pub(crate) fn frames(&self) -> Vec<(Duration, u64)> {
         self.0.borrow().frames.clone()
     }
 
     /// Whether heartbeats and frames have come since then.
     pub(crate) fn heard_since(&self, then: Duration) -> bool {
-        let pages = self.0.borrow();
-        let newer = |pages: &[(Duration, u64)]| pages.last().is_some_and(|(at, _)| *at > then);
-        newer(&pages.beats) && newer(&pages.frames)
+        let events = self.0.borrow();
+        let newer = |events: &[(Duration, u64)]| events.last().is_some_and(|(at, _)| *at > then);
+        newer(&events.beats) && newer(&events.frames)
     }
 }
 
-/// A process's endpoint on the simulated host that calls.
+/// Opens a process's endpoint on the current simulated host.
 pub(crate) async fn node(identity: Identity) -> NodeEndpoint {
     NodeEndpoint::over(SimSocket::bind(PORT).await.unwrap(), identity).unwrap()
 }
 
-/// A client's endpoint on the simulated host that calls.
+/// Opens a client's endpoint on the current simulated host.
 pub(crate) async fn client() -> ClientEndpoint {
     ClientEndpoint::over(SimSocket::bind(0).await.unwrap()).unwrap()
 }
@@ -124,23 +124,24 @@ pub(crate) fn addr_of(host: &str) -> SocketAddr {
     SocketAddr::new(turmoil::lookup(host), PORT)
 }
 
-/// A process that hears who comes. As in earnest, a newer link ends an older one, and waits until it has.
+/// Accepts connections and records their traffic. As in a real node, a new connection replaces the previous one, whose
+/// task must finish first.
 pub(crate) async fn listen(identity: Identity, diary: Diary) -> turmoil::Result {
     let node = node(identity).await;
     let mut older: Option<(Link, JoinHandle<()>)> = None;
     while let Some(link) = node.accept().await {
-        if let Some((link, hearing)) = older.take() {
+        if let Some((link, receiving)) = older.take() {
             link.close(CloseCode::Replaced, "");
-            hearing.await?;
+            receiving.await?;
         }
-        let hearing = tokio::task::spawn_local(hear(link.clone(), diary.clone()));
-        older = Some((link, hearing));
+        let receiving = tokio::task::spawn_local(receive(link.clone(), diary.clone()));
+        older = Some((link, receiving));
     }
     Ok(())
 }
 
-/// Says which frame comes next, and writes down what comes on a link, until it ends.
-async fn hear(link: Link, diary: Diary) {
+/// Sends the number of the next expected frame, and records what arrives until the connection closes.
+async fn receive(link: Link, diary: Diary) {
     diary.0.borrow_mut().ups.push(now());
     let next = u64::try_from(diary.0.borrow().frames.len()).unwrap();
     let beats = async {
@@ -152,7 +153,7 @@ async fn hear(link: Link, diary: Diary) {
     let frames = async {
         let Ok(stream) = link.open_uni().await else { return };
         let (sender, writer) = FrameWriter::new(stream, 1);
-        // Fails only with the link, and then nothing comes either.
+        // These fail only if the connection is closed, which the next step detects.
         let _ = sender.try_send(&next);
         drop(sender);
         let _ = writer.run().await;
@@ -168,14 +169,14 @@ async fn hear(link: Link, diary: Diary) {
     diary.0.borrow_mut().ends.push((now(), end));
 }
 
-/// A process that keeps a link to the process of another host, with heartbeats and frames on it.
+/// Keeps a connection to `host`, redialing when it closes, and sends heartbeats and frames over it.
 pub(crate) async fn keep(identity: Identity, host: &str, pinned: PublicKey, diary: Diary) -> turmoil::Result {
     let node = node(identity).await;
     loop {
         match node.dial_peer(addr_of(host), pinned).await {
             Ok(link) => {
                 diary.0.borrow_mut().ups.push(now());
-                let end = talk(&link).await;
+                let end = send_traffic(&link).await;
                 diary.0.borrow_mut().ends.push((now(), end));
             }
             Err(error) => {
@@ -186,9 +187,9 @@ pub(crate) async fn keep(identity: Identity, host: &str, pinned: PublicKey, diar
     }
 }
 
-/// Sends a heartbeat and a frame at each beat, until the link ends. Frames that were caught under way are lost with it:
-/// the other side says where to go on, as in replication.
-async fn talk(link: &Link) -> CloseReason {
+/// Sends a heartbeat and a frame every [`BEAT`] until the connection closes. Frames in flight are lost with a
+/// connection, so the receiver says where to resume, as in replication.
+async fn send_traffic(link: &Link) -> CloseReason {
     let Ok(stream) = link.open_uni().await else { return link.closed().await };
     let Ok(next) = link.accept_uni().await else { return link.closed().await };
     let Ok(Some(next)) = FrameReader::new(next).read::<u64>().await else { return link.closed().await };
@@ -197,7 +198,7 @@ async fn talk(link: &Link) -> CloseReason {
         for number in next.. {
             let mut beat = number.to_be_bytes().to_vec();
             beat.resize(BEAT_BYTES, 0);
-            // Only fails when the link has ended, which is what is waited for.
+            // These fail only if the connection is closed, which the `select!` below detects.
             let _ = link.send_datagram(beat);
             let _ = frames.try_send(&(number, filler_of(number)));
             tokio::time::sleep(BEAT).await;

@@ -1,4 +1,4 @@
-//! The command line, as people and scripts use it.
+//! Runs the `gaggle` binary as users and scripts do.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -19,7 +19,7 @@ pub fn binary() -> &'static str {
     PATH.to_str().unwrap()
 }
 
-/// How a command ended.
+/// The exit status and output of a finished command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ended {
     pub status: Option<i32>,
@@ -28,7 +28,7 @@ pub struct Ended {
 }
 
 impl Ended {
-    /// Its one line of JSON; it must have succeeded.
+    /// Asserts that the command succeeded, and parses its output as one JSON value.
     pub fn json(&self) -> Value {
         assert_eq!(self.status, Some(0), "{self:?}");
         serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}: {self:?}"))
@@ -44,14 +44,14 @@ pub async fn run(command: &mut Command, input: &str) -> Ended {
 pub async fn run_with_bytes(command: &mut Command, input: &[u8]) -> Ended {
     command.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
-    // Who has ended already, with an error, reads no input.
+    // The write fails if the command has already exited with an error.
     let _ = child.stdin.take().unwrap().write_all(input).await;
     let output = timeout(PATIENCE, child.wait_with_output()).await.expect("a command that ends").unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     Ended { status: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
 }
 
-/// `gaggle chat --json` with nobody's terminal.
+/// A running `gaggle chat --json`, with pipes instead of a terminal.
 #[derive(Debug)]
 pub struct Chat {
     child: Child,
@@ -60,7 +60,7 @@ pub struct Chat {
 }
 
 impl Chat {
-    /// Begins it for this profile, at this host.
+    /// Starts a chat as the profile `name`, connected to `host`.
     pub fn start(cluster: &Cluster, name: &str, host: &str) -> Self {
         let mut command = cluster.command(&["chat", "--json", "--as", name, "--via", host]);
         command.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -87,7 +87,7 @@ impl Chat {
         format!("{}: {}", post["author"].as_str().unwrap(), post["text"].as_str().unwrap())
     }
 
-    /// So many posts.
+    /// The next `count` posts that are shown.
     pub async fn take(&mut self, count: usize) -> Vec<String> {
         let mut posts = Vec::new();
         while posts.len() < count {
@@ -96,7 +96,7 @@ impl Chat {
         posts
     }
 
-    /// Ends the input; tells what was still shown, and the exit status.
+    /// Closes the input, and returns the remaining lines of output and the exit status.
     pub async fn end(mut self) -> (Vec<String>, Option<i32>) {
         drop(self.input);
         let mut rest = Vec::new();

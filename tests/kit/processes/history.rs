@@ -1,4 +1,4 @@
-//! What clients asked and were told, and the check of it against what a host shows.
+//! A history of clients' posts and their outcomes, and a checker that compares it with what a host shows.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,10 +7,10 @@ use gaggle_base::id::{RequestId, VersionVector};
 use gaggle_client::{ShownPost, Written};
 use tokio::time::Instant;
 
-/// How a post was answered.
+/// The outcome of a post, as its client saw it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// As the server said.
+    /// The server acknowledged the post.
     Acknowledged(Box<Written>),
     /// The client saw an error.
     Error(String),
@@ -25,23 +25,23 @@ pub struct Record {
     pub called: Instant,
     pub answered: Instant,
     pub outcome: Outcome,
-    /// The author was told, since the post before, that no host in reach holds all that the author has seen. Hosts may
-    /// then get this post before earlier ones.
+    /// Whether the author's session has reported missing entries since the previous post. Hosts may then receive this
+    /// post before the author's earlier ones.
     pub is_after_gap: bool,
 }
 
-/// All posts of some authors, each author's in order: each waited for an answer before the next.
+/// The posts of several authors. Each author's are in order, and each was sent after the previous one's response.
 #[derive(Debug, Clone, Default)]
 pub struct History(pub Vec<Record>);
 
 impl History {
-    /// The ids of what was acknowledged.
+    /// The ids of the acknowledged posts.
     pub fn acknowledged(&self) -> BTreeSet<RequestId> {
         let acknowledged = self.0.iter().filter(|record| matches!(record.outcome, Outcome::Acknowledged(_)));
         acknowledged.map(|record| record.id.clone()).collect()
     }
 
-    /// What a host holds that has all of it.
+    /// The smallest version vector that covers all acknowledged posts.
     pub fn vector(&self) -> VersionVector {
         let mut vector = VersionVector::new();
         for record in &self.0 {
@@ -52,40 +52,40 @@ impl History {
         vector
     }
 
-    /// No client saw an error.
+    /// Asserts that no client saw an error.
     pub fn assert_no_errors(&self) {
         let errors: Vec<_> = self.0.iter().filter(|record| matches!(record.outcome, Outcome::Error(_))).collect();
         assert!(errors.is_empty(), "clients saw errors: {errors:#?}");
     }
 
-    /// The longest that anybody waited for an answer, among the calls that touch this time.
+    /// The longest response time among the calls that overlap the interval.
     pub fn longest_pause(&self, from: Instant, to: Instant) -> Duration {
         let touching = self.0.iter().filter(|record| record.answered >= from && record.called <= to);
         touching.map(|record| record.answered - record.called).max().unwrap_or_default()
     }
 
-    /// Checks what a host shows to somebody who joined all authors: every acknowledged post once, in its author's
-    /// order, and nothing that nobody said. A post whose author saw an error may be there.
+    /// Checks the timeline of a user who follows all authors. It must have every acknowledged post exactly once, in its
+    /// author's order, and no unknown post. A post whose author saw an error may or may not be present.
     pub fn check(&self, shown: &[ShownPost]) -> Result<(), String> {
         self.check_with(shown, |_, _| false)
     }
 
-    /// As `check`, for a feed, which tells posts in the order in which they arrive.
-    pub fn check_feed(&self, told: &[ShownPost]) -> Result<(), String> {
-        self.check_with(told, |earlier, later| {
+    /// Like `check`, for a feed. A feed delivers posts in order of arrival, so they may be reordered across a gap.
+    pub fn check_feed(&self, delivered: &[ShownPost]) -> Result<(), String> {
+        self.check_with(delivered, |earlier, later| {
             let author = &self.0[later].author;
             self.0[earlier + 1..=later].iter().any(|record| record.is_after_gap && record.author == *author)
         })
     }
 
-    /// `may_come_late` says whether the first post may come after the second, which was made later.
+    /// `may_come_late(earlier, later)` says whether the records at these two indexes may appear in reverse order.
     fn check_with(&self, shown: &[ShownPost], may_come_late: impl Fn(usize, usize) -> bool) -> Result<(), String> {
-        let said: BTreeMap<&RequestId, (usize, &Record)> =
-            self.0.iter().enumerate().map(|(place, record)| (&record.id, (place, record))).collect();
+        let posted: BTreeMap<&RequestId, (usize, &Record)> =
+            self.0.iter().enumerate().map(|(index, record)| (&record.id, (index, record))).collect();
         let mut seen = BTreeSet::new();
         let mut last: BTreeMap<&str, usize> = BTreeMap::new();
         for post in shown {
-            let Some((place, record)) = said.get(&post.id) else {
+            let Some((index, record)) = posted.get(&post.id) else {
                 return Err(format!("nobody said this: {post:?}"));
             };
             if record.text != post.text || record.author != post.author {
@@ -95,8 +95,8 @@ impl History {
                 return Err(format!("shown twice: {post:?}"));
             }
             if last
-                .insert(&record.author, *place)
-                .is_some_and(|before| before > *place && !may_come_late(*place, before))
+                .insert(&record.author, *index)
+                .is_some_and(|before| before > *index && !may_come_late(*index, before))
             {
                 return Err(format!("not in its author's order: {post:?}"));
             }
@@ -164,10 +164,10 @@ mod tests {
         assert_eq!(check(&[("ann", "1"), ("ann", "1")]), found("shown twice"));
         assert_eq!(check(&[("ann", "2"), ("ann", "1")]), found("not in its author's order"));
         assert_eq!(check(&[("ann", "9")]), found("nobody said this"));
-        assert!(check(&[("bob", "1")]).is_some(), "somebody else's words");
+        assert!(check(&[("bob", "1")]).is_some(), "the wrong author");
     }
     #[test]
-    fn a_feed_may_tell_posts_from_before_a_gap_late() {
+    fn a_feed_may_deliver_posts_from_before_a_gap_late() {
         let mut records = ["1", "2", "3"].map(|id| record("ann", id, acknowledged()));
         records[1].is_after_gap = true;
         let history = History(records.to_vec());

@@ -1,4 +1,4 @@
-//! People who post, each one post after the other, until told to stop.
+//! A background load for fault tests: users who post continuously, each with one request at a time.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -17,9 +17,9 @@ use super::new_request_id;
 use super::user::{User, Watcher};
 use super::{LOOK, PATIENCE};
 
-/// The pause between an answer and the next post.
+/// The pause between a response and the next post.
 const PACE: Duration = Duration::from_millis(20);
-/// After so many posts, their author reads the newest one.
+/// Each author reads back one in this many posts, to check read-your-writes.
 const READ_AFTER: usize = 50;
 
 /// The name of the nth author.
@@ -27,13 +27,14 @@ pub fn author_name(number: usize) -> String {
     format!("poster-{number}")
 }
 
-/// Whether a session was told since the last call that no host in reach holds all that it has seen.
+/// Drains the notices, and returns whether one reported that no reachable host has everything that the session has
+/// seen.
 pub fn is_missing_something(notices: &mut Notices) -> bool {
     let ready = std::iter::from_fn(|| unconstrained(notices.next()).now_or_never().flatten());
     ready.filter(|notice| matches!(notice, Notice::Missing { .. })).count() > 0
 }
 
-/// People who post.
+/// Users who post in the background.
 #[derive(Debug)]
 pub struct Posting {
     stop: CancellationToken,
@@ -42,39 +43,39 @@ pub struct Posting {
 }
 
 impl Posting {
-    /// They begin.
-    pub fn start(people: Vec<User>) -> Self {
+    /// Starts a posting task for each user.
+    pub fn start(users: Vec<User>) -> Self {
         let (stop, posted, mut tasks) = (CancellationToken::new(), Arc::new(AtomicUsize::new(0)), JoinSet::new());
-        for person in people {
+        for person in users {
             tasks.spawn(post_until(person, stop.clone(), Arc::clone(&posted)));
         }
         Self { stop, tasks, posted }
     }
 
-    /// Waits until so many more posts were answered.
+    /// Waits until `more` further posts have received a response.
     pub async fn wait_for_posts(&self, more: usize) {
         let (wanted, deadline) = (self.posted.load(Ordering::Relaxed) + more, Instant::now() + PATIENCE);
         while self.posted.load(Ordering::Relaxed) < wanted {
-            assert!(Instant::now() < deadline, "nobody gets an answer");
+            assert!(Instant::now() < deadline, "posts get no responses");
             sleep(LOOK).await;
         }
     }
 
-    /// Stops them. Nobody saw an error.
+    /// Stops posting, and asserts that no user saw an error.
     pub async fn stop(mut self) -> (History, Vec<User>) {
         self.stop.cancel();
-        let (mut history, mut people) = (History::default(), Vec::new());
+        let (mut history, mut users) = (History::default(), Vec::new());
         while let Some(joined) = self.tasks.join_next().await {
             let (person, records) = joined.unwrap();
-            people.push(person);
+            users.push(person);
             history.0.extend(records);
         }
         history.assert_no_errors();
-        (history, people)
+        (history, users)
     }
 }
 
-/// Somebody watches while others post.
+/// Users who post, and a watcher who streams their posts.
 #[derive(Debug)]
 pub struct Load {
     posting: Posting,
@@ -82,42 +83,43 @@ pub struct Load {
 }
 
 impl Load {
-    /// Logs so many people in, and one who watches them all; they begin to post.
+    /// Logs in `count` authors and a watcher who follows them all, and starts posting.
     pub async fn start(cluster: &Cluster, count: usize) -> Self {
-        let mut people = Vec::new();
+        let mut users = Vec::new();
         for number in 0..count {
-            people.push(User::login(cluster, &author_name(number)).await);
+            users.push(User::login(cluster, &author_name(number)).await);
         }
-        let names: Vec<String> = people.iter().map(|person| person.name.clone()).collect();
+        let names: Vec<String> = users.iter().map(|person| person.name.clone()).collect();
         let watcher = Watcher::start(User::login(cluster, "watcher").await, &names).await;
-        Self { posting: Posting::start(people), watcher }
+        Self { posting: Posting::start(users), watcher }
     }
 
-    /// Waits until so many more posts were answered.
+    /// Waits until `more` further posts have received a response.
     pub async fn wait_for_posts(&self, more: usize) {
         self.posting.wait_for_posts(more).await;
     }
 
-    /// Stops, and checks the history: nobody saw an error, the feed told everything once, and every host shows the
-    /// same. Returns the history and the people.
+    /// Stops posting, and checks that no user saw an error, that the feed delivered each post once, and that all hosts
+    /// show the same timeline. Returns the history and the authors.
     pub async fn finish(self, cluster: &Cluster) -> (History, Vec<User>) {
-        let (history, mut people) = self.stop().await;
-        let watcher = people.pop().unwrap();
+        let (history, mut users) = self.stop().await;
+        let watcher = users.pop().unwrap();
         check_hosts(cluster, &history, &watcher).await;
-        (history, people)
+        (history, users)
     }
 
-    /// As `finish`, without a look at the hosts. The last of the people is the one who watched.
+    /// Like `finish`, but does not check the hosts. The last of the returned users is the watcher.
     pub async fn stop(mut self) -> (History, Vec<User>) {
-        let (history, mut people) = self.posting.stop().await;
+        let (history, mut users) = self.posting.stop().await;
         let live = self.watcher.take(&history.acknowledged()).await;
         history.check_feed(&live).unwrap_or_else(|error| panic!("the feed: {error}"));
-        people.push(self.watcher.person);
-        (history, people)
+        users.push(self.watcher.person);
+        (history, users)
     }
 }
 
-/// Every host must come to show this history to somebody who joined all, and all hosts in one order.
+/// Waits until every host shows the history to `reader`, who follows all its authors, and asserts that the order is the
+/// same everywhere.
 pub async fn check_hosts(cluster: &Cluster, history: &History, reader: &User) {
     let vector = history.vector();
     cluster.wait_converged(&vector).await;
@@ -126,9 +128,9 @@ pub async fn check_hosts(cluster: &Cluster, history: &History, reader: &User) {
         let there = reader.again_at(cluster, host).await;
         timelines.push((host, wait_shown(history, host, async || there.timeline().await).await));
     }
-    let ids = |place: usize| timelines[place].1.iter().map(|post| &post.id).collect::<Vec<_>>();
-    for place in 1..timelines.len() {
-        assert_eq!(ids(0), ids(place), "{} and {} differ", timelines[0].0, timelines[place].0);
+    let ids = |index: usize| timelines[index].1.iter().map(|post| &post.id).collect::<Vec<_>>();
+    for index in 1..timelines.len() {
+        assert_eq!(ids(0), ids(index), "{} and {} differ", timelines[0].0, timelines[index].0);
     }
 }
 
@@ -150,7 +152,7 @@ async fn post_until(person: User, stop: CancellationToken, posted: Arc<AtomicUsi
     let (mut notices, mut is_missing) = (person.client.notices(), false);
     while !stop.is_cancelled() {
         let mut record = post(&person, format!("{} says {}", person.name, records.len())).await;
-        // A notice that comes with the answer to one post may be about the next one, too.
+        // A notice that arrives with one post's response may affect the next post too.
         let was_missing = std::mem::replace(&mut is_missing, is_missing_something(&mut notices));
         record.is_after_gap = was_missing || is_missing;
         if records.len().is_multiple_of(READ_AFTER) && matches!(record.outcome, Outcome::Acknowledged(_)) {
@@ -166,7 +168,7 @@ async fn post_until(person: User, stop: CancellationToken, posted: Arc<AtomicUsi
     (person, records)
 }
 
-/// Posts and remembers.
+/// Makes a post, and returns its record for the history.
 pub async fn post(person: &User, text: String) -> Record {
     let (id, called) = (new_request_id(), Instant::now());
     let outcome = match person.post(id.clone(), &text).await {

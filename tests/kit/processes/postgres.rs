@@ -1,4 +1,4 @@
-//! A database of its own: Debian's PostgreSQL in a temporary folder, reached by a Unix socket.
+//! A private database for one test: Debian's PostgreSQL in a temporary folder, reached through a Unix socket.
 
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::PathBuf;
@@ -13,10 +13,10 @@ use tokio_postgres::{Client, NoTls};
 use super::cluster::signal;
 use super::{LOOK, PATIENCE};
 
-/// Debian's user for whoever needs no files. PostgreSQL refuses to run as root.
+/// The id of Debian's `nobody` user. PostgreSQL refuses to run as root.
 const NOBODY: u32 = 65_534;
 
-/// Dropping it ends the database.
+/// A running server, which is killed when this is dropped.
 #[derive(Debug)]
 pub struct Postgres {
     server: Option<Child>,
@@ -27,7 +27,7 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    /// None if this machine has no PostgreSQL.
+    /// Creates and starts a database, or returns `None` if PostgreSQL is not installed.
     pub async fn start() -> Option<Self> {
         let versions = std::fs::read_dir("/usr/lib/postgresql").ok()?;
         let programs = versions.filter_map(|version| Some(version.ok()?.path().join("bin")));
@@ -59,7 +59,7 @@ impl Postgres {
         command
     }
 
-    /// What a client needs to connect.
+    /// The connection string.
     pub fn address(&self) -> String {
         let port = self.port.map(|port| format!(" port={port}")).unwrap_or_default();
         format!("host={} user=gaggle dbname=postgres{port}", self.folder.path().display())
@@ -85,7 +85,7 @@ impl Postgres {
         self.start_again().await;
     }
 
-    /// Starts it, and waits until it answers.
+    /// Starts the server, and waits until it accepts connections.
     pub async fn start_again(&mut self) {
         let mut command = self.command("postgres");
         command.arg("-D").arg(self.data()).arg("-k").arg(self.folder.path());
@@ -97,14 +97,14 @@ impl Postgres {
         self.client().await;
     }
 
-    /// Ends it as a crash does: what was not committed is lost.
+    /// Stops the server abruptly, so that uncommitted transactions are lost.
     pub async fn crash(&mut self) {
         let mut server = self.server.take().unwrap();
         signal(server.id().unwrap().try_into().unwrap(), Signal::QUIT);
         server.wait().await.unwrap();
     }
 
-    /// A connection, as soon as it answers.
+    /// Connects, retrying until the server is ready.
     #[expect(clippy::disallowed_methods, reason = "the connection ends with its client")]
     pub async fn client(&self) -> Client {
         let deadline = Instant::now() + PATIENCE;

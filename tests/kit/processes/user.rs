@@ -25,7 +25,7 @@ pub struct User {
 }
 
 impl User {
-    /// Registers the name, at whichever host the cluster says.
+    /// Registers the name at the host that the cluster assigns.
     pub async fn login(cluster: &Cluster, name: &str) -> Self {
         Self::login_with(cluster.options(), name).await
     }
@@ -40,7 +40,7 @@ impl User {
         Self::open(cluster.options(), name, Identity::generate().unwrap(), Some(host)).await
     }
 
-    /// The same person on another device, at this host.
+    /// Opens another session of the same user at `host`.
     pub async fn again_at(&self, cluster: &Cluster, host: &str) -> Self {
         Self::open(cluster.options(), &self.name, self.identity.clone(), Some(host)).await
     }
@@ -51,7 +51,7 @@ impl User {
         Self { name: name.to_owned(), client, identity }
     }
 
-    /// Asks this host for a name, and tells what it says.
+    /// Tries to register a name at `host` with a new key, and returns the result.
     pub async fn claim_at(cluster: &Cluster, name: &str, host: &str) -> Result<Written, ClientError> {
         Self::claim(cluster.options(), name, &Identity::generate().unwrap(), Some(host)).await.1
     }
@@ -77,12 +77,12 @@ impl User {
         self.client.join(name).await.unwrap();
     }
 
-    /// All of the timeline.
+    /// The whole home timeline.
     pub async fn timeline(&self) -> Vec<ShownPost> {
         self.page(None).await.0
     }
 
-    /// What came after this cursor.
+    /// The posts of the home timeline after `cursor`.
     pub async fn since(&self, cursor: VersionVector) -> Vec<ShownPost> {
         self.page(Some(cursor)).await.0
     }
@@ -97,7 +97,7 @@ impl User {
         (page.posts, page.cursor)
     }
 
-    /// The host that answers now.
+    /// The host that currently serves the session.
     pub fn host(&self) -> Option<String> {
         self.client.served_by().map(|(host, _)| host.to_string())
     }
@@ -108,7 +108,7 @@ impl User {
 pub struct Watcher {
     pub person: User,
     shown: mpsc::UnboundedReceiver<ShownPost>,
-    /// Ends with the watcher.
+    /// The task that reads the feed. Dropping the watcher aborts it.
     _task: JoinSet<()>,
 }
 
@@ -123,9 +123,9 @@ impl Watcher {
         let mut task = JoinSet::new();
         task.spawn(async move {
             while let Some(item) = feed.next().await {
-                // A feed waits out every failover: a refusal is an error that somebody saw.
+                // A feed must survive every failover, so any error fails the test.
                 let Some(mut post) = item.expect("a feed without an error").into_post() else { continue };
-                // Nobody looks at it, and in a long test the cursors would fill the memory.
+                // Drop the unused cursor, because cursors would fill the memory in a long test.
                 post.cursor = VersionVector::new();
                 if sender.send(post).is_err() {
                     return;
@@ -135,7 +135,8 @@ impl Watcher {
         Self { person, shown, _task: task }
     }
 
-    /// What the feed has shown, up to the last of these and a moment longer; each must come, and nothing twice.
+    /// Collects posts until all of `awaited` have arrived and the feed is silent. Panics on a missing or duplicate
+    /// post.
     pub async fn take(&mut self, awaited: &BTreeSet<RequestId>) -> Vec<ShownPost> {
         let (mut posts, mut seen) = (Vec::new(), BTreeSet::new());
         loop {
@@ -147,8 +148,8 @@ impl Watcher {
                 let missing: Vec<_> = awaited.difference(&seen).collect();
                 panic!("the feed has a gap: {} of {} are missing: {missing:?}", missing.len(), awaited.len());
             };
-            let post = post.expect("a feed that goes on");
-            assert!(seen.insert(post.id.clone()), "the feed told a post twice: {post:?}");
+            let post = post.expect("an open feed");
+            assert!(seen.insert(post.id.clone()), "the feed delivered a post twice: {post:?}");
             posts.push(post);
         }
     }
