@@ -1,4 +1,4 @@
-//! What clients ask, each question to its machine. Only the primary answers a person's requests.
+//! Routes client requests. Any process handles assignments, status and drains, but only the primary reads and writes.
 
 use super::Node;
 use crate::core::io::{Output, Outputs, Rank, ReadId};
@@ -62,7 +62,7 @@ impl Node {
             | RequestBody::Execute { .. }
             | RequestBody::Replay { .. }
             | RequestBody::Perform { .. }
-            | RequestBody::Query(_) => match self.on_person(now, client, request, terms, out) {
+            | RequestBody::Query(_) => match self.submit_to_primary(now, client, request, terms, out) {
                 Ok(()) => return,
                 Err(refusal) => Err(refusal),
             },
@@ -70,7 +70,8 @@ impl Node {
         respond(client, number, result, out);
     }
 
-    fn on_person(
+    /// Authenticates and rate-limits a read or write, and passes it to the primary.
+    fn submit_to_primary(
         &mut self,
         now: Now,
         client: ClientId,
@@ -83,7 +84,7 @@ impl Node {
         if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
         | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = &mut request.body
         {
-            // More are not answered, and take a megabyte while the request waits.
+            // Further names would get no response, and could occupy a megabyte while the request waits.
             names.truncate(limits::ANSWER_PEOPLE_MAX);
             names.shrink_to_fit();
         }
@@ -106,7 +107,8 @@ impl Node {
         let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
         let presents_code = op.as_deref().is_some_and(Operation::presents_code);
         let guess = op.as_deref().and_then(Operation::second_factor_guess);
-        // A name that is free here may be taken, a key or password revoked, and a recipient or a default visibility unknown.
+        // Some requests are unsafe on a lagging host. A name that seems free may be taken, a key or password may have
+        // been revoked, and a recipient or a default visibility may be unknown.
         let needs_all = op.is_some_and(|op| !op.tolerates_lag())
             || request.body.action().is_some_and(|action| !action.tolerates_lag())
             || query.is_some_and(reads_secrets);
@@ -119,9 +121,9 @@ impl Node {
             self.sessions.register(now.mono, client)?;
         }
         if presents_code {
-            self.sessions.show_code(now.mono, client)?;
+            self.sessions.count_code_attempt(now.mono, client)?;
         }
-        guess.map_or(Ok(()), |password| self.sessions.show_second_factor(now.mono, password))?;
+        guess.map_or(Ok(()), |password| self.sessions.count_second_factor_attempt(now.mono, password))?;
         primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request, terms }, out);
         Ok(())
     }
@@ -146,14 +148,16 @@ impl Node {
         Refusal::new(ErrorCode::NotServing, message)
     }
 
-    /// What is said instead of "unknown" while this host lacks what others hold. Only a host that lacks nothing is worth asking: where each
-    /// lacks something the answer stands, and nobody is sent to and fro.
+    /// The error that sends a client to another host while this one lags.
+    ///
+    /// It is returned only if some host is fully caught up. If all hosts lag, the client gets the local result, so that
+    /// it does not bounce between them.
     fn behind(&self, now: Instant) -> Option<Refusal> {
         let lacks = |host| self.reports.last(now, host).is_some_and(|report| report.health.missing > 0);
         let is_behind = match self.serving.fitness(now)? {
             Fitness::CatchingUp => true,
             Fitness::Ready => lacks(self.host),
-            // Whoever is here all the same has nowhere else to go.
+            // A client that uses a full host has no better one to go to.
             Fitness::DiskFull => false,
         };
         let has_other = is_behind && self.members.views().any(|view| view.is_ready() && !lacks(view.record.host));
@@ -161,9 +165,9 @@ impl Node {
         has_other.then(|| Refusal::new(ErrorCode::Behind, message()))
     }
 
-    /// Sends people elsewhere who would be told that something is not known, if it may be known there.
-    pub(super) fn doubt_refusals(&self, now: Instant, answers: &mut [Output]) {
-        for output in answers {
+    /// Replaces "not found" errors with `Behind` if a host that is more up to date may have the data.
+    pub(super) fn doubt_refusals(&self, now: Instant, outputs: &mut [Output]) {
+        for output in outputs {
             if let Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }
             | Output::Feed { frame: FeedFrame::Ended(refusal), .. } = output
                 && refusal.code.is_of_unknown()
@@ -192,7 +196,7 @@ impl Node {
         Ok(Response::Draining)
     }
 
-    /// The store has answered a query in this epoch.
+    /// Responds to a query that the store has evaluated. `epoch` is the store's epoch at the time of the read.
     pub(super) fn on_query_done(
         &mut self,
         now: Now,
@@ -202,7 +206,7 @@ impl Node {
         out: &mut Outputs,
     ) {
         if self.serving.is_deposed_by(epoch) {
-            // What was read may be newer than what this process knows to be shown.
+            // Another primary has taken over, so the result may be newer than this process's high watermark.
             self.on_deposed(now, epoch, out);
         }
         // A read that began in an earlier epoch may have been for a command, whose response this primary does not have.
@@ -224,7 +228,7 @@ impl Node {
         out.push(Output::Reply { client, frame });
     }
 
-    /// The store has advanced streams in this epoch.
+    /// Delivers the events that were read for streams, unless the store's `epoch` shows that this process is deposed.
     pub(super) fn on_streams_read(
         &mut self,
         now: Now,
@@ -239,7 +243,7 @@ impl Node {
         }
     }
 
-    /// A client wants a live feed.
+    /// Opens a stream at the primary, or ends it at once with an error.
     pub(super) fn on_feed(
         &mut self,
         now: Now,
@@ -250,8 +254,8 @@ impl Node {
     ) {
         let checked =
             self.check_length(&token.vector).and_then(|()| self.check_length(&since)).and(self.check_refilled());
-        let speaker = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
-        let refusal = match (speaker, self.serving.open_primary()) {
+        let caller = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
+        let refusal = match (caller, self.serving.open_primary()) {
             (Ok((key, share)), Some(primary)) => {
                 return primary.open_feed(now.mono, (feed, list), (client, key, share), (token, since), out);
             }
@@ -261,7 +265,7 @@ impl Node {
         out.push(Output::Feed { feed, frame: FeedFrame::Ended(refusal) });
     }
 
-    /// A client is gone.
+    /// Drops the state of a client that has disconnected.
     pub(super) fn on_client_closed(&mut self, client: ClientId) {
         self.sessions.close(client);
         self.director.on_client_closed(client);

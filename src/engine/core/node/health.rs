@@ -55,14 +55,16 @@ impl Node {
         self.spread_reports(reports, out);
     }
 
-    /// A process is believed about itself, a process of another host about that host, and the own relay about all.
+    /// Whether to accept a report about `process` from `from`. A process may report on itself, a remote process on its
+    /// own host, and the local relay on any process.
     fn may_report_on(&self, from: ProcessId, process: ProcessId) -> bool {
         let Some(host) = self.host_of(process).filter(|_| process != self.config.me) else { return false };
         let is_of_remote_host = host != self.host && self.host_of(from) == Some(host);
         from == process || is_of_remote_host || self.duties.leader(Duty::Relay) == Some(from)
     }
 
-    /// Sends those of the reports that this process is responsible for to their next hop.
+    /// Forwards reports. A process sends its own to the relay. The relay sends this host's to the other relays, and all
+    /// of them to its siblings.
     pub(super) fn spread_reports(&self, reports: Vec<ProcessReport>, out: &mut Outputs) {
         let mut send = |to: ProcessId, wanted: &dyn Fn(ProcessId) -> bool| {
             let reports: Vec<_> = reports.iter().filter(|report| wanted(report.process)).cloned().collect();

@@ -1,7 +1,11 @@
-//! Heartbeats: when each kind is due, and what they tell.
+//! Sends and receives heartbeats, and the periodic reports that accompany them.
 //!
-//! Those between relays are frequent and cross the network, but the record in them rarely changes. So a relay sends it
-//! when it has changed, and again with each report in case it was lost. In between it sends a [`Pulse`].
+//! Siblings exchange heartbeats, as do the masters of all hosts, to detect failures and to repeat their claims to
+//! duties. Relays exchange heartbeats that carry their host's record. Both kinds slow down while the host is *quiet*,
+//! which means that it has no client sessions.
+//!
+//! Heartbeats between relays are frequent and cross the network, but the record rarely changes. So a relay sends it
+//! when it has changed, and again with each report in case it was lost. In between it sends a small [`Pulse`].
 
 use std::time::Duration;
 
@@ -23,7 +27,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant, Now};
 
 impl Node {
-    /// When the next heartbeat is due. The first person to come is told of at once.
+    /// When the next heartbeat is due. The first session on a quiet host makes one due at once.
     pub(super) fn next_heartbeat(&self) -> Instant {
         let Schedule { processes, relays, were_quiet, .. } = self.heartbeats;
         if were_quiet && !self.is_quiet() {
@@ -38,7 +42,8 @@ impl Node {
             return;
         }
         let primary = self.serving.primary();
-        self.sessions.rest(now.mono, |client| primary.is_some_and(|primary| primary.has_feeds_of(client)));
+        self.sessions
+            .expire_idle_gateways(now.mono, |client| primary.is_some_and(|primary| primary.has_feeds_of(client)));
         let is_quiet = self.is_quiet();
         if self.heartbeats.were_quiet && !is_quiet {
             self.heartbeats = Schedule { turn: self.heartbeats.turn, ..Schedule::new(now.mono) };
@@ -57,7 +62,7 @@ impl Node {
             let primary = self.serving.status(now.mono, self.sessions.count());
             let heartbeat = Heartbeat { primary, view, ..heartbeat };
             out.extend(self.members.living().map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));
-            self.tell_reports(now, out);
+            self.send_reports(now, out);
             self.relay.keep_links(now.mono, out);
         }
         if self.relay.is_active() && now.mono >= self.heartbeats.relays {
@@ -83,8 +88,8 @@ impl Node {
         }
     }
 
-    /// As the primary: says so to a sibling at once. The next heartbeat may be half a second away, and to a host whose relay does
-    /// not know its primary the others send nothing.
+    /// If this process is the primary, sends a sibling its status at once. The next heartbeat may be half a second
+    /// away, and other hosts cannot replicate to this one until its relay knows the primary.
     pub(super) fn introduce_primary(&self, now: Now, sibling: ProcessId, out: &mut Outputs) {
         if let Some(status) = self.serving.status(now.mono, self.sessions.count()) {
             let heartbeat = Heartbeat { primary: Some(status), ..self.heartbeat(now) };
@@ -92,7 +97,8 @@ impl Node {
         }
     }
 
-    /// As the relay: one for every other host, to its relay if that is known, else to each of its processes in turn.
+    /// Sends a heartbeat or a pulse to the relay of every other host. If that is unknown, tries the host's processes in
+    /// turn.
     fn send_to_relays(&mut self, now: Now, record: HostRecord, pulse: Pulse, out: &mut Outputs) {
         let is_repeat = self.heartbeats.repeats(&record);
         let view = Some(HostView { record, up: true });
@@ -109,7 +115,7 @@ impl Node {
         }
     }
 
-    /// A heartbeat came.
+    /// Passes a heartbeat to the failure detectors, the elections and the view of its host.
     pub(super) fn on_heartbeat(&mut self, now: Now, from: ProcessId, heartbeat: Heartbeat, out: &mut Outputs) {
         self.hlc = self.hlc.max(heartbeat.hlc);
         let is_sibling = self.members.is_sibling(from);
@@ -121,7 +127,7 @@ impl Node {
                 self.serving.on_incarnation_settled();
             }
             if let Some(primary) = &heartbeat.primary {
-                // Replaces a `Committed` that was lost.
+                // This makes up for a lost `Committed` message.
                 self.relay.on_committed(now.mono, &primary.vector, out);
             }
         }
@@ -150,7 +156,7 @@ impl Node {
         self.decide(now, out);
     }
 
-    /// A pulse came. It confirms the known record of its host only if that names the sender as the relay.
+    /// Handles a pulse. It marks its host as up only if the known record names the sender as the relay.
     pub(super) fn on_pulse(&mut self, now: Now, from: ProcessId, boot_id: u64, pulse: Pulse, out: &mut Outputs) {
         let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) else { return };
         self.hearing.on_heartbeat(now, host, pulse.number, None);
@@ -167,13 +173,14 @@ impl Node {
     /// As the relay: feeds the failure detector of another host.
     fn on_relay_heard(&mut self, now: Now, host: HostId, boot_id: u64, pulse: Pulse) {
         if !self.members.knows_relay(host, boot_id) {
-            self.heartbeats.call_relays(now.mono);
+            self.heartbeats.expedite_relay_heartbeat(now.mono);
         }
         self.members.on_relay_heartbeat(now.mono, host, boot_id, relay_interval(pulse));
     }
 
-    /// Tells what is reported of hosts, if that is due.
-    fn tell_reports(&mut self, now: Now, out: &mut Outputs) {
+    /// Sends the periodic health reports if they are due. On the same schedule, the primary compares digests, starts
+    /// repairs and raises the cluster version.
+    fn send_reports(&mut self, now: Now, out: &mut Outputs) {
         if !self.reports.take_due(now.mono) {
             return;
         }
@@ -182,7 +189,7 @@ impl Node {
             && let Some(to) = self.duties.leader(Duty::Serve)
         {
             let mut heard = self.hearing.report(now.mono);
-            // Two machines take the connection from each other, which is no fault of the network.
+            // A machine and its clone displace each other's connection, which must not count as packet loss.
             if self.process_reports.has_clone(now.mono) {
                 heard.iter_mut().for_each(|heard| heard.lost_percent = 0);
             }
@@ -207,7 +214,7 @@ impl Node {
         if self.relay.is_active() {
             self.reports.relay(now.mono, &self.members, out);
             // Sent together, the report and the record share a packet and its acknowledgement.
-            self.heartbeats.call_relays(now.mono);
+            self.heartbeats.expedite_relay_heartbeat(now.mono);
         }
         self.spread_reports(self.process_reports.to_repeat(now.mono), out);
     }
@@ -221,7 +228,7 @@ impl Node {
         }
     }
 
-    /// Whether this host serves nobody, as far as this process knows: then what happens to its processes is less urgent.
+    /// Whether this host has no client sessions, as far as this process knows. Failures are then less urgent to detect.
     pub fn is_quiet(&self) -> bool {
         match self.serving.primary() {
             Some(_) => self.sessions.count() == 0,
@@ -233,7 +240,7 @@ impl Node {
     pub(super) fn own_record(&mut self, now: Now) -> HostRecord {
         self.hlc = self.hlc.tick(self.clock_error.wall(now));
         let own = self.serving.status(now.mono, self.sessions.count());
-        let status = own.or_else(|| self.told_by_primary());
+        let status = own.or_else(|| self.last_primary_status());
         let is_own = |id: &ProcessId| *id == self.config.me || self.members.is_sibling(*id);
         let me = ProcessRecord { id: self.config.me, life: Life::Up, pid: self.config.pid };
         let mut processes: Vec<ProcessRecord> = self.members.sibling_records().chain([me]).collect();
@@ -267,8 +274,9 @@ impl Node {
         }
     }
 
-    /// What the primary told of itself last, or the one before it: a successor serves from the same store.
-    fn told_by_primary(&self) -> Option<PrimaryStatus> {
+    /// The last status from a sibling as the primary. A predecessor's status still applies, except for its sessions,
+    /// because the store is the same.
+    fn last_primary_status(&self) -> Option<PrimaryStatus> {
         let (from, status) = self.members.primary()?;
         match self.duties.leader(Duty::Serve) {
             Some(serving) if serving != *from => Some(PrimaryStatus { sessions: 0, ..status.clone() }),
@@ -283,8 +291,8 @@ impl Node {
     }
 }
 
-/// How often a host's relay sends heartbeats to those of other hosts. Copies may wait for what these tell, also those of the first post after
-/// some quiet hours.
+/// The interval of heartbeats between relays. It stays fairly short on a quiet host, because replication depends on
+/// them, even for the first post after hours of silence.
 fn relay_interval(pulse: Pulse) -> Duration {
     if pulse.is_quiet { limits::HEARTBEAT } else { limits::RELAY_HEARTBEAT }
 }

@@ -1,8 +1,14 @@
-//! The orderly end of a process, and the drain that an operator requests.
+//! The orderly shutdown of a process, and the drain that an operator requests.
 //!
-//! A primary first finishes the writes that it has begun, and holds new ones back. A write that it handed back unfinished
-//! could be retried at a host that lacks its entry, and a post would get a second id. Only then does it tell its siblings,
-//! so until then it can also take over from a relay that stops with it.
+//! ```text
+//! Running --SIGTERM--> Draining --writes finished--> Leaving --handed over, or no successor--> Gone
+//! ```
+//!
+//! Both waits have a timeout. While `Draining`, a primary finishes the writes that it has begun, and holds new ones
+//! back. An unfinished write could be retried at a host that lacks its entry, and a post would get a second id. The
+//! process sends `Goodbye` only afterwards, so until then it can take over from a relay that is stopping too.
+//!
+//! An operator's drain is separate from these phases: the process gives up its duties and stays `Running`.
 
 use std::time::Duration;
 
@@ -18,19 +24,19 @@ const DRAIN_WAIT: Duration = limits::ACK_WAIT.saturating_mul(2);
 /// How long a leaving process waits for its successors.
 const HANDOVER_WAIT: Duration = Duration::from_millis(400);
 
-/// How far the process is from its end.
+/// The stage of the process's shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
     Running,
-    /// It waits for the acknowledgements of its writes, until then at most.
+    /// The process waits for its writes to be acknowledged.
     Draining {
         until: Instant,
     },
-    /// It has told its siblings, and waits for its successors until then.
+    /// The process has sent `Goodbye`, and waits for its successors.
     Leaving {
         until: Instant,
     },
-    /// It has emitted `Exit`.
+    /// The node has emitted `Exit`.
     Gone,
 }
 
@@ -49,22 +55,22 @@ impl Node {
         if now.mono >= until || !self.serving.primary().is_some_and(Primary::has_writes_in_progress) {
             self.phase = Phase::Leaving { until: now.mono + HANDOVER_WAIT };
             self.members.leave(self.config.me);
-            self.tell_candidates(&PeerMessage::Goodbye, out);
+            self.send_to_candidates(&PeerMessage::Goodbye, out);
             self.decide(now, out);
         }
     }
 
-    /// An operator moves this process's duties and clients away.
+    /// Handles an operator's drain: asks the other candidates to take over this process's duties.
     pub(super) fn on_drain(&mut self, out: &mut Outputs) {
         if !self.members.is_drained(self.config.me) {
             self.members.drain(self.config.me);
-            self.tell_candidates(&PeerMessage::Drained, out);
+            self.send_to_candidates(&PeerMessage::Drained, out);
         }
     }
 
     /// Sends a message to every process that may take this one's duties. That includes siblings that are not known to run,
     /// because one that starts may have its link before the kernel has reported it.
-    fn tell_candidates(&self, message: &PeerMessage, out: &mut Outputs) {
+    fn send_to_candidates(&self, message: &PeerMessage, out: &mut Outputs) {
         let siblings = self.members.siblings().map(|(process, _)| process);
         let all = siblings.chain(self.remote_masters.iter().copied());
         out.extend(all.map(|to| Output::Send { to, message: message.clone() }));

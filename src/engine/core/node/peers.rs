@@ -1,4 +1,4 @@
-//! What other processes say, each message to its machine.
+//! Routes messages from other processes to the node's state machines, and restores shared state after a reconnection.
 
 use super::Node;
 use crate::core::cluster::membership::{Changed, Ended, ViewSource};
@@ -11,7 +11,7 @@ use gaggle_base::time::Now;
 
 impl Node {
     pub(super) fn on_message(&mut self, now: Now, from: ProcessId, message: PeerMessage, out: &mut Outputs) {
-        let decides = bears_on_duties(&message);
+        let decides = affects_duties(&message);
         if decides && self.is_remote_master(from) {
             self.members.on_remote_master(now.mono, from);
         }
@@ -53,7 +53,7 @@ impl Node {
                 }
             }
             PeerMessage::Report(report) => {
-                if self.may_tell_of(from, report.host) {
+                if self.may_describe(from, report.host) {
                     self.hlc = self.hlc.max(report.at);
                     self.reports.on_report(now.mono, report);
                     self.spread_versions(now, out);
@@ -81,20 +81,21 @@ impl Node {
         self.remote_masters.contains(&other)
     }
 
-    /// Whether a process is believed on a host: on its own, or, as this host's primary or relay, on this and on others.
-    pub(super) fn may_tell_of(&self, from: ProcessId, host: HostId) -> bool {
-        let teller = if host == self.host { Duty::Serve } else { Duty::Relay };
+    /// Whether to accept information about `host` from `from`. A remote process may describe only its own host. Among
+    /// siblings, the primary describes this host, and the relay describes all others.
+    pub(super) fn may_describe(&self, from: ProcessId, host: HostId) -> bool {
+        let authority = if host == self.host { Duty::Serve } else { Duty::Relay };
         let is_known = self.config.topology.host(host).is_some();
         match self.host_of(from) {
             Some(of) if of == self.host => {
-                is_known && from != self.config.me && self.duties.leader(teller) == Some(from)
+                is_known && from != self.config.me && self.duties.leader(authority) == Some(from)
             }
             Some(of) => of == host,
             None => false,
         }
     }
 
-    /// The link to a process is new. What the two told each other before is lost.
+    /// Sends a newly connected peer the current state that concerns it, because earlier messages may have been lost.
     pub(super) fn on_link_up(&mut self, now: Now, peer: ProcessId, hello: &PeerHello, out: &mut Outputs) {
         self.reports.on_hello(peer, hello.versions);
         if self.members.on_boot_id(peer, hello.boot_id) == Ended::Yes {
@@ -128,15 +129,15 @@ impl Node {
         self.decide(now, out);
     }
 
-    /// The link to a process has ended.
+    /// Handles a broken link. The peer may have been a relay, whose successor will need a full heartbeat.
     pub(super) fn on_link_down(&mut self, now: Now, peer: ProcessId, out: &mut Outputs) {
         self.serving.on_link_down(now.mono, peer, out);
         if !self.members.is_sibling(peer) {
-            self.heartbeats.call_relays(now.mono);
+            self.heartbeats.expedite_relay_heartbeat(now.mono);
         }
     }
 
-    /// Another host's relay says something on its replication stream.
+    /// Passes a replication message to the primary, or closes its stream if this process is not serving.
     fn on_sender(&mut self, now: Now, from: ProcessId, stream: u64, message: SenderMessage, out: &mut Outputs) {
         if let SenderMessage::Batch { hlc, .. } = &message {
             self.hlc = self.hlc.max(*hlc);
@@ -149,10 +150,10 @@ impl Node {
         }
     }
 
-    /// A process tells of a host, its own or another.
+    /// Handles a view of another host, sent by that host or forwarded by the local relay.
     pub(super) fn on_view(&mut self, now: Now, from: ProcessId, view: HostView, out: &mut Outputs) {
         let host = view.record.host;
-        if host == self.host || !self.may_tell_of(from, host) {
+        if host == self.host || !self.may_describe(from, host) {
             return;
         }
         self.hlc = self.hlc.max(view.record.version);
@@ -177,15 +178,15 @@ impl Node {
         }
     }
 
-    /// As the relay: what has changed at another host goes to the siblings at once, and the streams follow.
+    /// If this process is the relay, redirects replication after a change at another host, and notifies the siblings.
     pub(super) fn on_host_changed(&mut self, now: Now, host: HostId, out: &mut Outputs) {
         if self.relay.is_active() {
-            // It may have missed this host's record meanwhile.
+            // That host may have missed this one's record meanwhile.
             self.heartbeats.record = None;
             self.relay.follow_views(now.mono, &self.members, out);
             if let Some(view) = self.members.view(host) {
                 if view.serving().is_none() {
-                    // The store may hold entries of it that the primary has not told of.
+                    // Its last entries must be forwarded now, and the primary may not have reported them all.
                     out.push(Output::ReadStoreState { asker: self.config.me });
                 }
                 let message = PeerMessage::HostChanged(view.clone());
@@ -195,8 +196,9 @@ impl Node {
     }
 }
 
-/// Whether a message can change who works, or what others steer by. Replication is too frequent to look each time.
-fn bears_on_duties(message: &PeerMessage) -> bool {
+/// Whether a message can affect elections or routing. Replication messages are too frequent to evaluate the elections
+/// after each.
+fn affects_duties(message: &PeerMessage) -> bool {
     match message {
         PeerMessage::Election { .. }
         | PeerMessage::Alive { .. }

@@ -37,7 +37,8 @@ impl Node {
         }
     }
 
-    /// Passes a handover on to the primary. Its sender repeats what is dropped.
+    /// Passes a handover (writes of a machine that replication does not reach) to the primary. It may be dropped here,
+    /// because its sender retries.
     pub(super) fn forward_handover(&self, handover: Handover, out: &mut Outputs) {
         let understands = |to: &ProcessId| *to == self.config.me || self.reports.version_of(*to) >= capability::REPAIR;
         let message = PeerMessage::Repair(RepairMessage::Handover(handover));

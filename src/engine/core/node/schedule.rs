@@ -6,14 +6,14 @@ use gaggle_base::time::Instant;
 /// When the next heartbeats of each kind are due.
 #[derive(Debug)]
 pub(super) struct Schedule {
-    /// To siblings and the masters of other hosts.
+    /// When the next heartbeats to siblings and remote masters are due.
     pub(super) processes: Instant,
     pub(super) relays: Instant,
     /// The number of times that siblings were sent heartbeats.
     pub(super) round: u64,
     /// The number of heartbeats sent to relays.
     pub(super) turn: usize,
-    /// Whether the last ones reported a host without sessions.
+    /// Whether the host had no sessions at the last heartbeat to its siblings.
     pub(super) were_quiet: bool,
     /// The record that relays were sent last. Pulses replace heartbeats until it changes or is cleared.
     pub(super) record: Option<HostRecord>,
@@ -26,7 +26,7 @@ impl Schedule {
 
     /// Makes a full heartbeat to the relays due at once. A new relay of another host knows no peer until it gets one, and
     /// writes on its host wait for their replicas until then.
-    pub(super) fn call_relays(&mut self, now: Instant) {
+    pub(super) fn expedite_relay_heartbeat(&mut self, now: Instant) {
         (self.relays, self.record) = (now, None);
     }
 

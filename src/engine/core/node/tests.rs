@@ -1,4 +1,4 @@
-//! What a node does as a whole, where several of its machines have a part in it.
+//! Tests of behaviour that involves several of a node's state machines.
 
 mod duties;
 
@@ -21,11 +21,11 @@ use gaggle_base::id::{ClientId, FeedId, Origin, PublicKey, SessionToken, Version
 use gaggle_base::time::Wall;
 use gaggle_base::topology::PostsKept;
 
-/// Two hours after 1970: then an age of an hour is a time.
+/// Two hours after the Unix epoch, in milliseconds, so that an hour can be subtracted.
 const LATER: u64 = 2 * 3_600 * 1_000;
 
-/// W1 of two hosts at the end of its election, where these posts are kept.
-fn keeper(posts: PostsKept) -> Node {
+/// W1 in a cluster of two hosts with this retention. It has won its election and is taking the epoch.
+fn elected(posts: PostsKept) -> Node {
     let config = config(Topology { posts, ..two_hosts() }, "W1");
     let mut node = Node::new(NodeConfig { topology_hash: 7, ..config }, at(LATER));
     node.handle_timeout(at(LATER + 10_000), &mut Vec::new());
@@ -41,15 +41,15 @@ fn own(node: &Node) -> Origin {
     Origin { host: node.host, incarnation: 7 }
 }
 
-/// What a host says of itself by its clock, and whether it is up.
-fn hear(node: &mut Node, host: &str, clock: Now, (topology, up): (u32, bool)) {
+/// Gives the node a view of another host with this clock, topology hash and liveness.
+fn set_view(node: &mut Node, host: &str, clock: Now, (topology, up): (u32, bool)) {
     let host: HostId = host.parse().unwrap();
     let version = Hlc(node.members.view(host).map_or(0, |view| view.record.version.0) + 1);
     let record = HostRecord { version, wall: clock.wall, topology, ..record(host, None) };
     node.members.on_view(HostView { record, up }, ViewSource::OwnRelay);
 }
 
-/// What is to be kept, as each trim says that is asked of the store meanwhile.
+/// The limits of the trims that the node requests at this time.
 fn trims(node: &mut Node, ms: u64) -> Vec<RetentionLimits> {
     let mut out = Vec::new();
     node.trim_posts(at(ms), &mut out);
@@ -62,45 +62,45 @@ fn an_hour_before(ms: u64) -> RetentionLimits {
 }
 
 #[test]
-fn posts_go_only_while_every_host_is_up_and_has_the_same_time_and_file() {
+fn posts_are_trimmed_only_while_all_hosts_are_up_with_the_same_time_and_topology() {
     let by_count = |_| RetentionLimits { since: Hlc::ZERO, posts: Some(10), rows_min: 1 };
     let an_hour = PostsKept { max_age: Some(Duration::from_secs(3_600)), max_count: None };
     trims_only_by_agreement(an_hour, &an_hour_before);
-    // A host that was alone with such a file removed everybody's posts but ten.
+    // Otherwise one host with such a file would remove all but ten posts of the whole cluster.
     trims_only_by_agreement(newest(10), &by_count);
 }
 
 fn trims_only_by_agreement(posts: PostsKept, keep: &dyn Fn(u64) -> RetentionLimits) {
-    let mut node = keeper(posts);
+    let mut node = elected(posts);
     // By then its clock has run for an hour.
     let (begin, origin) = (LATER + 3_600_000, own(&node));
     node.serving.on_incarnation_settled();
     node.handle_input(at(begin), Input::EpochTaken(Ok(store_state(1, Some(origin)))), &mut Vec::new());
     let skew = u64::try_from(limits::TRIM_SKEW_MAX.as_millis()).unwrap();
     let mut now = begin;
-    let mut look = |said: &dyn Fn(&mut Node, u64)| {
+    let mut check = |prepare: &dyn Fn(&mut Node, u64)| {
         now += 60_000;
-        said(&mut node, now);
+        prepare(&mut node, now);
         (now, trims(&mut node, now))
     };
-    assert_eq!(look(&|_, _| {}).1, [], "nobody is heard");
-    assert_eq!(look(&|node, ms| hear(node, "b", at(ms + skew + 1), (7, true))).1, [], "its clock is ahead");
-    assert_eq!(look(&|node, ms| hear(node, "b", at(ms - skew - 1), (7, true))).1, [], "its clock is behind");
-    assert_eq!(look(&|node, ms| hear(node, "b", at(ms), (8, true))).1, [], "it has read another file");
+    assert_eq!(check(&|_, _| {}).1, [], "no other host is known");
+    assert_eq!(check(&|node, ms| set_view(node, "b", at(ms + skew + 1), (7, true))).1, [], "its clock is ahead");
+    assert_eq!(check(&|node, ms| set_view(node, "b", at(ms - skew - 1), (7, true))).1, [], "its clock is behind");
+    assert_eq!(check(&|node, ms| set_view(node, "b", at(ms), (8, true))).1, [], "it has read another file");
     for far in [0, skew] {
-        let (now, found) = look(&|node, ms| hear(node, "b", at(ms - far), (7, true)));
+        let (now, found) = check(&|node, ms| set_view(node, "b", at(ms - far), (7, true)));
         assert_eq!(found, [keep(now)], "{far}");
     }
-    assert_eq!(look(&|node, ms| hear(node, "b", at(ms), (7, false))).1, [], "it is down");
+    assert_eq!(check(&|node, ms| set_view(node, "b", at(ms), (7, false))).1, [], "it is down");
 }
 
 #[test]
-fn a_look_for_posts_waits_until_it_is_known_whose_log_goes_on() {
-    let mut node = keeper(newest(5));
+fn trimming_waits_until_the_incarnation_is_settled() {
+    let mut node = elected(newest(5));
     let (begin, origin) = (LATER + 10_001, own(&node));
     node.handle_input(at(begin), Input::EpochTaken(Ok(store_state(1, Some(origin)))), &mut Vec::new());
     let due = begin + 1_000;
-    hear(&mut node, "b", at(due), (7, true));
+    set_view(&mut node, "b", at(due), (7, true));
     assert_eq!(trims(&mut node, due), []);
     let message = PeerMessage::VectorResponse { vector: store_state(1, Some(origin)).vector };
     node.handle_input(at(due + 1), Input::Peer { from: id("W2"), message }, &mut Vec::new());
@@ -127,22 +127,22 @@ fn a_peer_is_sent_only_what_it_understands() {
 }
 
 #[test]
-fn only_the_primary_and_the_relay_of_this_host_are_believed_on_hosts() {
-    let node = keeper(PostsKept::default());
+fn only_authoritative_processes_may_describe_a_host() {
+    let node = elected(PostsKept::default());
     let own_host = node.host;
     let of = |host: &str| -> HostId { host.parse().unwrap() };
-    assert!(node.may_tell_of(id("W2"), of("b")), "itself");
-    assert!(!node.may_tell_of(id("W2"), own_host) && !node.may_tell_of(id("W9"), of("b")));
+    assert!(node.may_describe(id("W2"), of("b")), "itself");
+    assert!(!node.may_describe(id("W2"), own_host) && !node.may_describe(id("W9"), of("b")));
     let mut node_of_two = one_of_two("W1");
-    assert!(!node_of_two.may_tell_of(id("W2"), own_host), "it neither serves nor relays");
+    assert!(!node_of_two.may_describe(id("W2"), own_host), "it neither serves nor relays");
     node_of_two.handle_input(at(1), Input::Sibling { process: id("W2"), life: Life::Up, pid: 2 }, &mut Vec::new());
     let message = PeerMessage::Coordinator { duty: Duty::Serve, epoch: Epoch(9) };
     node_of_two.handle_input(at(2), Input::Peer { from: id("W2"), message }, &mut Vec::new());
-    assert!(node_of_two.may_tell_of(id("W2"), own_host));
+    assert!(node_of_two.may_describe(id("W2"), own_host));
 }
 
 #[test]
-fn a_store_is_raised_once_every_process_has_said_that_it_understands_the_version() {
+fn the_cluster_version_rises_once_every_process_supports_it() {
     let raised = |others: &[Versions]| {
         let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
         node.handle_timeout(at(400), &mut out);
@@ -177,7 +177,7 @@ fn a_process_that_is_too_old_for_its_store_does_not_serve() {
     assert_eq!(out, [Output::Exit { failure: Some(too_old(version, Versions::OURS.newest)) }]);
 }
 
-/// One client could set the clocks of the whole cluster to the end of time.
+/// Otherwise one client could push the whole cluster's timestamps to their maximum.
 #[test]
 fn the_clock_does_not_follow_what_clients_send() {
     let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
@@ -201,15 +201,15 @@ fn the_clock_does_not_follow_what_clients_send() {
     assert!(out.iter().any(|output| matches!(output, Output::Query { .. })), "the request is taken: {out:?}");
     out.clear();
     node.handle_timeout(at(1_000), &mut out);
-    let told =
+    let sent =
         |output: &Output| if let Output::Heartbeat { heartbeat, .. } = output { Some(heartbeat.hlc) } else { None };
-    let clocks: Vec<Hlc> = out.iter().filter_map(told).collect();
+    let clocks: Vec<Hlc> = out.iter().filter_map(sent).collect();
     assert!(!clocks.is_empty() && clocks.iter().all(|clock| *clock <= Hlc::at(at(1_001).wall)), "{clocks:?}");
 }
 
-/// A node that serves since a time, with a person who is connected.
-fn serving_a_person() -> (Node, u64, ClientId) {
-    let mut node = keeper(PostsKept::default());
+/// Returns a primary, the time at which it began to serve, and a connected client.
+fn primary_with_client() -> (Node, u64, ClientId) {
+    let mut node = elected(PostsKept::default());
     let (begin, origin, client) = (LATER + 10_001, own(&node), ClientId(1));
     node.serving.on_incarnation_settled();
     node.handle_input(at(begin), Input::EpochTaken(Ok(store_state(1, Some(origin)))), &mut Vec::new());
@@ -220,10 +220,10 @@ fn serving_a_person() -> (Node, u64, ClientId) {
 }
 
 #[test]
-fn a_write_says_whether_another_host_was_not_heard() {
-    let (mut node, begin, client) = serving_a_person();
+fn a_write_is_marked_as_cut_off_while_another_host_is_down() {
+    let (mut node, begin, client) = primary_with_client();
     let mut is_cut_off = |up| {
-        hear(&mut node, "b", at(begin), (7, up));
+        set_view(&mut node, "b", at(begin), (7, up));
         let body = RequestBody::Write { id: "x".parse().unwrap(), op: WriteOp::leave("bob"), ack: None };
         let request = Request { number: 1, token: SessionToken::default(), key: None, body };
         let mut out = Vec::new();
@@ -239,7 +239,7 @@ fn a_write_says_whether_another_host_was_not_heard() {
 
 #[test]
 fn while_the_disk_hangs_another_host_serves() {
-    let (mut node, begin, client) = serving_a_person();
+    let (mut node, begin, client) = primary_with_client();
     let body = RequestBody::Write { id: "x".parse().unwrap(), op: WriteOp::post("x".parse().unwrap()), ack: None };
     let request = Request { number: 1, token: SessionToken::default(), key: None, body };
     let mut out = Vec::new();
@@ -247,7 +247,7 @@ fn while_the_disk_hangs_another_host_serves() {
     let persisted = |output: &Output| if let Output::Persist { id, .. } = output { Some(*id) } else { None };
     let write = out.iter().find_map(persisted).unwrap();
 
-    let told = |node: &mut Node, ms: u64| {
+    let sent = |node: &mut Node, ms: u64| {
         let mut out = Vec::new();
         node.handle_timeout(at(begin + ms), &mut out);
         let frames = out.into_iter().filter_map(|output| {
@@ -260,24 +260,24 @@ fn while_the_disk_hangs_another_host_serves() {
         });
         frames.collect::<Vec<_>>()
     };
-    assert_eq!(told(&mut node, 2_100), [""; 0], "nobody else serves");
+    assert_eq!(sent(&mut node, 2_100), [""; 0], "no other host serves");
     let b = |version| HostRecord { version: Hlc(version), ..record("b".parse().unwrap(), Some(id("W2"))) };
     node.members.on_view(HostView { record: b(1), up: true }, ViewSource::OwnRelay);
-    assert_eq!(told(&mut node, 2_200), ["not-serving", "serving: false"]);
-    assert_eq!(told(&mut node, 2_300), [""; 0]);
+    assert_eq!(sent(&mut node, 2_200), ["not-serving", "serving: false"]);
+    assert_eq!(sent(&mut node, 2_300), [""; 0]);
     let b = HostRecord { fitness: Fitness::CatchingUp, ..b(2) };
     node.members.on_view(HostView { record: b, up: true }, ViewSource::OwnRelay);
-    assert_eq!(told(&mut node, 2_350), ["serving: true"], "if both hang, both answer what can be read");
+    assert_eq!(sent(&mut node, 2_350), ["serving: true"], "if both hang, both answer what can be read");
     let done = committed(vec![], store_state(1, Some(own(&node))));
     node.handle_input(at(begin + 2_400), Input::Persisted { writes: vec![write], result: Ok(done) }, &mut Vec::new());
-    assert_eq!(told(&mut node, 2_500), [""; 0]);
+    assert_eq!(sent(&mut node, 2_500), [""; 0]);
     assert!(!node.monitor.has_hung(at(begin + 9_000).mono));
 }
 
-/// A host that had been away said that nobody has a name which it had not heard of yet, and that an access token is invalid.
+/// A host that has been away must not report a new account as unknown, or a new access token as invalid.
 #[test]
-fn nothing_is_called_unknown_that_another_host_may_know() {
-    let (mut node, begin, client) = serving_a_person();
+fn a_lagging_host_redirects_instead_of_reporting_not_found() {
+    let (mut node, begin, client) = primary_with_client();
     let answer = |node: &mut Node, input| {
         let mut out = Vec::new();
         node.handle_input(at(begin), input, &mut out);
@@ -325,5 +325,5 @@ fn nothing_is_called_unknown_that_another_host_may_know() {
     assert_eq!(found(&mut node, ErrorCode::UnknownUser), ErrorCode::Behind);
     let b = HostRecord { version: Hlc(2), ..b };
     node.members.on_view(HostView { record: b, up: false }, ViewSource::OwnRelay);
-    assert_eq!(found(&mut node, ErrorCode::UnknownUser), ErrorCode::UnknownUser, "nobody else can be asked");
+    assert_eq!(found(&mut node, ErrorCode::UnknownUser), ErrorCode::UnknownUser, "no other host is up");
 }

@@ -40,7 +40,8 @@ impl Node {
         self.serving.compare_with_others(&self.members);
     }
 
-    /// A store that is being refilled serves nobody, even as the last host: names would be free, and blocks unknown.
+    /// Rejects clients while a damaged store is being refilled, even if no other host is up. Taken names would seem
+    /// free, and blocks would be unknown.
     pub(super) fn check_refilled(&self) -> Result<(), Refusal> {
         if self.serving.replacement != Replacement::Refilling {
             return Ok(());

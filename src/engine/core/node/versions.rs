@@ -1,7 +1,8 @@
-//! Raises the cluster version as soon as every process has stated its own, so that a new cluster has all features at once.
+//! Raises the cluster version as soon as every process has announced its own, so that a new cluster has all features at
+//! once.
 //!
-//! The rule is the same as for the periodic reports, which repair whatever is lost here: a process that has said nothing
-//! counts as old.
+//! This is a fast path for the periodic reports, which make up for any lost message. The rule is the same: a process
+//! whose version is unknown counts as old.
 
 use std::time::Duration;
 

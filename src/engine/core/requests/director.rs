@@ -1,7 +1,12 @@
-//! Directing clients: which host each should go to, and news of changes.
+//! Assigns clients to hosts, and notifies them of failovers.
 //!
-//! Every process directs any client that asks. The elected director is asked first, because it knows best how many clients
-//! were assigned that no host has reported yet.
+//! An assignment lists all hosts, the fittest first and then the least loaded. A host's load is the number of sessions
+//! in its record, plus the recent assignments that the record cannot show yet. Without those, a burst of clients would
+//! all go to the same host. Any process responds to `Assign`, but clients try the elected director first, because it
+//! has the most complete count.
+//!
+//! A client that has asked becomes a *watcher*, and gets a new assignment whenever a host's primary, epoch or fitness
+//! changes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -16,22 +21,22 @@ use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::HostSpec;
 
-/// How fit a host is for new clients; better comes first.
+/// How suitable a host is for new clients, best first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fit {
-    /// It serves and has workers.
+    /// The host is ready and has workers, or the cluster has no workers at all.
     Good,
-    /// It serves, but has no workers: only when no other host serves.
+    /// The host is ready but has no workers, so it is only a fallback.
     Copy,
-    /// It is up, and behind.
+    /// The host is catching up.
     Behind,
-    /// It is up, and takes no posts.
+    /// The host's disk is full, so it rejects posts.
     Full,
-    /// It is down, or has no primary.
+    /// The host is down or has no primary.
     Down,
 }
 
-/// What clients steer by, of one host.
+/// The facts about a host whose change is sent to the watchers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Route {
     host: HostId,
@@ -40,39 +45,39 @@ struct Route {
     fit: Fit,
 }
 
-/// What this process has told clients of where to go.
+/// The assignments that this process has made, and the clients that watch for changes.
 #[derive(Debug, Default)]
 pub(crate) struct Director {
-    /// Clients that asked where to go: they hear of changes.
+    /// The connected clients that have requested an assignment.
     watchers: BTreeSet<ClientId>,
     routes: Vec<Route>,
-    /// Hosts that are up and lack a primary, and until when clients are not told.
+    /// The hosts that are up without a primary, each with the end of its grace period, or `None` once that is over.
     vacant: BTreeMap<HostId, Option<Instant>>,
-    /// Who directed when it was last known.
+    /// The last known director.
     director: Option<ProcessId>,
     /// Assignments that the hosts' records may not show yet.
     assigned: VecDeque<(Instant, HostId)>,
 }
 
-/// How long an assignment may be unreported: a record spreads within this.
+/// The time within which a new session appears in its host's record.
 const REPORTED_AFTER: Duration = Duration::from_secs(1);
 
 impl Director {
-    /// A client asks where to go.
+    /// Returns an assignment for a client, and makes the client a watcher.
     pub(crate) fn assign(&mut self, now: Instant, client: ClientId, cluster: &ClusterView) -> Assignment {
         if self.watchers.is_empty() {
             self.routes = self.current_routes(now, cluster);
         }
         let first_time = self.watchers.insert(client);
         let assignment = self.assignment(now, cluster);
-        // Count each client once: one that asks again and again could make this list endless.
+        // Count each client once, or repeated requests could grow this list without limit.
         if let Some(first) = assignment.hosts.first().filter(|_| first_time) {
             self.assigned.push_back((now, first.host));
         }
         assignment
     }
 
-    /// Where a client is to go: the fittest and least loaded host first.
+    /// Ranks all hosts by fitness, then by load.
     fn assignment(&mut self, now: Instant, cluster: &ClusterView) -> Assignment {
         while self.assigned.pop_front_if(|(at, _)| now >= *at + REPORTED_AFTER).is_some() {}
         let mut ranked: Vec<(Fit, u32, AssignedHost)> = Vec::new();
@@ -88,7 +93,8 @@ impl Director {
             let (serving, ready) = (record.serving.filter(|_| *up), fit <= Fit::Copy);
             ranked.push((fit, load, AssignedHost { serving, epoch: record.epoch, ready, ..down(record.host) }));
         }
-        // Those that were never heard, too: a client asks hosts that are called down before it gives up what it has seen there.
+        // List hosts without a record too. A client tries even hosts that are down before it gives up entries that it
+        // has seen.
         let is_unheard = |host: &HostId| cluster.hosts.iter().all(|view| view.record.host != *host);
         let unheard = cluster.topology.hosts.iter().map(|host| host.id).filter(is_unheard);
         ranked.extend(unheard.map(|host| (Fit::Down, 0, down(host))));
@@ -96,14 +102,14 @@ impl Director {
         Assignment { director: cluster.director, hosts: ranked.into_iter().map(|(_, _, host)| host).collect() }
     }
 
-    /// Assignments to a host in the last second.
+    /// The number of clients assigned to a host in the last second.
     fn unreported(&self, host: HostId) -> u32 {
         let count = self.assigned.iter().filter(|(_, assigned)| *assigned == host).count();
         u32::try_from(count).unwrap_or(u32::MAX)
     }
 
-    /// A host that is up elects its next primary within milliseconds. Told of the vacancy, its clients would all dial another
-    /// host for nothing. So clients are not told for a moment, and mostly hear of the successor alone.
+    /// The routes that watchers should know. A host without a primary keeps its old route for a grace period: it
+    /// usually elects a successor within milliseconds, so its clients would connect to another host for nothing.
     fn current_routes(&mut self, now: Instant, cluster: &ClusterView) -> Vec<Route> {
         let mut routes = Vec::new();
         for view in &cluster.hosts {
@@ -125,7 +131,7 @@ impl Director {
         routes
     }
 
-    /// Whether there may be news for a client, now that this process directs.
+    /// Whether `update` may have something to send, given the current director.
     pub(crate) fn has_audience(&self, director: Option<ProcessId>) -> bool {
         !self.watchers.is_empty() || self.is_new(director)
     }
@@ -134,13 +140,13 @@ impl Director {
         director.is_some() && self.director != director
     }
 
-    /// Tells the watchers when what they steer by has changed, and every client when another process directs: clients that
-    /// asked the one before would hear of no change any more.
+    /// Notifies the watchers if the routes have changed. A new director is announced to every client, because those
+    /// that watched the old one would get no more updates.
     pub(crate) fn update(&mut self, now: Instant, cluster: &ClusterView, sessions: &Sessions, out: &mut Outputs) {
         if self.is_new(cluster.director) {
             let before = std::mem::replace(&mut self.director, cluster.director);
             if before.is_some() {
-                sessions.tell_all(&ServerFrame::Assigned(self.assignment(now, cluster)), out);
+                sessions.broadcast(&ServerFrame::Assigned(self.assignment(now, cluster)), out);
             }
         }
         if self.watchers.is_empty() {
@@ -154,7 +160,7 @@ impl Director {
         }
     }
 
-    /// A client is gone.
+    /// Removes a client that has disconnected.
     pub(crate) fn on_client_closed(&mut self, client: ClientId) {
         self.watchers.remove(&client);
         if self.watchers.is_empty() {
@@ -162,7 +168,7 @@ impl Director {
         }
     }
 
-    /// When a vacancy has lasted long enough to be told.
+    /// When the next grace period ends.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.vacant.values().flatten().min().copied()
     }
@@ -189,7 +195,7 @@ mod tests {
     use crate::wire::heartbeat::HostRecord;
 
     #[test]
-    fn a_client_that_asks_again_and_again_is_counted_once() {
+    fn repeated_requests_of_a_client_count_once() {
         let (topology, mut director) = (pair(), Director::default());
         let own = one_of_two("W1").snapshot().host;
         let record = record(own, Some(id("W2")));
@@ -202,19 +208,19 @@ mod tests {
         }
     }
 
-    /// It was started during a split. A client may reach the other host, and have its last post there.
+    /// The director may have started during a partition, while a client can reach the other host and has posted there.
     #[test]
-    fn a_host_that_was_never_heard_is_called_down() {
+    fn a_host_without_a_record_is_listed_as_down() {
         let topology = two_hosts();
         let hosts = vec![HostView { record: record("a".parse().unwrap(), Some(id("W1"))), up: true }];
         let cluster = ClusterView { topology: &topology, hosts, director: None };
-        let told = Director::default().assign(at(5).mono, ClientId(9), &cluster).hosts;
-        let told: Vec<_> = told.iter().map(|host| (host.serving, host.processes[0].id)).collect();
-        assert_eq!(told, [(Some(id("W1")), id("W1")), (None, id("W2"))]);
+        let assigned_hosts = Director::default().assign(at(5).mono, ClientId(9), &cluster).hosts;
+        let assigned_hosts: Vec<_> = assigned_hosts.iter().map(|host| (host.serving, host.processes[0].id)).collect();
+        assert_eq!(assigned_hosts, [(Some(id("W1")), id("W1")), (None, id("W2"))]);
     }
 
     #[test]
-    fn who_is_behind_comes_before_who_takes_no_posts() {
+    fn a_lagging_host_ranks_above_a_full_one() {
         let topology = pair();
         let view = |name: &str, process, fitness| {
             let record = record(name.parse().unwrap(), Some(id(process)));

@@ -1,4 +1,8 @@
-//! Clients: who is connected, with which key, and whom this process serves.
+//! The clients that are connected to this process: their keys, their sessions and the rate limits on logging in.
+//!
+//! A connection has no session until it makes a user's request, and only sessions count as the host's load. A gateway
+//! connects with an operator's key and names a user's key in each request. It stays connected even without users, so
+//! its session expires when it is idle.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,8 +20,8 @@ use gaggle_base::topology::Budgets;
 use gaggle_protocol::model::record::operator_key;
 
 const HOUR: Duration = Duration::from_secs(3_600);
-/// A front door that has asked nothing for so long serves nobody: its connection stays.
-const DOOR_REST: Duration = Duration::from_secs(60);
+/// A gateway that has sent no user's request for this long no longer counts as a session.
+const GATEWAY_IDLE: Duration = Duration::from_secs(60);
 
 /// One client's connection.
 #[derive(Debug)]
@@ -25,21 +29,21 @@ struct Client {
     key: Option<PublicKey>,
     rank: Rank,
     addr: IpAddr,
-    /// For whom it counts, once the store has told whose its key is.
+    /// Whose quota the client uses, once the store has identified its key.
     share: Option<Share>,
     session: Session,
-    /// When it last asked as a person.
-    asked_at: Instant,
+    /// When the client last made a user's request.
+    requested_at: Instant,
 }
 
-/// Whether a person is served on a connection.
+/// Whether a connection serves a user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Session {
-    /// It only asked where to go, or nothing.
+    /// The client has made no user's request, or is an idle gateway.
     None,
-    /// It has asked as a person.
+    /// The client has made a user's request.
     Open,
-    /// It has also asked for a name, which is counted once.
+    /// The client has also tried to register, which counts against the rate limit once per connection.
     Named,
 }
 
@@ -47,47 +51,49 @@ enum Session {
 #[derive(Debug)]
 pub(crate) struct Sessions {
     clients: BTreeMap<ClientId, Client>,
-    /// Names asked for, by address.
+    /// The rate limit on registrations, by address.
     names: Budget<IpAddr>,
-    /// Passwords and codes shown, by address.
+    /// The rate limit on attempts with passwords and codes, by address.
     codes: Budget<IpAddr>,
-    /// Two-factor codes shown, by the hash of the password that came with them.
+    /// The rate limit on two-factor codes, by the hash of the password that came with them.
     second_factors: Budget<UserId>,
-    /// The epoch under which they were last told that this process serves.
-    told: Option<Epoch>,
+    /// The epoch in which clients were last notified that this process serves, or `None` if it does not.
+    announced: Option<Epoch>,
 }
 
 impl Sessions {
-    /// No clients yet.
+    /// Starts with no clients, and with these rate limits.
     pub(crate) fn new(budgets: Budgets) -> Self {
         let names = Budget::new(budgets.registrations_per_hour, HOUR);
         let codes = Budget::new(limits::CODES_MAX, limits::CODES_PERIOD);
         let second_factors = Budget::new(limits::SECOND_FACTORS_PER_HOUR, HOUR);
-        Self { clients: BTreeMap::new(), names, codes, second_factors, told: None }
+        Self { clients: BTreeMap::new(), names, codes, second_factors, announced: None }
     }
 
-    /// A client has connected.
+    /// Adds a client that has connected.
     pub(crate) fn open(&mut self, client: ClientId, key: Option<PublicKey>, rank: Rank, addr: IpAddr) {
         self.clients.insert(
             client,
-            Client { key, rank, addr, share: None, session: Session::None, asked_at: Instant::default() },
+            Client { key, rank, addr, share: None, session: Session::None, requested_at: Instant::default() },
         );
     }
 
-    /// The store has told whom a client's key speaks for.
+    /// Records whose quota a client uses.
     pub(crate) fn on_identified(&mut self, client: ClientId, share: Share) {
         if let Some(client) = self.clients.get_mut(&client) {
             client.share = Some(share);
         }
     }
 
-    /// A client is gone.
+    /// Removes a client that has disconnected.
     pub(crate) fn close(&mut self, client: ClientId) {
         self.clients.remove(&client);
     }
 
-    /// A client asks as a person: the key that speaks, and for whom that counts. The key is its own, unless it is a front door
-    /// and names another. All operators speak with one.
+    /// Opens the client's session, and returns the key that its request acts with and the quota that it uses.
+    ///
+    /// Only an operator, such as a gateway, may act with a `named` key. Otherwise a user acts with the connection's
+    /// key, and all operators share one key.
     pub(crate) fn log_in(
         &mut self,
         now: Instant,
@@ -95,7 +101,7 @@ impl Sessions {
         named: Option<PublicKey>,
     ) -> Result<(PublicKey, Share), Refusal> {
         let client = self.clients.get_mut(&client).filter(|client| client.key.is_some());
-        let Some(Client { key: Some(own), rank, share, session, asked_at, .. }) = client else {
+        let Some(Client { key: Some(own), rank, share, session, requested_at, .. }) = client else {
             return Err(Refusal::new(ErrorCode::NotLoggedIn, "this connection has no user key: log in first"));
         };
         if named.is_some() && *rank != Rank::Operator {
@@ -107,7 +113,7 @@ impl Sessions {
         if *session == Session::None {
             *session = Session::Open;
         }
-        *asked_at = now;
+        *requested_at = now;
         let key = named.unwrap_or_else(|| match rank {
             Rank::Person => *own,
             Rank::Operator => operator_key(),
@@ -115,7 +121,8 @@ impl Sessions {
         Ok((key, share.unwrap_or_else(|| Share::Key(UserId::of(&key)))))
     }
 
-    /// A client asks for a name. A front door counts the names of its people itself.
+    /// Counts a registration against the client's address. Gateways are exempt, because they limit their users
+    /// themselves.
     pub(crate) fn register(&mut self, now: Instant, client: ClientId) -> Result<(), Refusal> {
         let Some(client) = self.clients.get_mut(&client) else { return Ok(()) };
         if client.session == Session::Named || client.rank == Rank::Operator {
@@ -130,8 +137,8 @@ impl Sessions {
         Ok(())
     }
 
-    /// A client shows a password or a code, which may be a guess. A front door counts those of its people itself.
-    pub(crate) fn show_code(&mut self, now: Instant, client: ClientId) -> Result<(), Refusal> {
+    /// Counts an attempt with a password or a code against the client's address. Gateways limit their users themselves.
+    pub(crate) fn count_code_attempt(&mut self, now: Instant, client: ClientId) -> Result<(), Refusal> {
         let Some(client) = self.clients.get(&client).filter(|client| client.rank != Rank::Operator) else {
             return Ok(());
         };
@@ -143,7 +150,7 @@ impl Sessions {
     }
 
     /// Counts a two-factor code, from whichever address or gateway it comes: six digits could be guessed from many.
-    pub(crate) fn show_second_factor(&mut self, now: Instant, password: UserId) -> Result<(), Refusal> {
+    pub(crate) fn count_second_factor_attempt(&mut self, now: Instant, password: UserId) -> Result<(), Refusal> {
         self.second_factors.take(now, password, 1).map_err(|wait| {
             let message = format!("too many two-factor codes were tried: try again in {} s", wait.as_secs() + 1);
             Refusal::new(ErrorCode::OverBudget, message)
@@ -154,33 +161,33 @@ impl Sessions {
         self.clients.get(&client).is_some_and(|client| client.rank == Rank::Operator)
     }
 
-    /// Counts front doors no more that have asked nothing for a while, and behind which nobody reads along.
-    pub(crate) fn rest(&mut self, now: Instant, reads_along: impl Fn(ClientId) -> bool) {
+    /// Ends the sessions of gateways that have been idle for a while and have no open stream.
+    pub(crate) fn expire_idle_gateways(&mut self, now: Instant, has_streams: impl Fn(ClientId) -> bool) {
         for (id, client) in &mut self.clients {
-            let is_idle = client.rank == Rank::Operator && now >= client.asked_at + DOOR_REST;
-            if is_idle && client.session != Session::None && !reads_along(*id) {
+            let is_idle = client.rank == Rank::Operator && now >= client.requested_at + GATEWAY_IDLE;
+            if is_idle && client.session != Session::None && !has_streams(*id) {
                 client.session = Session::None;
             }
         }
     }
 
-    /// Connections on which a person is served.
+    /// The number of sessions, which is the load that the director balances.
     pub(crate) fn count(&self) -> u32 {
         let open = self.clients.values().filter(|client| client.session != Session::None).count();
         u32::try_from(open).unwrap_or(u32::MAX)
     }
 
-    /// Tells every client when this process begins or ceases to serve. `epoch` is its own while it serves, `newest` the
-    /// newest that it knows.
+    /// Notifies every client when this process starts or stops serving. `epoch` is set while it serves, and `newest` is
+    /// the newest known epoch.
     pub(crate) fn on_serving(&mut self, epoch: Option<Epoch>, newest: Epoch, out: &mut Outputs) {
-        if self.told != epoch {
-            self.told = epoch;
-            self.tell_all(&ServerFrame::Serving { serving: epoch.is_some(), epoch: newest }, out);
+        if self.announced != epoch {
+            self.announced = epoch;
+            self.broadcast(&ServerFrame::Serving { serving: epoch.is_some(), epoch: newest }, out);
         }
     }
 
     /// Sends a frame to every client.
-    pub(crate) fn tell_all(&self, frame: &ServerFrame, out: &mut Outputs) {
+    pub(crate) fn broadcast(&self, frame: &ServerFrame, out: &mut Outputs) {
         out.extend(self.clients.keys().map(|client| Output::Reply { client: *client, frame: frame.clone() }));
     }
 }

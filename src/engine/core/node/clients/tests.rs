@@ -1,4 +1,4 @@
-//! What clients are told.
+//! Tests of a node's responses and notifications to clients.
 
 use std::net::Ipv4Addr;
 
@@ -18,13 +18,13 @@ fn served(epoch: u64) -> StoreState {
     store_state(epoch, Some(Origin { host: "a".parse().unwrap(), incarnation: 1 }))
 }
 
-/// W1, of which a client has asked the way to W2, the primary.
-fn followed() -> Node {
+/// The node W1, which has directed a client to the primary W2.
+fn follower() -> Node {
     let mut node = one_of_two("W1");
     let mut give = |ms, input| {
         let mut out = Vec::new();
         node.handle_input(at(ms), input, &mut out);
-        told(&out)
+        assigned_primaries(&out)
     };
     give(1, Input::Sibling { process: id("W2"), life: Life::Up, pid: 2 });
     let StoreState { epoch, vector, digest, entries, disk, .. } = served(4);
@@ -45,17 +45,17 @@ fn followed() -> Node {
         3,
         Input::ClientOpened { client: ClientId(9), key: None, rank: Rank::Person, addr: Ipv4Addr::LOCALHOST.into() },
     );
-    assert_eq!(give(4, asks(9, RequestBody::Assign)), [Some(id("W2"))]);
+    assert_eq!(give(4, request_from(9, RequestBody::Assign)), [Some(id("W2"))]);
     node
 }
 
-fn asks(client: u64, body: RequestBody) -> Input {
+fn request_from(client: u64, body: RequestBody) -> Input {
     let request = Request { number: 1, token: SessionToken::default(), key: None, body };
     Input::Client { client: ClientId(client), request }
 }
 
-/// Who serves, as clients are told.
-fn told(out: &Outputs) -> Vec<Option<ProcessId>> {
+/// The primary named by each assignment in the outputs.
+fn assigned_primaries(out: &Outputs) -> Vec<Option<ProcessId>> {
     let frames =
         out.iter().filter_map(|output| if let Output::Reply { frame, .. } = output { Some(frame) } else { None });
     let assignments = frames.filter_map(|frame| {
@@ -70,70 +70,70 @@ fn told(out: &Outputs) -> Vec<Option<ProcessId>> {
     assignments.collect()
 }
 
-/// Their own clocks may be wrong, and codes and ids count by the time of the host.
+/// A client's clock may be wrong, and codes and request ids expire by the host's time.
 #[test]
-fn every_answer_tells_the_time_of_the_host() {
-    let mut node = followed();
+fn every_response_carries_the_time_of_the_host() {
+    let mut node = follower();
     for body in [RequestBody::Assign, RequestBody::PROBE] {
         let mut out = Vec::new();
-        node.handle_input(at(5_000), asks(9, body), &mut out);
-        let told = |output: &Output| {
+        node.handle_input(at(5_000), request_from(9, body), &mut out);
+        let reported = |output: &Output| {
             let Output::Reply { frame: ServerFrame::Response { token, .. }, .. } = output else { return None };
             Some(token.hlc.wall())
         };
-        assert_eq!(out.iter().filter_map(told).collect::<Vec<_>>(), [at(5_000).wall]);
+        assert_eq!(out.iter().filter_map(reported).collect::<Vec<_>>(), [at(5_000).wall]);
     }
 }
 
 #[test]
-fn clients_hear_of_a_successor_and_not_of_the_vacancy_before_it() {
-    let mut node = followed();
+fn clients_learn_of_a_successor_but_not_of_a_brief_vacancy() {
+    let mut node = follower();
     let mut out = Vec::new();
     node.handle_input(at(10), Input::Sibling { process: id("W2"), life: Life::Dead, pid: 0 }, &mut out);
     assert!(out.contains(&Output::TakeEpoch), "{out:?}");
-    assert_eq!(told(&out), []);
+    assert_eq!(assigned_primaries(&out), []);
     out.clear();
     node.handle_input(at(20), Input::EpochTaken(Ok(served(5))), &mut out);
     node.handle_timeout(at(100), &mut out);
-    assert_eq!(told(&out), [Some(id("W1"))]);
+    assert_eq!(assigned_primaries(&out), [Some(id("W1"))]);
 }
 
 #[test]
-fn clients_hear_of_a_vacancy_that_lasts() {
-    let mut node = followed();
+fn clients_learn_of_a_lasting_vacancy() {
+    let mut node = follower();
     let mut out = Vec::new();
     node.handle_input(at(10), Input::Sibling { process: id("W2"), life: Life::Dead, pid: 0 }, &mut out);
     assert!(node.poll_timeout().is_some_and(|at| at <= Instant::from_micros(50_000)));
     node.handle_timeout(at(49), &mut out);
-    assert_eq!(told(&out), []);
+    assert_eq!(assigned_primaries(&out), []);
     node.handle_timeout(at(50), &mut out);
     node.handle_timeout(at(60), &mut out);
-    assert_eq!(told(&out), [None]);
+    assert_eq!(assigned_primaries(&out), [None]);
 }
 
-/// What a node does when a client of this rank asks.
-fn answers(rank: Rank, body: RequestBody) -> Outputs {
-    let (mut node, mut out) = (followed(), Vec::new());
+/// A node's outputs for a request from a client of this rank.
+fn outputs_for(rank: Rank, body: RequestBody) -> Outputs {
+    let (mut node, mut out) = (follower(), Vec::new());
     let addr = Ipv4Addr::LOCALHOST.into();
     node.handle_input(at(5), Input::ClientOpened { client: ClientId(10), key: None, rank, addr }, &mut out);
     out.clear();
-    node.handle_input(at(6), asks(10, body), &mut out);
+    node.handle_input(at(6), request_from(10, body), &mut out);
     out
 }
 
 #[test]
 fn only_an_operator_drains() {
     let drain = |rank| {
-        let out = answers(rank, RequestBody::Drain { process: id("W2") });
+        let out = outputs_for(rank, RequestBody::Drain { process: id("W2") });
         out.contains(&Output::Send { to: id("W2"), message: PeerMessage::Drain })
     };
     assert_eq!((drain(Rank::Person), drain(Rank::Operator)), (false, true));
 }
 
 #[test]
-fn only_an_operator_learns_of_machines() {
-    let told = |rank| {
-        let status = answers(rank, RequestBody::Status).into_iter().find_map(|output| {
+fn only_an_operator_sees_addresses_and_pids() {
+    let reported = |rank| {
+        let status = outputs_for(rank, RequestBody::Status).into_iter().find_map(|output| {
             let Output::Reply { frame: ServerFrame::Response { result: Ok(Response::Status(status)), .. }, .. } =
                 output
             else {
@@ -144,12 +144,12 @@ fn only_an_operator_learns_of_machines() {
         let processes = status.unwrap().hosts.into_iter().flat_map(|host| host.processes);
         processes.filter(|process| process.addr.is_some() || process.pid != 0).count()
     };
-    assert_eq!((told(Rank::Person), told(Rank::Operator) > 0), (0, true));
+    assert_eq!((reported(Rank::Person), reported(Rank::Operator) > 0), (0, true));
 }
 
 /// W1 after it has taken over, and a client of this rank.
 fn serving(rank: Rank) -> Node {
-    let (mut node, mut out) = (followed(), Vec::new());
+    let (mut node, mut out) = (follower(), Vec::new());
     node.handle_input(at(10), Input::Sibling { process: id("W2"), life: Life::Dead, pid: 0 }, &mut out);
     node.handle_input(at(20), Input::EpochTaken(Ok(served(5))), &mut out);
     let (key, addr) = (Some(PublicKey([1; 32])), Ipv4Addr::LOCALHOST.into());
@@ -157,7 +157,7 @@ fn serving(rank: Rank) -> Node {
     node
 }
 
-/// Anybody can make keys, and a member can add devices.
+/// Keys are free to create, and a user can add devices, so limits cannot be per key.
 #[test]
 fn further_keys_bring_no_further_reads_or_feeds() {
     let is_busy = |output: &Output| {
@@ -170,7 +170,7 @@ fn further_keys_bring_no_further_reads_or_feeds() {
     };
     let mut node = serving(Rank::Person);
     let mut number = 10;
-    // How many of 100 new keys are refused a long read, and how many a feed.
+    // Counts how many of 100 new keys are denied a long read, and how many a feed.
     let mut refused = |person: Option<UserId>, addr: [u8; 4]| {
         let (mut reads, mut feeds) = (Vec::new(), Vec::new());
         for _ in 0..100 {
@@ -183,7 +183,7 @@ fn further_keys_bring_no_further_reads_or_feeds() {
             );
             let share = person.map_or(Share::Address(addr.into()), Share::Person);
             node.handle_input(at(22), Input::ClientIdentified { client, share }, &mut reads);
-            node.handle_input(at(22), asks(number, RequestBody::Ask(Question::Devices)), &mut reads);
+            node.handle_input(at(22), request_from(number, RequestBody::Ask(Question::Devices)), &mut reads);
             let (feed, list, token, since) =
                 (FeedId(number), LiveList::Everybody.into(), SessionToken::default(), VersionVector::new());
             node.handle_input(at(22), Input::FeedOpened { client, feed, list, token, since }, &mut feeds);
@@ -196,12 +196,12 @@ fn further_keys_bring_no_further_reads_or_feeds() {
     assert_eq!([refused(None, home), refused(None, home), refused(None, away)], [over, [100, 100], over]);
 }
 
-/// Thousands of requests may wait, and a short one can name 30,000 people or logs.
+/// Thousands of requests may wait, and a small one can list 30,000 accounts or origins.
 #[test]
-fn no_request_keeps_more_than_is_answered() {
+fn oversized_and_forbidden_queries_are_not_queued_whole() {
     let ask = |question| {
         let mut out = Vec::new();
-        serving(Rank::Person).handle_input(at(22), asks(10, RequestBody::Ask(question)), &mut out);
+        serving(Rank::Person).handle_input(at(22), request_from(10, RequestBody::Ask(question)), &mut out);
         out.pop()
     };
     let names = || vec![String::new(); 30_000];
@@ -219,9 +219,9 @@ fn no_request_keeps_more_than_is_answered() {
     }
 }
 
-/// They say how somebody's next posts are to be.
+/// Preferences are private: they hold the defaults for a user's future posts.
 #[test]
-fn only_front_doors_are_told_the_preferences_of_people() {
+fn only_gateways_receive_the_preferences_of_users() {
     let profile = Profile {
         user: UserId([9; 16]),
         name: "ann".into(),
@@ -234,7 +234,7 @@ fn only_front_doors_are_told_the_preferences_of_people() {
         joined_by: 0,
         since: Hlc(500),
     };
-    let told = |rank| {
+    let reported = |rank| {
         let (mut node, mut out) = (serving(rank), Vec::new());
         let result = Ok(Answer::People { people: vec![profile.clone()], next: None });
         let done = Input::QueryDone { client: ClientId(10), number: 1, epoch: Epoch(5), result };
@@ -247,11 +247,11 @@ fn only_front_doors_are_told_the_preferences_of_people() {
         let Answer::People { people, .. } = answer else { panic!("{answer:?}") };
         people[0].preferences.clone()
     };
-    assert_eq!([told(Rank::Person), told(Rank::Operator)], ["", "{}"]);
+    assert_eq!([reported(Rank::Person), reported(Rank::Operator)], ["", "{}"]);
 }
 
 #[test]
-fn clients_are_told_once_when_a_process_begins_and_ceases_to_serve() {
+fn clients_are_notified_once_when_a_process_starts_or_stops_serving() {
     let serving = |out: &Outputs| -> Vec<(bool, Epoch)> {
         let frames = out.iter().filter_map(|output| {
             let Output::Reply { frame: ServerFrame::Serving { serving, epoch }, .. } = output else { return None };
@@ -259,7 +259,7 @@ fn clients_are_told_once_when_a_process_begins_and_ceases_to_serve() {
         });
         frames.collect()
     };
-    let (mut node, mut out) = (followed(), Vec::new());
+    let (mut node, mut out) = (follower(), Vec::new());
     node.handle_input(at(10), Input::Sibling { process: id("W2"), life: Life::Dead, pid: 0 }, &mut out);
     node.handle_input(at(20), Input::EpochTaken(Ok(served(5))), &mut out);
     node.handle_timeout(at(100), &mut out);

@@ -1,4 +1,4 @@
-//! Two nodes that talk to each other: who has which duty in the end, and whether they ever stop talking about it.
+//! Tests with two connected nodes: which of them ends up with each duty, and that their exchanges terminate.
 
 use std::collections::VecDeque;
 
@@ -10,13 +10,13 @@ use gaggle_base::build;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::query::Query;
 
-/// Two nodes that exchange more messages than this in one moment are taken for talking without end.
+/// More messages than this at one instant are taken for an endless loop.
 const MESSAGES_MAX: usize = 200;
 
-/// W1 and W2, links without delay, and a store that gives epochs.
+/// The nodes W1 and W2, with instant links and a store that only grants epochs.
 struct TwoNodes {
     nodes: [Node; 2],
-    /// Nothing reaches the others.
+    /// The indexes of the running nodes. Inputs for any other are dropped.
     running: Vec<usize>,
     epoch: u64,
     ms: u64,
@@ -41,13 +41,13 @@ impl TwoNodes {
         usize::from(process == id("W2"))
     }
 
-    /// Something happens to a node; then both talk until neither has more to say.
+    /// Gives a node an input, and delivers messages until none are left.
     fn handle(&mut self, who: usize, input: Input) {
         let mut inputs = VecDeque::from([(who, input)]);
         let mut messages = 0;
         while let Some((who, input)) = inputs.pop_front() {
             messages += 1;
-            assert!(messages < MESSAGES_MAX, "they never stop talking: {input:?}");
+            assert!(messages < MESSAGES_MAX, "endless exchange: {input:?}");
             let mut out = Outputs::new();
             self.nodes[who].handle_input(at(self.ms), input, &mut out);
             inputs.extend(self.perform(who, out));
@@ -75,7 +75,7 @@ impl TwoNodes {
         inputs
     }
 
-    /// Time passes for these nodes. The others are dead or stopped.
+    /// Advances time for the `running` nodes. Any other is dead or stopped.
     fn run(&mut self, ms: u64, running: &[usize]) {
         self.running = running.to_vec();
         for _ in 0..ms / 10 {
@@ -90,7 +90,7 @@ impl TwoNodes {
         }
     }
 
-    /// The kernel tells a node of the other.
+    /// Reports the other node's state to this one, as the kernel would.
     fn show_sibling(&mut self, who: usize, life: Life) {
         let process = self.nodes[1 - who].config.me;
         self.handle(who, Input::Sibling { process, life, pid: 7 });
@@ -110,7 +110,7 @@ impl TwoNodes {
         self.handle(who, Input::PeerUp { peer, hello });
     }
 
-    /// Both live, know each other, and have given out the duties.
+    /// Starts and connects both nodes, and waits until the elections are over.
     fn settle(&mut self) {
         for who in [0, 1] {
             self.show_sibling(who, Life::Up);
@@ -119,7 +119,7 @@ impl TwoNodes {
         self.run(3_000, &[0, 1]);
     }
 
-    /// A client connects to W1, and asks as a person.
+    /// Connects a client to W1 and sends a query.
     fn ask(&mut self, rank: Rank) {
         let (client, addr) = (ClientId(1), Ipv4Addr::LOCALHOST.into());
         self.handle(0, Input::ClientOpened { client, key: Some(PublicKey([1; 32])), rank, addr });
@@ -134,14 +134,14 @@ impl TwoNodes {
 }
 
 #[test]
-fn a_drained_process_that_was_the_last_hands_over_to_who_comes_back() {
+fn a_drained_process_keeps_its_duties_until_a_sibling_returns() {
     let mut two = TwoNodes::siblings();
     two.show_sibling(0, Life::Dead);
     two.run(1_000, &[0]);
     assert_eq!((two.hold(Duty::Serve)[0], two.hold(Duty::Relay)[0]), (true, true));
     two.drain(0);
     two.run(3_000, &[0]);
-    assert_eq!((two.hold(Duty::Serve)[0], two.hold(Duty::Relay)[0]), (true, true), "better than nobody");
+    assert_eq!((two.hold(Duty::Serve)[0], two.hold(Duty::Relay)[0]), (true, true), "it is the last resort");
     two.show_sibling(1, Life::Up);
     two.connect(1);
     two.show_sibling(0, Life::Up);
@@ -151,7 +151,7 @@ fn a_drained_process_that_was_the_last_hands_over_to_who_comes_back() {
 }
 
 #[test]
-fn who_leaves_takes_no_duties_and_is_not_told_of_as_drained() {
+fn a_leaving_process_takes_no_duties_and_is_not_listed_as_drained() {
     let mut two = TwoNodes::siblings();
     two.settle();
     two.handle(1, Input::Terminate);
@@ -177,9 +177,9 @@ fn drained_processes_take_a_duty_from_each_other_once_at_most() {
     assert_eq!((two.hold(Duty::Serve), two.hold(Duty::Relay), two.epoch), (serve, relay, epoch));
 }
 
-/// Its link may be up before the kernel has shown it.
+/// A sibling's link may be up before the kernel has reported its start.
 #[test]
-fn who_starts_while_its_primary_is_drained_takes_over() {
+fn a_starting_sibling_takes_over_from_a_drained_primary() {
     let mut two = TwoNodes::siblings();
     two.show_sibling(0, Life::Dead);
     two.run(1_000, &[0]);
@@ -194,7 +194,7 @@ fn who_starts_while_its_primary_is_drained_takes_over() {
 
 /// W2 could serve and relay in its place, but only a master can direct.
 #[test]
-fn the_only_master_directs_on_after_it_is_drained() {
+fn the_only_master_keeps_directing_after_a_drain() {
     let mut topology = pair();
     topology.hosts[0].processes[0].role = Role::Master;
     let mut two = TwoNodes::of(&topology);
@@ -206,7 +206,7 @@ fn the_only_master_directs_on_after_it_is_drained() {
     assert_eq!((two.hold(Duty::Serve), two.hold(Duty::Relay)), ([false, true], [false, true]));
 }
 
-/// Each held the other for dead, because no heartbeat had come yet, and answered its claim with a claim.
+/// If each took the other for dead until its first heartbeat, they would exchange claims forever.
 #[test]
 fn two_masters_that_both_direct_agree_before_their_first_heartbeats() {
     let mut topology = two_hosts();
@@ -222,9 +222,9 @@ fn two_masters_that_both_direct_agree_before_their_first_heartbeats() {
     assert_eq!(two.hold(Duty::Direct), [true, false]);
 }
 
-/// Its own silence looked like that of its siblings: it took the relay's duty from one that was well.
+/// It must not mistake its own pause for a sibling's silence, and depose a healthy relay.
 #[test]
-fn a_process_that_was_stopped_takes_nobody_else_for_silent_when_it_goes_on() {
+fn a_resumed_process_does_not_suspect_its_siblings() {
     let mut two = TwoNodes::siblings();
     two.settle();
     assert_eq!(two.hold(Duty::Relay), [false, true]);
@@ -233,9 +233,9 @@ fn a_process_that_was_stopped_takes_nobody_else_for_silent_when_it_goes_on() {
     assert_eq!(two.hold(Duty::Relay), [false, true]);
 }
 
-/// Other hosts would notice the death of this one later, as long as they take it for quiet.
+/// Other hosts take longer to detect this host's failure while they consider it quiet.
 #[test]
-fn all_processes_hear_at_once_of_the_first_person_to_come() {
+fn all_processes_learn_of_the_first_session_at_once() {
     let mut two = TwoNodes::siblings();
     two.settle();
     assert_eq!(two.hold(Duty::Serve), [true, false]);
@@ -247,9 +247,9 @@ fn all_processes_hear_at_once_of_the_first_person_to_come() {
     assert!(!two.nodes.iter().any(Node::is_quiet));
 }
 
-/// Other hosts send nothing to one whose new relay does not know who serves there.
+/// Other hosts cannot replicate to this one until its new relay knows the primary.
 #[test]
-fn who_starts_anew_hears_at_once_from_the_primary() {
+fn a_restarted_sibling_learns_of_the_primary_at_once() {
     let mut two = TwoNodes::siblings();
     two.settle();
     assert_eq!(two.hold(Duty::Serve), [true, false]);
@@ -261,9 +261,9 @@ fn who_starts_anew_hears_at_once_from_the_primary() {
     assert_eq!(two.nodes[1].own_record(at(two.ms)).serving, Some(id("W1")));
 }
 
-/// Writes at its host wait for copies until it knows who serves at this one.
+/// Writes at the relay's host wait for their copies until it knows this host's primary.
 #[test]
-fn a_relay_that_has_started_anew_is_called_at_once() {
+fn a_restarted_relay_gets_a_heartbeat_at_once() {
     let mut two = TwoNodes::of(&two_hosts());
     two.run(3_010, &[0, 1]);
     let is_due = |two: &TwoNodes| two.nodes[0].poll_timeout().is_some_and(|due| due <= at(two.ms).mono);
@@ -306,9 +306,9 @@ fn a_gateway_without_users_is_no_session() {
     assert!(!two.nodes.iter().any(Node::is_quiet));
 }
 
-/// Otherwise its claim would be answered with a claim for as long as the kernel has not shown it.
+/// Otherwise the two would exchange claims until the kernel reports the sibling.
 #[test]
-fn the_claim_of_a_sibling_that_is_not_known_to_live_is_left_alone_until_it_is() {
+fn a_siblings_claim_is_ignored_until_the_kernel_reports_it() {
     let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
     let message = PeerMessage::Coordinator { duty: Duty::Relay, epoch: Epoch::ZERO };
     let claim = || Input::Peer { from: id("W2"), message: message.clone() };
