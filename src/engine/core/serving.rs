@@ -1,13 +1,29 @@
-//! Serving a host: taking the epoch, settling the incarnation, and then the [`Primary`].
+//! Turns the winner of the `Serve` election into the host's [`Primary`], and decides whether it should get clients.
 //!
-//! The epoch is taken in the store, after the election and before anything is served (P6). Waiting for the store's lock has
-//! no timeout there, so it is watched from here: a stopped sibling that may hold the lock is killed at once, the last
-//! primary after `LOCK_HOLDER_TIMEOUT`.
+//! ```text
+//! Idle --election won--> TakingEpoch --epoch granted--> Leading --deposed or leaving--> Idle
+//! ```
 //!
-//! A disk may have been rolled back, and then the next entries would reuse sequence numbers. So the first primary after
-//! its whole host was down asks the other hosts what they hold of its log. It continues that log only if all of them
-//! respond in time and none holds more. Otherwise it writes under another incarnation (see [`origins`]), as does an empty
-//! disk, a restored backup and a host that finds another in its lane (`Origin::lane`).
+//! # Taking the epoch
+//!
+//! The epoch is a fencing token. The winner increments it in the store, which from then on rejects the previous
+//! primary's commits. That needs the store's write lock, which has no timeout. So `TakingEpoch` kills the siblings that
+//! may hold it: stopped ones almost at once, and the previous primary after `LOCK_HOLDER_TIMEOUT`.
+//!
+//! # Settling the incarnation
+//!
+//! While a whole host is down, its disk may be rolled back, and its next entries would then reuse sequence numbers. So
+//! its first primary begins `Leading` by asking the other hosts what they hold of its log. It continues that log only
+//! if all of them respond in time and none holds more. Otherwise it starts a new *incarnation*: a log under another
+//! origin (see [`origins`]). So does a host with an empty disk or a restored backup, and one that finds another host in
+//! its timestamp lane (`Origin::lane`). Later primaries learn from their siblings that the incarnation is settled, so
+//! an ordinary failover waits for no other host.
+//!
+//! # Invariants
+//!
+//! - No request is served before the epoch is taken (guarantee P6) and the incarnation is chosen.
+//! - Siblings learn that an incarnation is settled only after the store has committed it.
+//! - A primary that steps down rejects its open requests, so that their clients retry elsewhere.
 
 mod origins;
 
@@ -46,18 +62,18 @@ pub(crate) struct Serving {
     linked: BTreeSet<ProcessId>,
     incarnations: ChaCha8Rng,
     state: State,
-    /// Whether this process knows that its host has not been down since it was settled which incarnation goes on.
+    /// Whether the host is known to have been running ever since a primary chose its incarnation.
     incarnation: Incarnation,
     pub(crate) replacement: Replacement,
 }
 
 #[derive(Debug)]
 enum State {
-    /// Another process serves, or none.
+    /// This process is not the primary.
     Idle,
-    /// Waits for the store's lock.
-    TakingEpoch { since: Instant, next_look: Instant },
-    /// Has the epoch.
+    /// This process has won the election, and waits for the store's write lock.
+    TakingEpoch { since: Instant, next_check: Instant },
+    /// This process has the epoch.
     Leading(Box<Leadership>),
 }
 
@@ -67,41 +83,42 @@ enum Incarnation {
     Settled,
 }
 
-/// What a process knows while it is primary, besides what a [`Primary`] does.
+/// A [`Primary`], with the state that decides whether it may serve and under which origin.
 #[derive(Debug)]
 struct Leadership {
     primary: Primary,
-    /// While the other hosts are asked what they hold.
+    /// Set while the other hosts are being asked what they hold.
     comparison: Option<Comparison>,
-    /// Until the first entry after the start of the host.
+    /// Set from the host's start until its first entry, while it may still return to a retired origin.
     confirmation: Option<Confirmation>,
     disk: Disk,
-    /// Clients are sent here once this is held.
+    /// The entries that this host must hold to count as caught up.
     wanted: VersionVector,
-    /// Until then at most.
+    /// When the host counts as caught up even without them.
     ready_by: Instant,
-    /// Another host that serves holds much more.
+    /// Whether another serving host holds far more entries, or this store is being replaced.
     is_nearly_empty: bool,
-    /// Hosts that claim more of this host's log than this process knows of, with their vectors. A commit may just not be reported yet, so
-    /// an empty write goes to the store. If they still hold more when it returns, this machine was put back.
-    doubt: Option<(WriteId, BTreeMap<HostId, VersionVector>)>,
-    /// What the store held when the host started, until a rollback is noticed. Origins written since have no end here.
+    /// A barrier write, and the hosts that report more of this host's log than the primary knows of. The result of a
+    /// commit may merely be late. If they still hold more when the barrier returns, this machine was rolled back.
+    rollback_check: Option<(WriteId, BTreeMap<HostId, VersionVector>)>,
+    /// What the store held when the host started, until a rollback is noticed. Origins written since then are set to
+    /// the maximum, so that their growth is not mistaken for one.
     held_at_start: Option<VersionVector>,
 }
 
-/// Whether the store finishes what it is asked to write.
+/// Whether the store completes its writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Disk {
     Works,
-    /// It has no room.
+    /// The disk has too little free space.
     IsFull,
-    /// It has finished nothing for too long, and no other host is ready for the clients.
+    /// The disk does not respond. The host keeps its clients, because no other host is ready.
     Hangs,
-    /// The same, but they go to other hosts.
-    IsReplaced,
+    /// The disk does not respond, and clients are sent to other hosts.
+    FailedOver,
 }
 
-/// Asks other hosts what they hold of this host's log.
+/// The progress of asking the other hosts what they hold of this host's log.
 #[derive(Debug)]
 struct Comparison {
     since: Instant,
@@ -109,26 +126,27 @@ struct Comparison {
     answered: BTreeSet<HostId>,
 }
 
-/// Other hosts are asked again after this, as their connections may not be up yet.
+/// The interval at which `VectorRequest` is repeated, since connections may not be up yet.
 const ASK_AGAIN: Duration = Duration::from_millis(50);
-/// The lock is waited for this long before a stopped sibling is suspected of holding it.
-const LOCK_LOOK: Duration = Duration::from_millis(20);
-/// A host that could not catch up in this time takes clients all the same, unless it lacks most of all: tokens keep them safe.
+/// How long to wait for the lock before suspecting a stopped sibling of holding it.
+const LOCK_GRACE: Duration = Duration::from_millis(20);
+/// A host that has not caught up after this time accepts clients anyway, unless it is nearly empty. Session tokens keep
+/// them from seeing older data than before.
 const CATCH_UP_MAX: Duration = Duration::from_secs(30);
 
 impl Leadership {
-    /// Has clients sent elsewhere until all is here that can come: what the other hosts hold that are up.
+    /// Marks the host as catching up, until it has what the reachable hosts hold now.
     fn catch_up(&mut self, now: Instant, members: &Membership) {
         members.views().filter(|view| view.up).for_each(|view| self.wanted.merge(&view.record.vector));
         self.ready_by = now + CATCH_UP_MAX;
     }
 
-    /// Whether requests and entries are taken.
+    /// Whether the primary accepts client requests and replicated entries.
     fn is_open(&self) -> bool {
-        self.comparison.is_none() && self.disk != Disk::IsReplaced
+        self.comparison.is_none() && self.disk != Disk::FailedOver
     }
 
-    /// Whether somebody with this vector has more of this host's log.
+    /// Whether `vector` has more of this host's current log than the local store.
     fn holds_more(&self, vector: &VersionVector) -> bool {
         let own = self.primary.store_state();
         own.origin.is_some_and(|origin| vector.get(origin) > own.vector.get(origin))
@@ -189,12 +207,12 @@ impl Serving {
         self.leadership_mut().map(|leadership| &mut leadership.primary)
     }
 
-    /// The primary, if it is this process and takes requests and entries.
+    /// The primary, if it is this process and accepts requests and entries.
     pub(crate) fn open_primary(&mut self) -> Option<&mut Primary> {
         self.leadership_mut().filter(|leadership| leadership.is_open()).map(|one| &mut one.primary)
     }
 
-    /// The primary, if it is this process and it is known whose log goes on.
+    /// The primary, if it is this process and has chosen its incarnation.
     pub(crate) fn settled_primary(&mut self) -> Option<&mut Primary> {
         self.leadership_mut().filter(|leadership| leadership.comparison.is_none()).map(|one| &mut one.primary)
     }
@@ -214,7 +232,7 @@ impl Serving {
         self.leadership().map(|leadership| leadership.fitness(now))
     }
 
-    /// What the primary tells its siblings of itself.
+    /// The status that the primary sends to its siblings in heartbeats.
     pub(crate) fn status(&self, now: Instant, sessions: u32) -> Option<PrimaryStatus> {
         let leadership = self.leadership()?;
         let state = leadership.primary.store_state();
@@ -223,25 +241,25 @@ impl Serving {
             fitness: leadership.fitness(now),
             sessions,
             vector: state.vector.clone(),
-            // A snapshot may have brought rows of entries that are not held yet.
+            // The digest is not comparable while the tables have snapshot rows of entries beyond the vector.
             digest: if state.unheld.is_empty() { state.digest } else { Digest::default() },
             entries: state.entries,
             disk_bytes: state.disk.used,
         })
     }
 
-    /// The election is won: now the store decides.
+    /// Asks the store for the next epoch, after this process has won the election.
     pub(crate) fn take_epoch(&mut self, now: Instant, out: &mut Outputs) {
         if self.is_idle() {
-            self.state = State::TakingEpoch { since: now, next_look: now + LOCK_LOOK };
+            self.state = State::TakingEpoch { since: now, next_check: now + LOCK_GRACE };
             out.push(Output::TakeEpoch);
         }
     }
 
-    /// The store has given the epoch.
+    /// Becomes the primary under the epoch that the store has granted.
     pub(crate) fn lead(&mut self, now: Now, store_state: StoreState, members: &Membership, out: &mut Outputs) {
-        // An epoch asked for before this process lost the duty for a moment may come after another one. Hand back what was
-        // taken on under the older one, or nobody would ever answer it.
+        // If this process lost and regained the duty quickly, it is granted two epochs in a row. Reject the requests of
+        // the first, or they would never get a response.
         self.step_down(out);
         tracing::info!(epoch = ?store_state.epoch, "serving");
         tracing::debug!(vector = ?store_state.vector, "held");
@@ -259,9 +277,9 @@ impl Serving {
             wanted: VersionVector::new(),
             ready_by: now.mono + CATCH_UP_MAX,
             is_nearly_empty: false,
-            doubt: None,
+            rollback_check: None,
         };
-        // The one before it may have lacked much, and the store is the same.
+        // The store is shared, so if the previous primary had to catch up, this one must too.
         if members.primary().is_some_and(|(_, last)| last.fitness != Fitness::Ready) {
             leadership.catch_up(now.mono, members);
         }
@@ -271,7 +289,7 @@ impl Serving {
         self.settle_incarnation(now.mono, out);
     }
 
-    /// Asks the hosts that have not answered what they hold.
+    /// Requests the vectors of the hosts that have not responded yet.
     fn request_vectors(&self, members: &Membership, out: &mut Outputs) {
         let Some(comparison) = self.leadership().and_then(|leadership| leadership.comparison.as_ref()) else { return };
         for (host, processes) in self.others.iter().filter(|(host, _)| !comparison.answered.contains(host)) {
@@ -281,7 +299,7 @@ impl Serving {
         }
     }
 
-    /// The link to a process is new.
+    /// Records a new link, and requests the peer's vector if the comparison is still running.
     pub(crate) fn on_link_up(&mut self, peer: ProcessId, out: &mut Outputs) {
         let is_remote = self.others.values().flatten().any(|process| *process == peer);
         if is_remote {
@@ -294,7 +312,7 @@ impl Serving {
         leadership.primary.on_link_up(peer, out);
     }
 
-    /// The link to a process broke.
+    /// Records a broken link.
     pub(crate) fn on_link_down(&mut self, now: Instant, peer: ProcessId, out: &mut Outputs) {
         self.linked.remove(&peer);
         if let Some(primary) = self.primary_mut() {
@@ -302,7 +320,7 @@ impl Serving {
         }
     }
 
-    /// Another host says what it holds.
+    /// Passes another host's vector to the primary, unless it suggests that this host was rolled back.
     pub(crate) fn on_held(&mut self, host: HostId, vector: &VersionVector, out: &mut Outputs) {
         let Some(leadership) = self.leadership_mut() else { return };
         if let Some(confirmation) = &mut leadership.confirmation {
@@ -311,11 +329,12 @@ impl Serving {
         let is_settled = leadership.comparison.is_none() && leadership.primary.has_begun();
         if is_settled && leadership.holds_more(vector) {
             // They do not count as copies yet: they may be other entries with the same ids.
-            let doubt = leadership.doubt.get_or_insert_with(|| (leadership.primary.ask_store(out), BTreeMap::new()));
-            doubt.1.insert(host, vector.clone());
+            let rollback_check =
+                leadership.rollback_check.get_or_insert_with(|| (leadership.primary.ask_store(out), BTreeMap::new()));
+            rollback_check.1.insert(host, vector.clone());
         } else {
             if leadership.comparison.is_some() {
-                // Also what the relay passes on: nobody may answer this process in time.
+                // Vectors from the relay count too, since the direct responses may not arrive in time.
                 leadership.wanted.merge(vector);
             }
             leadership.primary.on_held(host, vector, out);
@@ -323,28 +342,31 @@ impl Serving {
         }
     }
 
-    /// The store has done these writes. If another host still holds more of this host's log, the whole machine was put back to an earlier
-    /// moment while it ran: the next entries must not have the names of those that it wrote then.
+    /// Passes a commit to the primary, and concludes a pending rollback check.
+    ///
+    /// If another host still holds more of this host's log, the running machine was reverted, for example to a VM
+    /// snapshot. It then starts a new incarnation, so that new entries do not reuse the ids of the forgotten ones.
     pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
-        let refusal = self.no_longer();
+        let refusal = self.not_serving();
         let State::Leading(leadership) = &mut self.state else { return };
-        // After a full disk a later write answers.
-        let doubt = leadership.doubt.take_if(|(asked, _)| committed.outcomes.iter().any(|(id, _)| *id >= *asked));
+        // If the barrier failed on a full disk, any later write serves as one.
+        let rollback_check =
+            leadership.rollback_check.take_if(|(asked, _)| committed.outcomes.iter().any(|(id, _)| *id >= *asked));
         leadership.primary.on_persisted(now, committed, out);
         leadership.notice_rollback(self.settings.host, out);
-        let heard = doubt.map(|(_, heard)| heard).unwrap_or_default();
-        let is_put_back = heard.values().any(|vector| leadership.holds_more(vector));
-        if is_put_back {
+        let reported = rollback_check.map(|(_, reported)| reported).unwrap_or_default();
+        let is_rolled_back = reported.values().any(|vector| leadership.holds_more(vector));
+        if is_rolled_back {
             Leadership::record_rollback(self.settings.host, out);
             leadership.confirmation = None;
             // It may have reused sequence numbers already.
-            let hints = heard.keys().map(|host| PeerMessage::Repair(RepairMessage::Hint(*host)));
+            let hints = reported.keys().map(|host| PeerMessage::Repair(RepairMessage::Hint(*host)));
             out.extend(hints.map(|message| Output::Send { to: self.me, message }));
-            heard.values().for_each(|vector| leadership.wanted.merge(vector));
+            reported.values().for_each(|vector| leadership.wanted.merge(vector));
         } else {
-            heard.iter().for_each(|(host, vector)| leadership.primary.on_held(*host, vector, out));
+            reported.iter().for_each(|(host, vector)| leadership.primary.on_held(*host, vector, out));
         }
-        if is_put_back || self.has_wrong_lane() {
+        if is_rolled_back || self.has_wrong_lane() {
             self.primary_mut().into_iter().for_each(|primary| primary.hand_back(&refusal, out));
             self.begin_incarnation(out);
         }
@@ -352,7 +374,7 @@ impl Serving {
         self.note_incarnation();
     }
 
-    /// Another host answers what it holds.
+    /// Handles a host's response to `VectorRequest`.
     pub(crate) fn on_vector(&mut self, now: Instant, host: HostId, vector: VersionVector, out: &mut Outputs) {
         self.on_held(host, &vector, out);
         let Some(leadership) = self.leadership_mut() else { return };
@@ -362,7 +384,7 @@ impl Serving {
         }
     }
 
-    /// Whether a host that has not answered what it holds may still do so in time.
+    /// Whether some host has not responded and still has time to do so.
     fn is_answer_awaited(&self, now: Instant, comparison: &Comparison) -> bool {
         let wait = |processes: &Vec<ProcessId>| {
             let is_linked = processes.iter().any(|process| self.linked.contains(process));
@@ -372,7 +394,8 @@ impl Serving {
         silent.any(|(_, processes)| now < comparison.since + wait(processes))
     }
 
-    /// Takes requests once it is known whose seqs come next.
+    /// Ends the comparison once no response is awaited, and starts a new incarnation unless the old one is safe to
+    /// continue.
     fn settle_incarnation(&mut self, now: Instant, out: &mut Outputs) {
         let comparison = self.leadership().and_then(|leadership| leadership.comparison.as_ref());
         if comparison.is_some_and(|comparison| self.is_answer_awaited(now, comparison)) {
@@ -389,14 +412,14 @@ impl Serving {
 
     /// Notes that the incarnation is settled, once the store has begun it.
     pub(crate) fn note_incarnation(&mut self) {
-        // Not before the store has begun it: a sibling that knew of it and took over would go on with the old origin
-        // (tests/models finds it).
+        // If a sibling learned of this before the commit and took over, it would continue the old origin. The model in
+        // tests/models finds that bug.
         if self.open_epoch().is_some() && self.primary().is_some_and(Primary::has_begun) {
             self.incarnation = Incarnation::Settled;
         }
     }
 
-    /// A sibling knows that the host has not been down since its incarnation was settled.
+    /// Records a sibling's report that the host has been running ever since its incarnation was settled.
     pub(crate) fn on_incarnation_settled(&mut self) {
         self.incarnation = Incarnation::Settled;
     }
@@ -406,29 +429,29 @@ impl Serving {
         self.incarnation == Incarnation::Settled
     }
 
-    /// Hands everything back that clients wait for.
+    /// Stops serving, and rejects all open requests so that their clients retry at the next primary.
     pub(crate) fn step_down(&mut self, out: &mut Outputs) {
         if let State::Leading(mut leadership) = std::mem::replace(&mut self.state, State::Idle) {
-            leadership.primary.hand_back(&self.no_longer(), out);
+            leadership.primary.hand_back(&self.not_serving(), out);
         }
     }
 
-    fn no_longer(&self) -> Refusal {
+    fn not_serving(&self) -> Refusal {
         Refusal::new(ErrorCode::NotServing, format!("{} is no longer the primary: try again", self.me))
     }
 
-    /// Sends everybody elsewhere while the disk hangs, as long as another host is ready for them.
+    /// Tracks the state of the disk. While it hangs, clients are sent away, provided that another host is ready.
     pub(crate) fn watch_disk(&mut self, now: Instant, monitor: &Monitor, members: &Membership, out: &mut Outputs) {
-        let refusal = self.no_longer();
+        let refusal = self.not_serving();
         let Some(leadership) = self.leadership_mut() else { return };
         if monitor.has_hung(now) {
-            // It may not be the disk: a deposed primary takes the lock once more, and may be stopped with it.
+            // The cause may be the lock instead: a deposed primary takes it once more, and may be stopped just then.
             blockers::kill_lock_holders(members, None, out);
         }
         let disk = match monitor.has_hung(now) {
             false if leadership.primary.is_writable() => Disk::Works,
             false => Disk::IsFull,
-            true if members.views().any(HostView::is_ready) => Disk::IsReplaced,
+            true if members.views().any(HostView::is_ready) => Disk::FailedOver,
             true => Disk::Hangs,
         };
         let before = std::mem::replace(&mut leadership.disk, disk);
@@ -438,12 +461,12 @@ impl Serving {
         match disk {
             Disk::Works => {
                 tracing::info!("the disk responds again");
-                // Meanwhile, nothing was stored here of what others did.
+                // The host has missed other hosts' writes meanwhile.
                 leadership.catch_up(now, members);
             }
             Disk::IsFull => {}
             Disk::Hangs => tracing::warn!("the disk does not respond, and no other host is ready"),
-            Disk::IsReplaced => {
+            Disk::FailedOver => {
                 tracing::warn!("the disk does not respond, so other hosts serve the clients");
                 let event = Event::new(EventKind::Storage, "the disk did not respond", "sent clients to other hosts");
                 out.push(Output::Record(event));
@@ -452,11 +475,12 @@ impl Serving {
         }
     }
 
-    /// Sends nobody to a host that is nearly empty, however long it takes to fill: nobody would be known there, and names would be free.
+    /// Keeps clients away from a nearly empty host, however long it takes to fill. Accounts would be unknown there, and
+    /// their names would seem free.
     pub(crate) fn compare_with_others(&mut self, members: &Membership) {
         let State::Leading(leadership) = &mut self.state else { return };
         let held = leadership.primary.store_state().entries;
-        // A host that answers lags behind by a second's worth under load.
+        // Leave a margin: under load, even a healthy host lags by about a second of writes.
         let most = (held.max(limits::FEW_ENTRIES) * 2).min(held + held / 8 + limits::LAG_ALARM);
         let has_most = |view: &HostView| view.serving().is_some() && view.record.entries > most;
         let is_whole = self.replacement == Replacement::Done;
@@ -469,13 +493,13 @@ impl Serving {
         self.primary().is_some_and(|primary| primary.epoch() < epoch)
     }
 
-    /// Does what is due.
+    /// Kills lock holders while taking the epoch. While leading, runs the timeouts of the primary and the comparison.
     pub(crate) fn handle_timeout(&mut self, now: Now, members: &Membership, out: &mut Outputs) {
         match &mut self.state {
             State::Idle => {}
-            State::TakingEpoch { since, next_look } => {
-                if now.mono >= *next_look {
-                    *next_look = now.mono + limits::PROC_POLL_INTERVAL;
+            State::TakingEpoch { since, next_check } => {
+                if now.mono >= *next_check {
+                    *next_check = now.mono + limits::PROC_POLL_INTERVAL;
                     let last = members.primary().map(|(process, _)| *process);
                     let is_long = now.mono >= *since + limits::LOCK_HOLDER_TIMEOUT;
                     blockers::kill_lock_holders(members, last.filter(|_| is_long), out);
@@ -493,11 +517,11 @@ impl Serving {
         }
     }
 
-    /// When something is due.
+    /// When `handle_timeout` is due.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         match &self.state {
             State::Idle => None,
-            State::TakingEpoch { next_look, .. } => Some(*next_look),
+            State::TakingEpoch { next_check, .. } => Some(*next_check),
             State::Leading(leadership) => {
                 let comparison = leadership.comparison.as_ref().map(|one| one.ask_again);
                 leadership.primary.poll_timeout().into_iter().chain(comparison).min()

@@ -1,4 +1,4 @@
-//! When a primary has the store check whether dates need a correction (see `social::dates`).
+//! Decides when a primary asks the store to check for dates in the future (see `social::dates`).
 //!
 //! The primary sees only that the newest timestamp is ahead of the clock, and that stays so after a correction. So it
 //! repeats the check at an interval, and at once if timestamps jump.
@@ -16,7 +16,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// Corrected timestamps take a minute to advance so far.
 const JUMP: Duration = Duration::from_millis(250);
 
-/// The time of the last check, and the time in the timestamp that was the newest then.
+/// When the last check ran, and the wall time of the newest timestamp at that moment.
 #[derive(Debug, Default)]
 pub(crate) struct CorrectionChecks(Option<(Instant, Wall)>);
 

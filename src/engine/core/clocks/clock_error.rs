@@ -1,11 +1,14 @@
-//! How wrong this machine's clock may be, by those of the other hosts.
+//! Bounds this machine's wall clock by the clocks of the other hosts.
 //!
-//! Timestamps never decrease, so one that is ten years ahead pushes all later ones ahead, and their dates need a correction. A
-//! clock that most hosts contradict is not believed. A host that hears no other, or one, believes its own, unless that is far ahead of
-//! the other one and of all entries. The only host of a cluster has nobody who could ever tell, and believes it always.
+//! Timestamps never decrease, so a single one that is ten years ahead pushes all later ones ahead too, and their dates
+//! then need a correction. To prevent that:
 //!
-//! What others tell is kept by a clock that nobody sets. So this machine's clock is judged anew each time it is read: it counts again as
-//! soon as it is set right, and no more as soon as it is set wrong, also while the others are silent.
+//! - A host that knows two or more other clocks overrides its own if a majority contradicts it.
+//! - A host that knows at most one trusts its own, unless that is far ahead of the other clock and of all entries.
+//! - The only host of a cluster always trusts its clock, because nothing could ever confirm it.
+//!
+//! Other clocks are stored as offsets from the boot clock, which cannot be set, and the local clock is checked against
+//! them at every reading. Setting it, rightly or wrongly, is therefore noticed at once, even while peers are silent.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,21 +19,21 @@ use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_base::time::{ClockBounds, Hlc, Instant, Now, Wall, micros};
 
-/// Each heartbeat is a little later or earlier. Bounds are told anew only if they change by more.
+/// Changes below this many microseconds are attributed to network jitter, and do not update the bounds.
 const JITTER: u64 = 1_000_000;
-/// A heartbeat that was late says that the other clock is behind. Only one that still is after this time is.
+/// A delayed heartbeat makes its sender's clock seem behind, so a step back is accepted only if it lasts this long.
 const LATE_MAX: Duration = Duration::from_secs(5);
 
-/// Another host's clock, in microseconds ahead of the clock that nobody sets.
+/// Another host's wall clock, as an offset in microseconds from the local boot clock.
 #[derive(Debug, Clone, Copy)]
-struct Heard {
+struct PeerClock {
     ahead: i64,
-    /// Since when it seems to be behind that.
+    /// Since when heartbeats have shown a smaller offset.
     behind: Option<Instant>,
 }
 
-impl Heard {
-    fn hear(&mut self, now: Now, ahead: i64) {
+impl PeerClock {
+    fn observe(&mut self, now: Now, ahead: i64) {
         if ahead.saturating_add_unsigned(JITTER) >= self.ahead {
             *self = Self { ahead: ahead.max(self.ahead), behind: None };
         } else if now.boot.since(*self.behind.get_or_insert(now.boot)) > LATE_MAX {
@@ -42,18 +45,18 @@ impl Heard {
 /// What is known of the other hosts' clocks.
 #[derive(Debug, Default)]
 pub(crate) struct ClockError {
-    /// The time of the newest entry, as it was known last.
+    /// The time of the newest known entry, as an offset from the boot clock.
     newest: Option<i64>,
-    /// How many the cluster has.
+    /// The number of hosts in the cluster.
     hosts: usize,
-    others: BTreeMap<HostId, Heard>,
+    others: BTreeMap<HostId, PeerClock>,
     bounds: ClockBounds,
-    /// What was last logged.
+    /// The clock error that was last logged.
     logged: i64,
 }
 
 impl ClockError {
-    /// For a host whose store has entries up to this time.
+    /// Starts with no peer clocks. `newest` is the timestamp of the store's newest entry.
     pub(crate) fn new(now: Now, newest: Hlc, hosts: usize) -> Self {
         let mut new = Self { hosts, ..Self::default() };
         new.on_newest(now, newest);
@@ -66,16 +69,16 @@ impl ClockError {
         self.bounds = self.find_bounds();
     }
 
-    /// This process is to write to the store, which has entries up to this time.
+    /// Passes the bounds to the store when this process becomes the primary.
     pub(crate) fn on_epoch_taken(&mut self, now: Now, newest: Hlc, out: &mut Outputs) {
         self.on_newest(now, newest);
         out.push(Output::BoundClock(self.bounds));
     }
 
     fn find_bounds(&self) -> ClockBounds {
-        let mut others: Vec<i64> = self.others.values().map(|heard| heard.ahead).collect();
+        let mut others: Vec<i64> = self.others.values().map(|peer| peer.ahead).collect();
         others.sort_unstable();
-        // A clock beyond these is contradicted by more than half of all hosts, this one included.
+        // These are the medians. A clock outside them is contradicted by more than half of the known clocks.
         if let Some(low) = others.len().checked_sub(2).map(|others| others / 2) {
             return ClockBounds { low: others[low], high: others[others.len() - 1 - low], ..ClockBounds::default() };
         }
@@ -84,14 +87,14 @@ impl ClockError {
         ClockBounds { high, tolerance: limits::CLOCK_LEAP_MAX, ..ClockBounds::default() }
     }
 
-    /// Somebody tells of another host.
+    /// Records the clock in another host's record, and emits the bounds if they have changed.
     pub(crate) fn on_view(&mut self, now: Now, view: &HostView, out: &mut Outputs) {
         // The last record of a host that is down is old.
         if !view.up {
             return;
         }
         let ahead = now.ahead(view.record.wall);
-        self.others.entry(view.record.host).or_insert(Heard { ahead, behind: None }).hear(now, ahead);
+        self.others.entry(view.record.host).or_insert(PeerClock { ahead, behind: None }).observe(now, ahead);
         let bounds = self.find_bounds();
         let is_near = |one: i64, other: i64| one.abs_diff(other) < JITTER;
         let is_same = is_near(bounds.low, self.bounds.low) && is_near(bounds.high, self.bounds.high);
@@ -109,12 +112,12 @@ impl ClockError {
     /// The time, if more than half of the cluster's hosts are known to agree on it.
     pub(crate) fn agreed_time(&self, now: Now) -> Option<Wall> {
         let time = self.wall(now);
-        let clocks = self.others.values().map(|heard| heard.ahead).chain([now.ahead(now.wall)]);
+        let clocks = self.others.values().map(|peer| peer.ahead).chain([now.ahead(now.wall)]);
         let agreeing = clocks.filter(|clock| clock.abs_diff(now.ahead(time)) <= micros(limits::CLOCK_ERROR_MAX));
         (agreeing.count() * 2 > self.hosts).then_some(time)
     }
 
-    /// The time as most hosts have it.
+    /// The local wall time, corrected if it is too far outside the bounds.
     pub(crate) fn wall(&self, now: Now) -> Wall {
         self.bounds.wall(now)
     }
@@ -130,9 +133,9 @@ mod tests {
     /// Some fifty-seven years after 1970.
     const START: u64 = 1_800_000_000_000;
 
-    /// What is said of another host.
+    /// The liveness of another host in a view.
     #[derive(PartialEq, Eq)]
-    enum Is {
+    enum Liveness {
         Up,
         Down,
     }
@@ -142,9 +145,9 @@ mod tests {
     struct Host {
         clock: ClockError,
         hosts: usize,
-        told: ClockBounds,
+        emitted: ClockBounds,
         ahead: i64,
-        /// Since the start.
+        /// Milliseconds since `START`.
         ms: u64,
     }
 
@@ -157,46 +160,46 @@ mod tests {
             Now { wall: self.right().wall.less(-self.ahead), ..self.right() }
         }
 
-        /// Begins to write to a store whose newest entry was made so long ago.
+        /// Becomes the primary of a store whose newest entry is `off` microseconds old.
         fn begin(&mut self, off: i64) {
             let newest = Hlc::at(self.right().wall.less(off));
             self.clock = ClockError::new(self.now(), newest, self.hosts);
             let mut out = Outputs::new();
             self.clock.on_epoch_taken(self.now(), newest, &mut out);
             let [Output::BoundClock(bounds)] = out[..] else { panic!("{out:?}") };
-            self.told = bounds;
+            self.emitted = bounds;
         }
 
-        /// Hears of others whose clocks are ahead by so much.
-        fn hear(&mut self, others: &[i64]) {
-            others.iter().zip(["b", "c", "d", "e"]).for_each(|(ahead, name)| self.take(name, *ahead, Is::Up));
+        /// Receives views of other hosts whose clocks have these errors.
+        fn observe(&mut self, others: &[i64]) {
+            others.iter().zip(["b", "c", "d", "e"]).for_each(|(ahead, name)| self.take(name, *ahead, Liveness::Up));
         }
 
-        fn take(&mut self, name: &str, ahead: i64, is: Is) {
+        fn take(&mut self, name: &str, ahead: i64, liveness: Liveness) {
             let wall = self.right().wall.less(-ahead);
             let record = HostRecord { wall, ..record(name.parse().unwrap(), None) };
             let mut out = Outputs::new();
-            self.clock.on_view(self.now(), &HostView { record, up: is == Is::Up }, &mut out);
+            self.clock.on_view(self.now(), &HostView { record, up: liveness == Liveness::Up }, &mut out);
             for output in out {
                 let Output::BoundClock(bounds) = output else { panic!("{output:?}") };
-                assert_ne!(self.told, bounds, "it is told once");
-                self.told = bounds;
+                assert_ne!(self.emitted, bounds, "bounds are emitted once");
+                self.emitted = bounds;
             }
         }
 
-        /// By how much that is ahead by which it dates posts.
+        /// The error of the time with which this host would date a post.
         fn dates(&self) -> i64 {
-            let (right, dated) = (self.right().wall, self.told.wall(self.now()));
+            let (right, dated) = (self.right().wall, self.emitted.wall(self.now()));
             assert_eq!(dated, self.clock.wall(self.now()));
             i64::try_from(dated.0).unwrap() - i64::try_from(right.0).unwrap()
         }
     }
 
     #[test]
-    fn a_clock_counts_unless_most_hosts_contradict_it() {
+    fn a_clock_is_trusted_unless_most_hosts_contradict_it() {
         let dates = |ahead: i64, others: &[i64]| {
             let mut host = Host { ahead, ..Host::default() };
-            host.hear(others);
+            host.observe(others);
             host.dates()
         };
         let minute = i64::try_from(micros(limits::CLOCK_ERROR_MAX)).unwrap();
@@ -215,7 +218,7 @@ mod tests {
         let is_agreed = |hosts, ahead, others: &[i64]| {
             let mut host = Host { hosts, ahead, ..Host::default() };
             host.begin(0);
-            host.hear(others);
+            host.observe(others);
             host.clock.agreed_time(host.now()).inspect(|time| assert_eq!(*time, host.right().wall)).is_some()
         };
         assert!(is_agreed(1, 0, &[]) && is_agreed(3, 0, &[0]) && is_agreed(3, -HOUR, &[0, 0]));
@@ -223,28 +226,28 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_set_counts_as_it_is_now_though_the_others_are_silent() {
+    fn a_clock_change_is_checked_even_while_peers_are_silent() {
         let mut host = Host { ahead: -5 * HOUR, ..Host::default() };
-        host.hear(&[0, 0]);
+        host.observe(&[0, 0]);
         for ahead in [-5 * HOUR, 0, 3 * HOUR, 0] {
             host.ahead = ahead;
             assert_eq!(host.dates(), 0, "{ahead}");
         }
-        ["b", "c"].iter().for_each(|name| host.take(name, HOUR, Is::Down));
+        ["b", "c"].iter().for_each(|name| host.take(name, HOUR, Liveness::Down));
         assert_eq!(host.dates(), 0, "what is said of a host that is down is old");
     }
 
-    /// One entry of the year 2067 would date all later ones so, at every host.
+    /// One entry dated 2067 would push all later timestamps to that year, on every host.
     #[test]
-    fn a_host_that_is_alone_believes_no_clock_that_is_far_ahead_of_all_entries() {
+    fn an_isolated_host_distrusts_a_clock_far_ahead_of_all_entries() {
         let (day, off) = (24 * HOUR, 3 * HOUR);
         let dates = |ahead: i64, off: i64, others: &[i64]| {
             let mut host = Host { ahead, ..Host::default() };
             host.begin(off);
-            host.hear(others);
+            host.observe(others);
             host.dates()
         };
-        assert_eq!(dates(41 * 365 * day, off, &[]), -off, "it goes on from the newest entry");
+        assert_eq!(dates(41 * 365 * day, off, &[]), -off, "it continues from the newest entry");
         assert_eq!(dates(30 * day, off, &[]), -off);
         assert_eq!(dates(10 * day, off, &[]), 10 * day, "all may have been off for so long");
         assert_eq!(
@@ -260,20 +263,20 @@ mod tests {
         assert_eq!(dates(41 * 365 * day, long, &[0, 0]), 0);
         let mut only = Host { hosts: 1, ..Host::default() };
         only.begin(long);
-        assert_eq!(only.dates(), 0, "nobody else could ever tell");
+        assert_eq!(only.dates(), 0, "no peer could ever confirm it");
     }
 
-    /// What waited while the process was stopped says what time it was then.
+    /// Heartbeats that were queued while this process was stopped carry old times.
     #[test]
     fn late_heartbeats_put_no_clock_back() {
         let mut host = Host::default();
-        host.hear(&[0, 0]);
+        host.observe(&[0, 0]);
         for (ms, dates) in [(1_000, 0), (5_000, 0), (6_001, -HOUR)] {
             host.ms = ms;
-            host.hear(&[-HOUR, -HOUR]);
+            host.observe(&[-HOUR, -HOUR]);
             assert_eq!(host.dates(), dates, "{ms}");
         }
-        host.hear(&[0, 0]);
+        host.observe(&[0, 0]);
         assert_eq!(host.dates(), 0);
     }
 
@@ -287,7 +290,7 @@ mod tests {
                 host.ahead = clocks[place];
                 let others: Vec<i64> = (0..3).filter(|other| *other != place).map(|other| clocks[other]).collect();
                 assert!((behind..=0).contains(&host.dates()), "{clocks:?}");
-                host.hear(&others);
+                host.observe(&others);
                 assert_eq!(host.dates(), if right < 2 { behind } else { 0 }, "{clocks:?}");
             }
             clocks.iter_mut().take(right + 1).for_each(|clock| *clock = 0);

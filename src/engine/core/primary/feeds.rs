@@ -1,4 +1,4 @@
-//! What the primary passes on to its live feeds.
+//! Connects the primary to its client streams (feeds), which follow its high watermark.
 
 use super::Primary;
 use crate::core::io::{Output, Outputs, ReadId};
@@ -10,7 +10,7 @@ use gaggle_base::id::{ClientId, FeedId, PublicKey, SessionToken, UserId, Version
 use gaggle_base::time::Instant;
 
 impl Primary {
-    /// A person opens a live feed.
+    /// Opens a stream, unless a limit is reached.
     pub(crate) fn open_feed(
         &mut self,
         now: Instant,
@@ -24,7 +24,8 @@ impl Primary {
             let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
             return out.push(Output::Feed { feed, frame });
         }
-        // Only a read tells whether a key has a name, and a feed that waits is not read.
+        // A stream that must wait counts as anonymous, because only its first read shows whether the key has an
+        // account.
         let shown = self.progress.high_watermark();
         let would_wait = !shown.covers(&token.vector) || !shown.covers(&since);
         if would_wait && !self.feeds.has_room_for_nameless() {
@@ -34,7 +35,7 @@ impl Primary {
         self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
     }
 
-    /// A feed can take another frame.
+    /// Continues a stream after one of its frames has been written.
     pub(crate) fn on_feed_written(&mut self, feed: FeedId, out: &mut Outputs) {
         self.feeds.on_written(feed);
         self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
@@ -44,7 +45,7 @@ impl Primary {
         self.feeds.on_closed(feed);
     }
 
-    /// The log was read for feeds.
+    /// Delivers the events of a finished read, and starts the next reads.
     pub(crate) fn on_feeds_read(
         &mut self,
         read: ReadId,
@@ -55,7 +56,7 @@ impl Primary {
         self.feeds.advance(.., self.progress.high_watermark(), out);
     }
 
-    /// Whether a client reads along live.
+    /// Whether a client has an open stream.
     pub(crate) fn has_feeds_of(&self, client: ClientId) -> bool {
         self.feeds.has_any_of(client)
     }

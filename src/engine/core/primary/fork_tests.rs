@@ -1,4 +1,6 @@
-//! A primary and its store meet another branch of a fork: what readers get during and after the repair.
+//! Tests of what readers see while a primary repairs a fork, and afterwards.
+//!
+//! In a fork, two stores (*branches*) hold different entries under the same sequence numbers, as after a rollback.
 
 mod exclusions;
 
@@ -39,6 +41,7 @@ const ANN: PublicKey = PublicKey([1; 32]);
 /// Follows Ann.
 const BOB: PublicKey = PublicKey([2; 32]);
 
+/// One side of a fork: a store in memory, with its own clock.
 #[derive(Clone)]
 struct Branch {
     rows: Tables,
@@ -276,7 +279,7 @@ fn a_replica_that_was_away_for_a_year_brings_back_nothing_that_compaction_remove
     let before = current.clone();
     current.meet(&away, |store| assert_eq!(follows(store), 0));
     away.meet(&before, |store| assert!(!store.shows(BOB, &secret)));
-    // Exchanges the notices.
+    // A second round exchanges the redelivery entries that the repairs wrote.
     current.meet(&away, |_| ());
     away.meet(&current, |_| ());
     assert!(current.shows(ANN, &kept) && away.shows(ANN, &secret));

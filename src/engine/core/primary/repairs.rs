@@ -1,4 +1,4 @@
-//! What the primary passes on to its repairs.
+//! Connects the primary to its repairs and fork checks, and holds them back while the store cannot accept rows.
 
 use super::Primary;
 use crate::core::io::Outputs;
@@ -12,7 +12,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
 impl Primary {
-    /// What another host holds, if it has said so.
+    /// What another host is known to hold.
     pub(crate) fn held_by(&self, host: HostId) -> Option<&VersionVector> {
         self.progress.of(host)
     }
@@ -39,7 +39,7 @@ impl Primary {
         if let Some(forked) = self.forks.on_response(me, id, &finding, out) {
             self.on_repair_hint(now, forked);
         }
-        // The last space of a disk is not for repairs.
+        // Repairs must not use the disk's reserve.
         let finding = if self.is_writable() { finding } else { Finding::Unavailable };
         self.repairs.on_response(now, (id, finding), &mut self.writer, out);
     }

@@ -1,4 +1,5 @@
-//! How the primary takes a client's request, in either protocol: it is rejected, waits for its token, or goes to the store.
+//! The first stage of a client's request, in either protocol version: the primary rejects it, queues it until its
+//! session token is covered, or passes it to the store.
 
 use super::{AtStore, Primary, Room};
 use crate::core::io::{Output, Outputs};
@@ -32,20 +33,21 @@ fn quota_key(body: &RequestBody, key: PublicKey) -> PublicKey {
     if matches!(body.action(), Some(Action::Moderate(..))) { operator_key() } else { key }
 }
 
-/// `None` if this is not a write.
+/// Whether a write frees disk space, or `None` if the request is not a write.
 fn frees_space(body: &RequestBody) -> Option<bool> {
     body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space))
 }
 
 impl Primary {
-    /// Takes a client's read or write.
+    /// Rejects, queues or starts a client's read or write.
     pub(crate) fn handle_request(&mut self, now: Now, mut request: ClientRequest, out: &mut Outputs) {
         let (client, number) = (request.client, request.request.number);
         let is_write = request.request.body.write_id().is_some();
         // A probe skips the queue. Otherwise the client would take this server for dead.
         let is_probe = request.request.body == RequestBody::PROBE && request.request.token.vector.is_empty();
         if !is_write && !is_probe {
-            // Until the other hosts have said what they hold, hardly anything is shown. Nobody must take that for all there is.
+            // A new primary's high watermark is almost empty until the other hosts report. Make the read wait, or the
+            // site would look empty.
             request.request.token.vector.merge(&self.unshown);
         }
         let is_shown = self.progress.high_watermark().covers(&request.request.token.vector);
@@ -80,7 +82,8 @@ impl Primary {
         }
     }
 
-    /// Whether this is a write for which the reserve is not meant.
+    /// Whether this is a write that must be rejected while space is short. Only writes that free space may use the
+    /// reserve.
     fn needs_room(&self, body: &RequestBody) -> bool {
         frees_space(body).is_some_and(|frees_space| !frees_space || self.room != Room::Reserve || !self.has_begun())
     }

@@ -1,4 +1,5 @@
-//! The responses to writes. That to a command includes its rendered result, which is read once readers see its entries.
+//! Builds the responses to writes. A command's response includes its result, such as the new post, which is read once
+//! the command's entries are visible.
 
 use super::{AtStore, Primary};
 use crate::core::io::{Output, Outputs};
@@ -13,7 +14,8 @@ use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
 impl Primary {
-    /// The store has committed or rejected a request. `before` is what it held until then.
+    /// Handles a request that the store has committed or rejected. A committed one is charged to its quota, and
+    /// acknowledged once it has enough copies. `before` is the store's vector before the commit.
     pub(super) fn on_admission(
         &mut self,
         now: Instant,
@@ -54,6 +56,7 @@ impl Primary {
         if is_acknowledged { self.acknowledge(ack, out) } else { self.pending.insert(ack) }
     }
 
+    /// Acknowledges a write with the number of copies that it has now.
     pub(super) fn acknowledge(&mut self, ack: PendingAck, out: &mut Outputs) {
         let PendingAck { client, number, accepted, level, result, .. } = ack;
         let copies = self.progress.count(accepted.entry);
@@ -105,6 +108,7 @@ impl Primary {
         Ok(Response::Performed(written, outcome))
     }
 
+    /// Sends a response whose token includes the write, so that the client's later reads see it on any host.
     fn respond(&self, client: ClientId, number: u64, response: Response, out: &mut Outputs) {
         let mut token = self.token();
         if let Some(Written { accepted, .. }) = response.written() {

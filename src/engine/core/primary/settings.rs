@@ -1,4 +1,4 @@
-//! What a primary is told by the topology.
+//! The part of the topology that a primary needs.
 
 use crate::core::replication::retention::Retention;
 use crate::service::admission::AdmissionRules;
@@ -20,7 +20,7 @@ pub(crate) struct PrimarySettings {
 }
 
 impl PrimarySettings {
-    /// This host's number in the order of the names.
+    /// This host's index among all hosts, sorted by name.
     pub(crate) fn place(&self) -> u32 {
         self.hosts.iter().map(|host| u32::from(*host < self.host)).sum()
     }

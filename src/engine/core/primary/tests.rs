@@ -1,4 +1,4 @@
-//! What waits at a primary: in which order it goes on, and how much of it there may be.
+//! Tests of a primary's queues, limits and maintenance. The tests play the store.
 
 use super::*;
 use crate::core::io::Length;
@@ -14,13 +14,13 @@ use gaggle_base::id::{FeedId, Seq};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::{PostsKept, Readers};
 
-/// The primary of a host that is alone: all that it holds may be shown. It holds three entries.
+/// The primary of a single host with three entries, all of which are visible.
 fn alone() -> Primary {
-    alone_but_for(&[], store_state(1, Some(origin())))
+    with_peers(&[], store_state(1, Some(origin())))
 }
 
-/// The primary of a host that knows of these others.
-fn alone_but_for(others: &[HostId], store_state: StoreState) -> Primary {
+/// The primary of a host in a cluster with these other hosts.
+fn with_peers(others: &[HostId], store_state: StoreState) -> Primary {
     Primary::new(at(0), settings(others), store_state)
 }
 
@@ -38,7 +38,7 @@ pub(super) fn settings(others: &[HostId]) -> PrimarySettings {
     }
 }
 
-/// Each client is another person.
+/// Each client belongs to a different user.
 fn share_of(client: u64) -> Share {
     Share::Person(UserId(u128::from(client).to_le_bytes()))
 }
@@ -55,7 +55,7 @@ fn ask(client: u64, number: u64, seen: u64, body: RequestBody) -> ClientRequest 
     }
 }
 
-fn look(primary: &mut Primary, client: u64, number: u64, seen: u64) -> Outputs {
+fn probe(primary: &mut Primary, client: u64, number: u64, seen: u64) -> Outputs {
     let mut out = Outputs::new();
     primary.handle_request(at(1), ask(client, number, seen, RequestBody::PROBE), &mut out);
     out
@@ -69,7 +69,7 @@ fn reads(out: &Outputs) -> Vec<(u64, u64)> {
     out.iter().filter_map(read).collect()
 }
 
-/// Which requests are refused as too many.
+/// The requests that were rejected as `Busy`.
 fn busy(out: &Outputs) -> Vec<(u64, u64)> {
     let busy = |output: &Output| {
         let Output::Reply { client, frame: ServerFrame::Response { number, result: Err(refusal), .. } } = output else {
@@ -81,9 +81,9 @@ fn busy(out: &Outputs) -> Vec<(u64, u64)> {
     out.iter().filter_map(busy).collect()
 }
 
-/// Anybody can have many keys, and name what no host has.
+/// An anonymous client can create many keys, and send cursors that no host will ever reach.
 #[test]
-fn feeds_that_wait_leave_places_for_people_with_a_name() {
+fn waiting_streams_leave_capacity_for_registered_users() {
     let mut primary = alone();
     let mut open = |number: u64, seen| {
         let (whose, mut out) = ((ClientId(number), PublicKey([1; 32]), share_of(number)), Outputs::new());
@@ -100,7 +100,7 @@ fn feeds_that_wait_leave_places_for_people_with_a_name() {
     assert!(matches!(open(u64::MAX, 3)[..], [Output::ReadStreams { .. }]));
 }
 
-/// The store holds entries up to this one.
+/// Reports a commit after which the store holds the entries up to `seq`.
 fn commit(primary: &mut Primary, seq: u64) -> Outputs {
     let store_state = StoreState { vector: upto(seq), ..store_state(1, Some(origin())) };
     let mut out = Outputs::new();
@@ -110,48 +110,48 @@ fn commit(primary: &mut Primary, seq: u64) -> Outputs {
 }
 
 #[test]
-fn requests_of_a_client_wait_behind_its_first_and_behind_nobody_elses() {
+fn a_request_waits_only_for_earlier_requests_of_its_own_client() {
     let mut primary = alone();
-    assert_eq!(reads(&look(&mut primary, 1, 1, 3)), [(1, 1)], "held");
-    assert_eq!(look(&mut primary, 1, 2, 6), []);
-    assert_eq!(look(&mut primary, 1, 3, 3), [], "held, but a request before it waits");
-    assert_eq!(reads(&look(&mut primary, 1, 9, 0)), [(1, 9)], "a probe waits for nothing");
-    assert_eq!(look(&mut primary, 2, 1, 5), []);
-    assert_eq!(look(&mut primary, 2, 2, 6), []);
-    assert_eq!(look(&mut primary, 2, 3, 3), []);
-    assert_eq!(reads(&look(&mut primary, 3, 1, 3)), [(3, 1)], "nothing of its own waits");
+    assert_eq!(reads(&probe(&mut primary, 1, 1, 3)), [(1, 1)], "held");
+    assert_eq!(probe(&mut primary, 1, 2, 6), []);
+    assert_eq!(probe(&mut primary, 1, 3, 3), [], "held, but a request before it waits");
+    assert_eq!(reads(&probe(&mut primary, 1, 9, 0)), [(1, 9)], "a probe waits for nothing");
+    assert_eq!(probe(&mut primary, 2, 1, 5), []);
+    assert_eq!(probe(&mut primary, 2, 2, 6), []);
+    assert_eq!(probe(&mut primary, 2, 3, 3), []);
+    assert_eq!(reads(&probe(&mut primary, 3, 1, 3)), [(3, 1)], "nothing of its own waits");
     assert_eq!(reads(&commit(&mut primary, 4)), []);
     assert_eq!(reads(&commit(&mut primary, 5)), [(2, 1)]);
-    assert_eq!(look(&mut primary, 2, 4, 3), [], "it still waits behind another");
+    assert_eq!(probe(&mut primary, 2, 4, 3), [], "it still waits behind another");
     assert_eq!(reads(&commit(&mut primary, 6)), [(1, 2), (1, 3), (2, 2), (2, 3), (2, 4)]);
-    assert_eq!(reads(&look(&mut primary, 1, 4, 6)), [(1, 4)], "nothing waits any more");
+    assert_eq!(reads(&probe(&mut primary, 1, 4, 6)), [(1, 4)], "nothing waits any more");
 }
 
 #[test]
-fn a_request_goes_on_when_the_one_before_it_has_been_given_up() {
+fn a_request_proceeds_when_its_predecessor_expires() {
     let (mut primary, mut out) = (alone(), Outputs::new());
-    assert_eq!([look(&mut primary, 1, 1, 6), look(&mut primary, 1, 2, 3)], [[], []]);
+    assert_eq!([probe(&mut primary, 1, 1, 6), probe(&mut primary, 1, 2, 3)], [[], []]);
     primary.handle_timeout(at(1_000), |_| true, &mut out);
     assert_eq!(reads(&out), [(1, 2)]);
 }
 
 /// A primary that holds three entries, and another host of which nothing is known yet.
-fn beside_another() -> (Primary, HostId) {
+fn with_unreported_peer() -> (Primary, HostId) {
     let other: HostId = "b".parse().unwrap();
-    let mut primary = alone_but_for(&[other], store_state(1, Some(origin())));
+    let mut primary = with_peers(&[other], store_state(1, Some(origin())));
     primary.progress = ReplicaProgress::new(origin().host, vec![origin().host, other], AckLevel::Peer, upto(3));
     (primary, other)
 }
 
-/// As after a power failure: all hosts start, and so do those who ask.
+/// After a power failure, clients may connect before the hosts have reached each other.
 #[test]
-fn a_new_primary_does_not_answer_as_if_there_were_nothing() {
-    let (mut primary, other) = beside_another();
+fn a_new_primary_delays_reads_until_its_entries_are_visible() {
+    let (mut primary, other) = with_unreported_peer();
     let ask = |number| ask(1, number, 0, RequestBody::Ask(Question::Totals));
     let mut out = Outputs::new();
     primary.handle_request(at(1), ask(1), &mut out);
-    assert_eq!(out, [], "nobody has said yet what the other host holds");
-    assert_eq!(reads(&look(&mut primary, 2, 9, 0)), [(2, 9)], "a probe waits for nothing");
+    assert_eq!(out, [], "the other host has not reported yet");
+    assert_eq!(reads(&probe(&mut primary, 2, 9, 0)), [(2, 9)], "a probe waits for nothing");
     primary.on_held(other, &upto(2), &mut out);
     assert_eq!(reads(&out), []);
     primary.on_held(other, &upto(3), &mut out);
@@ -161,8 +161,8 @@ fn a_new_primary_does_not_answer_as_if_there_were_nothing() {
 }
 
 #[test]
-fn a_request_that_waits_on_is_not_overtaken() {
-    let (mut primary, other) = beside_another();
+fn a_request_that_keeps_waiting_is_not_overtaken() {
+    let (mut primary, other) = with_unreported_peer();
     let ask = |number| ask(1, number, 0, RequestBody::Ask(Question::Totals));
     let mut out = Outputs::new();
     primary.handle_request(at(1), ask(1), &mut out);
@@ -174,22 +174,22 @@ fn a_request_that_waits_on_is_not_overtaken() {
 }
 
 #[test]
-fn a_request_too_many_that_would_wait_for_its_token_is_refused() {
+fn the_number_of_requests_waiting_for_tokens_is_limited() {
     let mut primary = alone();
     let max = u64::try_from(limits::TOKEN_WAITS_MAX).unwrap();
     for client in 0..max {
-        assert_eq!(look(&mut primary, client, 1, 4), []);
+        assert_eq!(probe(&mut primary, client, 1, 4), []);
     }
-    assert_eq!(busy(&look(&mut primary, max, 1, 4)), [(max, 1)]);
-    assert_eq!(busy(&look(&mut primary, 0, 2, 4)), [(0, 2)], "whoever it is");
-    assert_eq!(reads(&look(&mut primary, max, 2, 3)), [(max, 2)], "this one need not wait");
+    assert_eq!(busy(&probe(&mut primary, max, 1, 4)), [(max, 1)]);
+    assert_eq!(busy(&probe(&mut primary, 0, 2, 4)), [(0, 2)], "the limit applies to every client");
+    assert_eq!(reads(&probe(&mut primary, max, 2, 3)), [(max, 2)], "this one need not wait");
     primary.on_client_closed(ClientId(7));
-    assert_eq!(look(&mut primary, max, 3, 4), [], "a place is free");
+    assert_eq!(probe(&mut primary, max, 3, 4), [], "a place is free");
     assert_eq!(reads(&commit(&mut primary, 4)).len(), limits::TOKEN_WAITS_MAX);
 }
 
 #[test]
-fn who_asks_much_waits_behind_others_and_gains_nothing_by_connecting_again() {
+fn a_users_read_limits_survive_reconnections() {
     let (mut primary, mut out) = (alone(), Outputs::new());
     for client in 0..=limits::PERSON_READS_MAX as u64 {
         let request = ClientRequest { share: share_of(0), ..ask(client, 1, 0, RequestBody::Ask(Question::Totals)) };
@@ -200,9 +200,9 @@ fn who_asks_much_waits_behind_others_and_gains_nothing_by_connecting_again() {
     assert_eq!((short.count(), busy(&out).len()), (limits::PERSON_SHORT_READS_MAX, 1));
 }
 
-/// The client chooses the numbers, and the answer to a probe comes at once.
+/// The client chooses request numbers, and a probe returns at once, so it could release a slow read's slot.
 #[test]
-fn a_probe_with_the_number_of_a_read_does_not_end_its_count() {
+fn a_probe_cannot_reuse_the_number_of_a_pending_read() {
     let search = || RequestBody::Ask(Question::Devices);
     for bodies in [[search(), RequestBody::PROBE], [RequestBody::PROBE, search()]] {
         let (mut primary, mut out) = (alone(), Outputs::new());
@@ -213,9 +213,9 @@ fn a_probe_with_the_number_of_a_read_does_not_end_its_count() {
     }
 }
 
-/// The owner changes the password next.
+/// After revoking a stolen device, the owner must still be able to change the password.
 #[test]
-fn a_revocation_uses_no_budget() {
+fn a_revocation_uses_no_quota() {
     let settings = PrimarySettings { bytes_per_day: 1, ..settings(&[]) };
     let mut primary = Primary::new(at(0), settings, store_state(1, Some(origin())));
     write(&mut primary, 1, WriteOp::revoke_device(UserId([2; 16])));
@@ -228,9 +228,9 @@ fn a_revocation_uses_no_budget() {
     assert!(matches!(write(&mut primary, 1, password)[..], [Output::Persist { .. }]));
 }
 
-/// A repeat costs no budget, and may take long.
+/// The quota does not limit retries, although they may be slow.
 #[test]
-fn the_writes_of_one_person_leave_room_for_others_at_the_store_and_before_it() {
+fn one_user_cannot_fill_the_write_queues() {
     let max = limits::PERSON_REQUESTS_MAX as u64;
     let post = || WriteOp::post("hello".parse().unwrap());
     for seen in [3, 4] {
@@ -256,9 +256,9 @@ fn the_writes_of_one_person_leave_room_for_others_at_the_store_and_before_it() {
     }
 }
 
-/// All operators have one key, and a line that is refused would be stored after those that follow it.
+/// All operators share one key, and a rejected line of an import would be stored after its successors.
 #[test]
-fn imports_side_by_side_are_not_counted_together() {
+fn imports_are_exempt_from_the_limit_per_user() {
     let (mut primary, mut out) = (alone(), Outputs::new());
     for client in 0..=limits::PERSON_REQUESTS_MAX as u64 {
         let body = RequestBody::Import { id: "r1".parse().unwrap(), op: WriteOp::post("hello".parse().unwrap()) };
@@ -268,7 +268,7 @@ fn imports_side_by_side_are_not_counted_together() {
 }
 
 #[test]
-fn a_write_too_many_is_refused_until_the_store_has_done_one() {
+fn writes_beyond_the_limit_are_rejected_until_one_finishes() {
     let mut primary = alone();
     let write = |primary: &mut Primary, client| write(primary, client, WriteOp::post("hello".parse().unwrap()));
     let max = u64::try_from(limits::WRITES_WAITING_MAX).unwrap();
@@ -284,7 +284,7 @@ fn a_write_too_many_is_refused_until_the_store_has_done_one() {
     assert_eq!(busy(&write(&mut primary, max + 1)), [(max + 1, 1)]);
 }
 
-/// What is handed to the store to take out what nobody holds.
+/// The ids of the sweeps among these outputs.
 fn sweeps(out: &Outputs) -> Vec<WriteId> {
     let sweep = |output: &Output| {
         if let Output::Persist { id, write: Write::Sweep, .. } = output { Some(*id) } else { None }
@@ -293,11 +293,11 @@ fn sweeps(out: &Outputs) -> Vec<WriteId> {
 }
 
 #[test]
-fn what_a_snapshot_told_is_taken_out_step_by_step_once_nobody_has_it() {
+fn snapshot_rows_of_lost_entries_are_swept_one_step_at_a_time() {
     let other: HostId = "b".parse().unwrap();
     let lost = Origin { host: other, incarnation: 1 };
-    let told = StoreState { unheld: [(lost, Seq(2))].into_iter().collect(), ..store_state(1, Some(origin())) };
-    let mut primary = alone_but_for(&[other], told.clone());
+    let orphaned = StoreState { unheld: [(lost, Seq(2))].into_iter().collect(), ..store_state(1, Some(origin())) };
+    let mut primary = with_peers(&[other], orphaned.clone());
     let mut out = Outputs::new();
     primary.on_held(other, &[(lost, Seq(2))].into_iter().collect(), &mut out);
     assert_eq!(sweeps(&out), [], "its host has it");
@@ -307,35 +307,35 @@ fn what_a_snapshot_told_is_taken_out_step_by_step_once_nobody_has_it() {
     primary.on_held(other, &upto(1), &mut out);
     assert_eq!(sweeps(&out), [], "one is under way");
     let done = |store_state| committed(vec![(step, WriteOutcome::Done)], store_state);
-    primary.on_persisted(at(3), done(told.clone()), &mut out);
+    primary.on_persisted(at(3), done(orphaned.clone()), &mut out);
     let [next] = sweeps(&out)[..] else { panic!("{out:?}") };
     out.clear();
     primary.on_full(at(4), &[next], &mut out);
-    primary.on_persisted(at(5), committed(Vec::new(), told.clone()), &mut out);
+    primary.on_persisted(at(5), committed(Vec::new(), orphaned.clone()), &mut out);
     let [again] = sweeps(&out)[..] else { panic!("{out:?}") };
     out.clear();
-    let refused = committed(vec![(again, WriteOutcome::Refused("a damaged row".to_owned()))], told.clone());
+    let refused = committed(vec![(again, WriteOutcome::Refused("a damaged row".to_owned()))], orphaned.clone());
     primary.on_persisted(at(6), refused, &mut out);
     assert_eq!(sweeps(&out), [], "it might be refused again");
     let pause = u64::try_from(limits::TIDY_PAUSE.as_millis()).unwrap();
-    primary.on_persisted(at(6 + pause), committed(Vec::new(), told), &mut out);
+    primary.on_persisted(at(6 + pause), committed(Vec::new(), orphaned), &mut out);
     assert_eq!(sweeps(&out).len(), 1);
 }
 
-/// After a restore, the others say what they hold before the new incarnation begins.
+/// After a restore, the other hosts report their vectors before the new incarnation begins.
 #[test]
-fn nothing_is_taken_out_before_the_host_has_a_log() {
+fn no_sweep_starts_before_the_host_has_an_origin() {
     let other: HostId = "b".parse().unwrap();
     let unheld = [(Origin { host: other, incarnation: 1 }, Seq(2))].into_iter().collect();
     let restored = StoreState { unheld, ..store_state(1, None) };
-    let (mut primary, mut out) = (alone_but_for(&[other], restored.clone()), Outputs::new());
+    let (mut primary, mut out) = (with_peers(&[other], restored.clone()), Outputs::new());
     primary.on_held(other, &VersionVector::new(), &mut out);
     assert_eq!(sweeps(&out), []);
     primary.on_persisted(at(2), committed(Vec::new(), StoreState { origin: Some(origin()), ..restored }), &mut out);
     assert_eq!(sweeps(&out).len(), 1);
 }
 
-/// A request to write, as client and number 1.
+/// Sends a write as this client's request number 1.
 fn write(primary: &mut Primary, client: u64, op: WriteOp) -> Outputs {
     let body = RequestBody::Write { id: format!("r{client}").parse().unwrap(), op, ack: None };
     let mut out = Outputs::new();
@@ -343,7 +343,7 @@ fn write(primary: &mut Primary, client: u64, op: WriteOp) -> Outputs {
     out
 }
 
-/// Writes that went to the store first could have taken sequence numbers that the old incarnation had given.
+/// An earlier write could reuse a sequence number of the old incarnation.
 #[test]
 fn a_new_incarnation_is_begun_before_any_write_even_if_the_disk_is_full_at_first() {
     let (mut primary, mut out) = (alone(), Outputs::new());
@@ -401,12 +401,12 @@ fn a_repeated_write_is_not_charged_again() {
     assert!(matches!(revoked[..], [Output::Persist { .. }]), "a thief may have used it");
 }
 
-/// Somebody else got the same name at a host that had not heard of it yet.
+/// Otherwise another user could register the same name at a host that does not know of it yet.
 #[test]
-fn a_name_is_given_once_every_host_knows_of_it() {
+fn a_registration_waits_for_every_host() {
     let [b, c]: [HostId; 2] = ["b", "c"].map(|host| host.parse().unwrap());
     let answered_after = |op: WriteOp| {
-        let mut primary = alone_but_for(&[b, c], store_state(1, Some(origin())));
+        let mut primary = with_peers(&[b, c], store_state(1, Some(origin())));
         let [Output::Persist { id, .. }] = write(&mut primary, 1, op)[..] else { panic!("not written") };
         let entry = EntryId { origin: origin(), seq: Seq(4) };
         let accepted = Accepted { entry, hlc: Hlc::ZERO, user: UserId::NOBODY, name: "ann".into() };
@@ -442,9 +442,9 @@ fn the_log_is_truncated_when_it_is_longer_than_it_has_to_be() {
     assert_eq!(cuts(commit(&mut primary, 2_001)), [], "the store is doing it");
 }
 
-/// A post that is refused now goes to another host; a delete, a trim and what other hosts have taken still fit.
+/// A rejected post can go to another host. Deletes, trims and replicated entries still fit.
 #[test]
-fn the_last_room_on_a_disk_is_for_what_makes_room() {
+fn the_disk_reserve_is_for_writes_that_free_space() {
     let mut primary = alone();
     let mut has = |free: u64, op: WriteOp| {
         let disk = StoreDisk { free, ..StoreDisk::default() };
@@ -462,13 +462,13 @@ fn the_last_room_on_a_disk_is_for_what_makes_room() {
     assert_eq!(has(limits::DISK_RESERVE, post()), (true, true));
     assert_eq!(has(limits::DISK_RESERVE - 1, post()), (false, false));
     assert_eq!(has(0, delete()), (true, false));
-    assert_eq!(has(limits::DISK_RESERVE * 2 - 1, post()), (false, false), "it must not go to and fro");
+    assert_eq!(has(limits::DISK_RESERVE * 2 - 1, post()), (false, false), "the state must not flap");
     assert_eq!(has(limits::DISK_RESERVE * 2, post()), (true, true));
 }
 
-/// Full hosts take no entries of each other. Each waited for the others to hold its last trim, so none made room any more.
+/// Full hosts reject each other's entries. If each waited for the others to hold its last trim, none would free space.
 #[test]
-fn only_a_host_with_room_waits_for_the_others_between_its_trims() {
+fn a_full_host_does_not_wait_for_the_others_between_trims() {
     let trims_again = |free: u64| {
         let posts = PostsKept { max_count: Some(1), ..PostsKept::default() };
         let settings = PrimarySettings { posts, ..settings(&["z".parse().unwrap()]) };
@@ -484,7 +484,7 @@ fn only_a_host_with_room_waits_for_the_others_between_its_trims() {
 }
 
 #[test]
-fn searches_with_one_number_are_not_one_search() {
+fn a_search_cannot_reuse_the_number_of_a_pending_one() {
     let mut primary = alone();
     let mut search = || {
         let of = PostList::Search("x".into());
@@ -518,13 +518,13 @@ fn a_host_that_catches_up_keeps_one_more_post_for_each_entry_that_it_lacks() {
     assert_eq!([8, 3, 1].map(|quarters| kept(limits::DISK_RESERVE / 4 * quarters)), [Some(510), Some(510), Some(10)]);
 }
 
-/// Its maker may have lost its disk.
+/// The host that created the entry may have lost its disk.
 #[test]
 fn a_forwarded_entry_does_not_count_as_a_copy_at_its_maker() {
     let [b, c] = ["b", "c"].map(|name| name.parse().unwrap());
     let entry = EntryId { origin: Origin { host: b, incarnation: 1 }, seq: Seq(1) };
     let copies = |sender: HostId| {
-        let (mut primary, mut out) = (alone_but_for(&[b, c], store_state(1, None)), Outputs::new());
+        let (mut primary, mut out) = (with_peers(&[b, c], store_state(1, None)), Outputs::new());
         let batch = crate::service::commit::EntryBatch { origin: entry.origin, from: Seq(1), entries: vec![vec![0]] };
         for message in [SenderMessage::Open, SenderMessage::Batch { hlc: Hlc::ZERO, batches: vec![batch] }] {
             primary.handle_sender(at(1).mono, ("C1".parse().unwrap(), sender), 1, message, &mut out);

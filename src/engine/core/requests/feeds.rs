@@ -1,4 +1,5 @@
-//! The streams of a primary. Each moves from its cursor towards the high watermark, with one read at a time.
+//! The client streams (feeds) of a primary. Each has a cursor, the version vector up to which it has been read, and
+//! moves towards the high watermark, the entries that readers may see, with one read at a time.
 //!
 //! The streams that keep up form the *live group*. They share one cursor and one read, which names only the changes to
 //! the group, so a commit costs nothing for a member that it does not concern. A stream that is new, or whose client
@@ -38,7 +39,7 @@ struct Feed {
     client: ClientId,
     share: Share,
     subscription: StreamSubscription,
-    /// Its frames that are not yet written.
+    /// The number of its frames that the shell has not written yet.
     unwritten: usize,
 }
 
@@ -72,7 +73,7 @@ fn entries(vector: &VersionVector) -> u64 {
 #[derive(Debug)]
 struct Detached {
     position: Position,
-    /// What its client has seen elsewhere, until readers here see it.
+    /// The entries that the client has seen elsewhere. The stream waits until they are visible here.
     awaits: Option<VersionVector>,
 }
 
@@ -123,7 +124,7 @@ pub(crate) struct Feeds {
     reads: BTreeMap<ReadId, Read>,
     /// The unfinished reads of the current round.
     round: BTreeSet<ReadId>,
-    /// Feeds that wait for what they have seen elsewhere, by the end of their patience.
+    /// The deadlines of the streams that may be waiting for entries seen elsewhere, earliest first.
     waiting: VecDeque<(Instant, FeedId)>,
     /// The streams of each account. A closed one counts until its read is done, or one user could queue reads without end.
     counts: Counts<Share>,
@@ -132,7 +133,7 @@ pub(crate) struct Feeds {
 }
 
 impl Feeds {
-    /// No feeds. No epoch is taken twice, so a late answer to a read is never taken for one of another epoch.
+    /// Starts with no streams. Read ids include the epoch, so a late result from an earlier epoch matches no read.
     pub(crate) fn new(epoch: Epoch, readers: Readers) -> Self {
         let (feeds, live, detached, reads, round, waiting, counts) = Default::default();
         Self { epoch, feeds, live, detached, reads, round, waiting, counts, last_read: epoch.0 << 32, readers }
@@ -148,7 +149,7 @@ impl Feeds {
         self.counts.total() < limits::NAMELESS_FEEDS_MAX
     }
 
-    /// A feed begins after `since`; its client has seen what the token names.
+    /// Adds a detached stream that begins after `since`. `token` is what its client has seen.
     pub(crate) fn open(
         &mut self,
         now: Instant,
@@ -169,7 +170,8 @@ impl Feeds {
         self.waiting.push_back((now + limits::TOKEN_WAIT, feed));
     }
 
-    /// Looks at feeds that have waited long enough: those that can go on elsewhere end with this refusal.
+    /// Handles streams whose wait for entries has timed out. They keep waiting if this host holds the entries, end with
+    /// `behind` if other hosts do, and otherwise continue without them.
     pub(crate) fn handle_timeout(
         &mut self,
         now: Instant,
@@ -254,7 +256,7 @@ impl Feeds {
         out.push(Output::ReadLiveStreams { read, step });
     }
 
-    /// Takes the result of a read.
+    /// Delivers the events of a finished read and advances the cursors, or ends the streams if the read failed.
     pub(crate) fn on_read(&mut self, read: ReadId, result: ReadResult, seen: &SessionToken, out: &mut Outputs) {
         self.round.remove(&read);
         if self.live.read.take_if(|live| *live == read).is_some() {
@@ -278,6 +280,8 @@ impl Feeds {
         }
     }
 
+    /// Delivers a read of the live group. A member whose client is too slow is detached at the old cursor, so it misses
+    /// nothing.
     fn on_live_read(&mut self, result: ReadResult, seen: &SessionToken, out: &mut Outputs) {
         let (steps, cursor) = match result {
             Ok(read) => read,
@@ -304,7 +308,8 @@ impl Feeds {
         match step.events {
             Ok(events) => {
                 feed.unwritten += 1;
-                // The client has seen what this stream delivered: not what else is visible, nor what only its cursor names.
+                // The token covers only entries that the stream has passed and that are visible here. A cursor comes
+                // from the client, and may name entries that do not exist.
                 let token = SessionToken { vector: cursor.common(&seen.vector), hlc: seen.hlc };
                 let frame = FeedFrame::in_scope(feed.subscription.scope, events, cursor.clone(), token);
                 out.push(Output::Feed { feed: step.feed, frame });

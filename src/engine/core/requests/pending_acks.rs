@@ -1,4 +1,4 @@
-//! Writes that the store holds and that wait for copies at other hosts before their client is answered.
+//! Writes that are committed locally, and wait for copies on other hosts before they are acknowledged.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::wire::client::Outcome;
 use gaggle_base::id::{ClientId, EntryId, Seq, UserId, VersionVector};
 use gaggle_base::topology::AckLevel;
 
-/// One write whose client has no answer yet.
+/// A committed write whose client has no response yet.
 #[derive(Debug)]
 pub(crate) struct PendingAck {
     pub(crate) client: ClientId,
@@ -32,7 +32,7 @@ pub(crate) struct PendingResult {
     pub(crate) outcome: Box<Outcome>,
 }
 
-/// All of them, by their entries.
+/// The pending acknowledgements by entry. An entry has several if its request was retried.
 #[derive(Debug, Default)]
 pub(crate) struct PendingAcks {
     acks: BTreeMap<EntryId, Vec<PendingAck>>,
@@ -53,12 +53,12 @@ impl PendingAcks {
         self.count += 1;
     }
 
-    /// Takes those out that have their copies, of entries up to this vector.
+    /// Removes and returns the writes within `upto` that have enough copies.
     pub(crate) fn take_acknowledged(&mut self, upto: &VersionVector, progress: &ReplicaProgress) -> Vec<PendingAck> {
         self.take(upto, |ack| progress.is_acknowledged(ack.accepted.entry, ack.level))
     }
 
-    /// Takes those out that have waited long enough: all of entries up to this vector.
+    /// Removes and returns all writes within `upto`, however many copies they have.
     pub(crate) fn take_upto(&mut self, upto: &VersionVector) -> Vec<PendingAck> {
         self.take(upto, |_| true)
     }

@@ -1,9 +1,9 @@
-//! What each person may have stored in a day.
+//! The daily quota of bytes that each user may write.
 //!
-//! Only the commit knows for sure whom a key speaks for, so a write is charged once it is accepted. When a person's budget is used up, the
-//! key that wrote last is refused until it has grown enough for one more write. Another key of the same person gets its first
-//! writes through, so that the owner can still log in. Whoever has used two days' budgets in that way is refused by the store, with every key.
-//! Revocations always pass, and cost nothing.
+//! Only the commit knows for certain which account a key belongs to, so a write is charged after it is accepted. The
+//! key that exceeds the quota is then blocked until the quota has refilled enough. The account's other keys still get
+//! their first writes through, so that the owner can log in. Once an account has used two days' quota in that way, the
+//! store rejects all its keys. Revocations are always accepted, and cost nothing.
 
 use std::collections::BTreeMap;
 
@@ -12,13 +12,13 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::{DAY, Instant};
 
-/// The budgets of a primary. They begin anew with each.
+/// The users' quotas at one primary. They are kept in memory, so a failover resets them.
 #[derive(Debug)]
 pub(crate) struct PersonBudget {
     bytes: Budget<UserId>,
-    /// Keys whose person has none left, and until when.
+    /// The keys that have exceeded their account's quota, and until when they are blocked.
     refused: BTreeMap<PublicKey, Instant>,
-    /// People who have used the next day's, too, and until when.
+    /// The accounts that have also used the next day's quota, and until when they are blocked.
     in_debt: BTreeMap<UserId, Instant>,
 }
 
@@ -27,7 +27,7 @@ impl PersonBudget {
         Self { bytes: Budget::new(bytes_per_day, DAY), refused: BTreeMap::new(), in_debt: BTreeMap::new() }
     }
 
-    /// Refuses the next write of a key whose person has used too much.
+    /// Returns an error if this key is blocked.
     pub(crate) fn check(&mut self, now: Instant, key: &PublicKey) -> Result<(), Refusal> {
         self.refused.retain(|_, until| *until > now);
         self.in_debt.retain(|_, until| *until > now);
@@ -39,7 +39,7 @@ impl PersonBudget {
         Err(Refusal::new(ErrorCode::OverBudget, message))
     }
 
-    /// A write of this person, which this key asked for, was stored.
+    /// Charges a stored write to its account, and blocks the key if that exceeds the quota.
     pub(crate) fn charge(&mut self, now: Instant, (user, key): (UserId, PublicKey), bytes: u64) {
         if let Err(wait) = self.bytes.charge(now, user, bytes) {
             self.refused.insert(key, now + wait);
@@ -47,7 +47,7 @@ impl PersonBudget {
         }
     }
 
-    /// Whom the store is to refuse.
+    /// The accounts whose writes the store must reject.
     pub(crate) fn in_debt(&self) -> Box<[UserId]> {
         self.in_debt.keys().copied().collect()
     }
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_person_who_has_written_too_much_is_refused_with_every_key() {
+    fn a_user_over_quota_is_blocked_with_every_key() {
         let mut budget = PersonBudget::new(1_000);
         let [ann, bob] = [1, 2].map(|byte| UserId([byte; 16]));
         let keys = [1, 2, 3].map(|byte| PublicKey([byte; 32]));
@@ -68,7 +68,7 @@ mod tests {
         budget.charge(at(0), (ann, keys[0]), 200);
         budget.charge(at(0), (ann, keys[1]), 200);
         budget.charge(at(0), (bob, keys[2]), 900);
-        // What was stored counts, however much came at once.
+        // Every stored write is charged in full, even beyond the quota.
         for (key, wait) in [(keys[0], "in 8641 s"), (keys[1], "in 25921 s")] {
             let refusal = budget.check(at(0), &key).unwrap_err();
             assert!(refusal.code == ErrorCode::OverBudget && refusal.message.contains(wait), "{refusal}");

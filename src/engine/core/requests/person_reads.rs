@@ -1,5 +1,6 @@
-//! Reads of people that have no answer yet. They take turns, and nobody may fill the queue alone: a read counts until it is
-//! done, also if its client is gone.
+//! Limits each user's unfinished reads, so that no user can fill the store's queues.
+//!
+//! A read counts until it finishes, even if its client disconnects. Otherwise reconnecting would bypass the limit.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,10 @@ use gaggle_base::id::ClientId;
 use gaggle_base::limits;
 use gaggle_protocol::model::requests::query::Query;
 
-/// Who reads, and whether that may take long.
+/// A user, and whether the query is a long one. Long and short queries have separate limits.
 type Reader = (Share, bool);
 
-/// What waits at a primary.
+/// The unfinished reads of a primary, by client and request number.
 #[derive(Debug, Default)]
 pub(crate) struct PersonReads {
     requests: BTreeMap<(ClientId, u64), Reader>,
@@ -22,13 +23,14 @@ pub(crate) struct PersonReads {
 }
 
 impl PersonReads {
-    /// Another one waits, or there are too many of this person.
+    /// Admits a read and chooses its queue, or rejects it if the user has too many. A user with many short reads is
+    /// moved to the queue for long ones.
     pub(crate) fn add(&mut self, request: (ClientId, u64), share: Share, query: &Query) -> Result<Length, Refusal> {
         let reader = (share, query.is_long());
         let max = if reader.1 { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
-        // A probe is answered at once, however many others wait.
+        // A probe checks that the server is alive, so it is exempt from the limit.
         let count = if *query == Query::WhoAmI { 0 } else { self.counts.of(&reader) };
-        // Our clients use no number twice. The answer to the second would end the count of the first.
+        // Reject a request number that is in use, or the second response would release the first read's slot.
         if count >= max || self.requests.contains_key(&request) {
             let message = "too many of your queries are waiting: try again in a moment";
             return Err(Refusal::new(ErrorCode::Busy, message));
@@ -42,7 +44,7 @@ impl PersonReads {
         self.requests.contains_key(&request)
     }
 
-    /// It was answered.
+    /// Releases the slot of a finished read.
     pub(crate) fn remove(&mut self, request: (ClientId, u64)) {
         if let Some(reader) = self.requests.remove(&request) {
             self.counts.remove(&reader);

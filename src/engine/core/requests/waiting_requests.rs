@@ -1,4 +1,7 @@
-//! Requests that wait until the host shows what their token names. Those of one client keep their order.
+//! The queue of requests that wait until the high watermark covers their session token.
+//!
+//! The token names the entries that a client has seen or written, perhaps on another host. Waiting for them keeps the
+//! client from going back in time (guarantee P3). The requests of one client keep their order.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -9,13 +12,13 @@ use gaggle_base::id::{ClientId, PublicKey, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
-/// A request and whose it is.
+/// A request with the identity of its sender.
 #[derive(Debug, Clone)]
 pub(crate) struct ClientRequest {
     pub(crate) client: ClientId,
     pub(crate) key: PublicKey,
     pub(crate) share: Share,
-    /// Whether another host was not heard when it came.
+    /// Whether some other host was unreachable when the request arrived.
     pub(crate) is_cut_off: bool,
     pub(crate) request: Request,
     /// Set if it is an app's act.
@@ -35,7 +38,7 @@ impl WaitingRequests {
         self.queue.len() < limits::TOKEN_WAITS_MAX && self.shares.of(&share) < limits::PERSON_REQUESTS_MAX
     }
 
-    /// Whether a request of this client waits: its next one has to wait behind it.
+    /// Whether this client has a waiting request, which its next one must not overtake.
     pub(crate) fn has_any_of(&self, client: ClientId) -> bool {
         self.clients.of(&client) > 0
     }
@@ -50,7 +53,7 @@ impl WaitingRequests {
         self.shares.add(request.share);
     }
 
-    /// Takes out those that are picked, in their order.
+    /// Removes and returns the picked requests, in order.
     fn take(&mut self, mut is_picked: impl FnMut(&ClientRequest) -> bool) -> Vec<ClientRequest> {
         let mut taken = Vec::new();
         for (since, request) in std::mem::take(&mut self.queue) {
@@ -69,18 +72,19 @@ impl WaitingRequests {
         request
     }
 
-    /// Takes out what can be answered at this high watermark.
+    /// Removes and returns the requests that can run at this high watermark.
     pub(crate) fn take_ready(&mut self, high_watermark: &VersionVector) -> Vec<ClientRequest> {
         let mut blocked = BTreeSet::new();
         self.take(|ClientRequest { client, request, .. }| {
-            // Look only at the first of each client: the others wait behind it, and there may be a thousand.
+            // Once a client's request is blocked, its later ones are too. There may be a thousand, so skip their
+            // tokens.
             let is_ready = !blocked.contains(client) && high_watermark.covers(&request.token.vector);
             blocked.extend((!is_ready).then_some(*client));
             is_ready
         })
     }
 
-    /// Takes out what has waited long enough.
+    /// Removes and returns the requests that have waited for `TOKEN_WAIT`.
     pub(crate) fn take_expired(&mut self, now: Instant) -> Vec<ClientRequest> {
         let mut expired = Vec::new();
         while let Some((_, request)) = self.queue.pop_front_if(|(since, _)| now >= *since + limits::TOKEN_WAIT) {
@@ -89,8 +93,8 @@ impl WaitingRequests {
         expired
     }
 
-    /// Lets expired requests wait for longer, before those that came later: a client's requests keep their order. They are looked at
-    /// again when the next one expires, which must not wait for them.
+    /// Returns expired requests to the front of the queue, which keeps each client's order. They take the deadline of
+    /// the next request, because a later one would delay that request's expiry.
     pub(crate) fn put_back(&mut self, now: Instant, requests: Vec<ClientRequest>) {
         let since = self.queue.front().map_or(now, |(since, _)| *since);
         for request in requests.into_iter().rev() {
@@ -109,7 +113,7 @@ impl WaitingRequests {
         }
     }
 
-    /// When `take_expired` has something.
+    /// When the first request expires.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.queue.front().map(|(since, _)| *since + limits::TOKEN_WAIT)
     }
@@ -126,7 +130,7 @@ mod tests {
     use gaggle_base::id::{SessionToken, UserId};
 
     #[test]
-    fn nobody_waits_longer_for_a_request_that_was_put_back() {
+    fn a_requeued_request_does_not_delay_the_expiry_of_others() {
         let request = |client| {
             let request = Request { number: 0, token: SessionToken::default(), key: None, body: RequestBody::Status };
             let share = Share::Person(UserId::NOBODY);

@@ -1,6 +1,9 @@
-//! Which origin a host writes under.
+//! Chooses the origin that a host writes under.
 //!
-//! A host that cannot confirm its position retires its origin and draws a new one. A stored confirmation would not do,
+//! An origin identifies one log: a host and an incarnation number. It also determines a *lane*, the subset of
+//! timestamps that the host uses, so that two hosts do not create equal ones.
+//!
+//! A host that cannot confirm its log's end retires the origin and draws a new one. A stored confirmation would not do,
 //! because it is rolled back with the disk. An origin costs nothing until its first entry, and then stays in every vector.
 //! So a host with many returns to a retired one, if all peers confirm its end before that entry.
 //!
@@ -13,11 +16,11 @@
 //! | 192 in the cluster | continues a retired one at random, even without confirmation, and also after a refill |
 //! | 984 in the cluster | without an origin of its own, serves reads and sends writers elsewhere |
 //!
-//! The third can reuse a sequence number, if a lost state had drawn the same origin. Anti-entropy then merges both
+//! The third rule can reuse a sequence number, if a lost state had drawn the same origin. Anti-entropy then merges both
 //! branches. An isolated host cannot tell a restart from a rollback, so it must either risk that or reject writes.
 //!
 //! Beyond 192, a host adds an origin only if it knows none of its own: it is new, has changed its lane, or takes a
-//! write on an empty disk before it has reached a peer. Nobody continues the origins of a removed host. An entry with
+//! write on an empty disk before it has reached a peer. No host continues the origins of a removed host. An entry with
 //! over 256 dependencies is preceded by empty entries that carry the rest.
 //!
 //! A new host that started alone may begin another incarnation when it meets its peers, so that timestamps stay unique.
@@ -76,8 +79,8 @@ impl Serving {
         own.origin.map(|origin| (origin, own.vector.get(origin)))
     }
 
-    /// Whether this host must leave its lane to another: a new machine takes one before it can hear the others. If both
-    /// have written there, only one leaves.
+    /// Whether this host must give up its lane. A new machine may pick one that is in use before it reaches the others.
+    /// If both hosts have written in it, only the one with the greater name moves.
     pub(super) fn has_wrong_lane(&self) -> bool {
         let Some((origin, length)) = self.current_origin() else { return false };
         let has_to_leave = |(lane, host)| lane == origin.lane() && (length == Seq::ZERO || host < origin.host);
@@ -87,7 +90,7 @@ impl Serving {
     /// Exchanges an origin without entries for a retired one, if vectors are long.
     pub(super) fn resume_retired_origin(&mut self, out: &mut Outputs) {
         self.resume_confirmed_origin(out);
-        // An empty store draws a new origin, and learns only from its refill that none is left.
+        // An empty store draws a new origin, and learns only from its refill that the cluster has too many.
         let Some((current, Seq::ZERO)) = self.current_origin() else { return };
         if self.is_exhausted() && !self.retired_origins(current.lane()).is_empty() {
             self.begin_incarnation(out);
@@ -98,7 +101,7 @@ impl Serving {
         self.primary().is_some_and(|primary| primary.store_state().vector.len() >= limits::EXHAUSTED_ORIGINS)
     }
 
-    /// Prefers a retired origin that all peers have confirmed.
+    /// Returns to a retired origin that all peers have confirmed, as long as the current one has no entries.
     fn resume_confirmed_origin(&mut self, out: &mut Outputs) {
         let Some((current, length)) = self.current_origin() else { return };
         // A damaged store may have entries that no peer knows of, which are salvaged later.
@@ -112,6 +115,7 @@ impl Serving {
         }
     }
 
+    /// The retired origin to return to under the first two rules of the table, once all peers have reported.
     fn confirmed_origin(&self, lane: u32) -> Option<Origin> {
         let leadership = self.leadership()?;
         let is_complete = |one: &&Confirmation| self.others.keys().all(|host| one.reported.contains(host));
@@ -133,6 +137,7 @@ impl Serving {
         former.filter(|origin| origin.host == self.settings.host && origin.lane() == lane).collect()
     }
 
+    /// Switches to a new random origin, or to a retired one if the cluster has too many.
     pub(super) fn begin_incarnation(&mut self, out: &mut Outputs) {
         let current = self.current_origin().filter(|_| !self.has_wrong_lane());
         let lane = current.map_or_else(|| self.free_lane(), |(origin, _)| origin.lane());
@@ -141,14 +146,15 @@ impl Serving {
         let own = leadership.primary.store_state();
         let origin = if retired.is_empty() {
             loop {
-                // A machine that is reverted with its memory draws the same again.
+                // A machine that is reverted with its memory repeats its random numbers, so skip origins that are in
+                // use.
                 let origin = Origin::new(self.settings.host, lane, self.incarnations.next_u32());
                 if own.vector.get(origin).max(leadership.wanted.get(origin)) == Seq::ZERO {
                     break origin;
                 }
             }
         } else {
-            // The alternative is to reject writes. At random, a collision needs a lost state that drew the same one.
+            // The alternative is to reject writes. A random choice collides only if a lost state made the same one.
             retired[to_usize(self.incarnations.next_u32()) % retired.len()]
         };
         tracing::info!(%origin, "started a new log for this host");
@@ -177,8 +183,8 @@ impl Leadership {
     }
 }
 
-/// The lane for the origin of the host at this place. The other hosts keep theirs when the topology changes, so one that
-/// joins later may find its own taken. It then searches from the end, where no other host has its place.
+/// Picks a lane for the host with index `place`, preferring the lane of that number. Hosts keep their lanes when the
+/// topology changes, so it may be taken. The search then starts from the end, away from the other hosts' indexes.
 fn free_lane(place: u32, taken: &BTreeSet<u32>) -> u32 {
     let others = (0..Origin::LANES).map(|back| (2 * Origin::LANES - 1 - place - back) % Origin::LANES);
     std::iter::once(place).chain(others).find(|lane| !taken.contains(lane)).unwrap_or(place)

@@ -1,4 +1,4 @@
-//! Taking over a host: whose log goes on, and when clients are sent there.
+//! Tests of a new primary: which origin it writes under, and when it is ready for clients.
 
 use super::*;
 use crate::core::cluster::membership::ViewSource;
@@ -9,7 +9,7 @@ use crate::wire::heartbeat::{Duty, Heartbeat, HostRecord, Life};
 use gaggle_base::id::{Origin, Seq};
 use gaggle_base::time::Hlc;
 
-/// W1 of host a, and what it knows of others: nothing.
+/// One process, by default W1 of host `a`, that knows nothing of its peers yet.
 struct Rig {
     serving: Serving,
     members: Membership,
@@ -38,14 +38,14 @@ impl Rig {
         Self { serving: Serving::new(&topology, me, own, 1), members }
     }
 
-    /// The store gives it epoch 1.
+    /// Grants the epoch of this store state.
     fn leads(&mut self, store_state: StoreState) -> Outputs {
         let mut out = Outputs::new();
         self.serving.lead(at(0), store_state, &self.members, &mut out);
         out
     }
 
-    /// The other host answers that it holds so much of this one's log.
+    /// Host `b` responds that it holds this host's log up to `seq`.
     fn answered(&mut self, ms: u64, seq: u64) -> Outputs {
         let mut out = Outputs::new();
         self.serving.on_vector(at(ms).mono, host("b"), upto(seq), &mut out);
@@ -69,7 +69,7 @@ fn begun(out: &Outputs) -> Option<Origin> {
 }
 
 #[test]
-fn an_origin_goes_on_if_the_other_hosts_hold_no_more_of_it() {
+fn an_origin_continues_if_no_peer_holds_more_of_it() {
     let mut rig = Rig::new();
     let request = Output::Send { to: id("W2"), message: PeerMessage::VectorRequest };
     assert_eq!(rig.leads(store_state(1, Some(origin()))), [request]);
@@ -79,14 +79,14 @@ fn an_origin_goes_on_if_the_other_hosts_hold_no_more_of_it() {
 }
 
 #[test]
-fn a_host_of_whose_log_another_holds_more_begins_a_new_incarnation() {
+fn a_new_incarnation_begins_if_a_peer_holds_more_of_the_log() {
     let mut rig = Rig::new();
     rig.leads(store_state(1, Some(origin())));
     assert!(begun(&rig.answered(10, 4)).is_some());
 }
 
 #[test]
-fn a_host_whose_relay_hears_that_another_holds_more_begins_a_new_incarnation() {
+fn a_new_incarnation_begins_if_the_relay_reports_that_a_peer_holds_more() {
     let begins = |seq| {
         let mut rig = Rig::new();
         rig.leads(store_state(1, Some(origin())));
@@ -114,7 +114,7 @@ fn unconfirmed_starts_reuse_no_origin_until_vectors_are_full() {
     }
 }
 
-/// A store with so many origins of this host, each with three entries.
+/// A store with `count` origins of this host, each with three entries.
 fn with_origins(count: usize) -> StoreState {
     let origins = (0..).take(count).map(|number| Origin::new(host("a"), 7, number * Origin::LANES));
     StoreState { vector: origins.map(|origin| (origin, Seq(3))).collect(), ..store_state(1, Some(origin())) }
@@ -176,9 +176,9 @@ fn refills_that_no_peer_confirms_leave_a_bounded_vector() {
     }
 }
 
-/// A virtual machine was put back, with its memory, to an earlier moment. Other hosts seemed to have copies of what it then wrote.
+/// After a virtual machine is reverted with its memory, its peers would seem to have copies of its new entries.
 #[test]
-fn a_host_that_was_put_back_while_it_served_begins_a_new_incarnation() {
+fn a_host_that_is_rolled_back_while_serving_begins_a_new_incarnation() {
     let begins = |upto_then| {
         let mut rig = Rig::new();
         rig.serving.on_incarnation_settled();
@@ -200,10 +200,10 @@ fn a_host_that_was_put_back_while_it_served_begins_a_new_incarnation() {
     assert!(begins(3).is_some());
 }
 
-/// What a host says is not repeated.
+/// Hosts do not repeat their reports.
 #[test]
-fn what_hosts_say_while_the_store_is_asked_is_not_forgotten() {
-    let heard = |seq: &[u64], upto_then, id_after: u64| {
+fn vectors_reported_during_a_rollback_check_are_kept() {
+    let after_reports = |seq: &[u64], upto_then, id_after: u64| {
         let mut rig = Rig::new();
         rig.serving.on_incarnation_settled();
         rig.leads(store_state(1, Some(origin())));
@@ -216,9 +216,9 @@ fn what_hosts_say_while_the_store_is_asked_is_not_forgotten() {
         rig.serving.on_persisted(at(5), done, &mut out);
         (begun(&out).is_some(), rig.serving.primary().unwrap().token().vector.get(origin()))
     };
-    assert_eq!(heard(&[4], 4, 0), (false, Seq(4)), "it has a copy");
-    assert!(heard(&[4, 6], 4, 0).0);
-    assert!(heard(&[4], 3, 1).0, "the disk was full when the store was asked");
+    assert_eq!(after_reports(&[4], 4, 0), (false, Seq(4)), "it has a copy");
+    assert!(after_reports(&[4, 6], 4, 0).0);
+    assert!(after_reports(&[4], 3, 1).0, "the disk was full when the store was asked");
 }
 
 #[test]
@@ -239,7 +239,7 @@ fn a_host_that_cannot_confirm_its_position_serves_under_a_new_incarnation() {
 }
 
 #[test]
-fn a_host_that_has_lost_its_disk_begins_a_new_log_whoever_is_down() {
+fn a_host_with_an_empty_disk_begins_a_new_log_even_if_its_peers_are_down() {
     let mut rig = Rig::new();
     rig.leads(store_state(1, None));
     assert!(begun(&rig.timeout(u64::try_from(limits::RECOVERY_CONNECT_WAIT.as_millis()).unwrap())).is_some());
@@ -263,9 +263,9 @@ fn two_hosts_never_share_a_lane_though_hosts_came_and_went() {
     assert_eq!(lane(&(0..Origin::LANES).map(|lane| other("b", lane)).collect::<Vec<_>>()), 0);
 }
 
-/// Somebody starts a new machine, and only then gives the others its keys.
+/// An operator may start a new machine before the other hosts have its keys.
 #[test]
-fn a_host_that_took_the_lane_of_another_before_it_could_hear_it_gives_it_up() {
+fn a_host_gives_up_a_lane_that_turns_out_to_be_taken() {
     let begins = |process, (own_name, own_lane, length): (&str, u32, u64), other_name: &str, lane| {
         let origin = Origin::new(host(own_name), own_lane, 7_000);
         let other = Origin::new(host(other_name), lane, 7_000);
@@ -274,8 +274,8 @@ fn a_host_that_took_the_lane_of_another_before_it_could_hear_it_gives_it_up() {
         let mut rig = Rig::of(process, own_name);
         rig.serving.on_incarnation_settled();
         rig.leads(state(&[(origin, Seq(length))]));
-        let (mut out, heard) = (Outputs::new(), state(&[(origin, Seq(length)), (other, Seq(4))]));
-        rig.serving.on_persisted(at(5), committed(vec![(WriteId(1), WriteOutcome::Done)], heard), &mut out);
+        let (mut out, after_reports) = (Outputs::new(), state(&[(origin, Seq(length)), (other, Seq(4))]));
+        rig.serving.on_persisted(at(5), committed(vec![(WriteId(1), WriteOutcome::Done)], after_reports), &mut out);
         begun(&out).map(Origin::lane)
     };
     assert_eq!(begins("W1", ("a", 0, 0), "b", 0), Some(Origin::LANES - 1));
@@ -286,19 +286,19 @@ fn a_host_that_took_the_lane_of_another_before_it_could_hear_it_gives_it_up() {
 }
 
 #[test]
-fn siblings_hear_of_an_incarnation_only_when_it_is_stored() {
+fn an_incarnation_is_settled_only_once_it_is_stored() {
     let mut rig = Rig::new();
     rig.leads(store_state(1, None));
     let out = rig.answered(10, 0);
     let Some(origin) = begun(&out) else { panic!("no incarnation begins: {out:?}") };
-    assert!(!rig.serving.is_incarnation_settled(), "a sibling that takes over now would go on with the old origin");
+    assert!(!rig.serving.is_incarnation_settled(), "a sibling that takes over now would continue the old origin");
     let store_state = store_state(1, Some(origin));
     let committed = committed(Vec::new(), store_state);
     rig.serving.on_persisted(at(20), committed, &mut Outputs::new());
     assert!(rig.serving.is_incarnation_settled());
 }
 
-/// A successor in the middle of a snapshot was not told what other hosts hold, and still has only half.
+/// A primary that takes over during a snapshot has not asked what other hosts hold, but its store is incomplete.
 #[test]
 fn a_host_that_has_half_a_snapshot_is_catching_up() {
     let fitness = |snapshot: Option<Cursor>| {
@@ -311,8 +311,8 @@ fn a_host_that_has_half_a_snapshot_is_catching_up() {
     assert_eq!((fitness(None), fitness(Some(half))), (Fitness::Ready, Fitness::CatchingUp));
 }
 
-/// What W2 tells its siblings of itself as the primary of host a.
-fn told_by_primary(fitness: Fitness) -> Heartbeat {
+/// A heartbeat from a primary of host `a` with this fitness.
+fn primary_heartbeat(fitness: Fitness) -> Heartbeat {
     let mut primary = Rig::new();
     primary.leads(store_state(1, Some(origin())));
     let status = primary.serving.status(at(0).mono, 0).unwrap();
@@ -329,15 +329,15 @@ fn told_by_primary(fitness: Fitness) -> Heartbeat {
 }
 
 impl Rig {
-    /// The other host is up, and has written so much.
-    fn hears_of_b(&mut self, seq: u64) -> VersionVector {
+    /// Reports that host `b` is up and has written `seq` entries. Returns its vector.
+    fn set_view_of_b(&mut self, seq: u64) -> VersionVector {
         let vector: VersionVector = [(Origin { host: host("b"), incarnation: 1 }, Seq(seq))].into_iter().collect();
         let record = HostRecord { version: Hlc(seq), vector: vector.clone(), ..record(host("b"), Some(id("W3"))) };
         self.members.on_view(HostView { record, up: true }, ViewSource::OwnRelay);
         vector
     }
 
-    /// The store has this, too, and so much room.
+    /// Reports a commit after which the store also holds `others`, and has `free` bytes left.
     fn holds(&mut self, others: &VersionVector, free: u64) {
         let mut state = store_state(1, Some(origin()));
         state.vector.merge(others);
@@ -350,15 +350,15 @@ impl Rig {
     }
 }
 
-/// It called names free that somebody had got while the host was away.
+/// Otherwise it would offer names that were registered while the host was away.
 #[test]
-fn the_successor_of_a_primary_that_was_catching_up_goes_on_with_it() {
+fn a_new_primary_continues_the_catch_up_of_its_predecessor() {
     for before in [Fitness::Ready, Fitness::CatchingUp] {
         let mut members = Membership::new(&pair(), id("W1"), host("a"), at(0).mono);
-        members.on_heartbeat(at(0).mono, id("W2"), &told_by_primary(before));
+        members.on_heartbeat(at(0).mono, id("W2"), &primary_heartbeat(before));
         let mut rig = Rig { serving: Serving::new(&pair(), id("W1"), host("a"), 1), members };
         rig.serving.on_incarnation_settled();
-        let others = rig.hears_of_b(4);
+        let others = rig.set_view_of_b(4);
         rig.leads(store_state(2, Some(origin())));
         assert!(rig.serving.open_epoch().is_some(), "it serves at once");
         assert_eq!(rig.fitness(), before);
@@ -367,7 +367,7 @@ fn the_successor_of_a_primary_that_was_catching_up_goes_on_with_it() {
     }
 }
 
-/// Without room it stores nothing of what others do.
+/// A full host misses the other hosts' writes.
 #[test]
 fn a_host_whose_disk_was_full_catches_up_first() {
     let mut rig = Rig::new();
@@ -379,7 +379,7 @@ fn a_host_whose_disk_was_full_catches_up_first() {
     };
     rig.holds(&VersionVector::new(), 0);
     assert_eq!(watch(&mut rig), Fitness::DiskFull);
-    let others = rig.hears_of_b(4);
+    let others = rig.set_view_of_b(4);
     rig.holds(&VersionVector::new(), u64::MAX);
     assert_eq!([rig.fitness(), watch(&mut rig)], [Fitness::CatchingUp; 2]);
     rig.holds(&others, u64::MAX);
@@ -403,20 +403,20 @@ fn a_stopped_sibling_is_killed_when_a_commit_hangs() {
     assert_eq!([100, 10_000].map(watch), [vec![], vec![Output::Kill { process: id("W2") }]]);
 }
 
-/// Who was sent to an empty host found nobody there, and could take a name that somebody had.
+/// Clients of an empty host would find no accounts, and could register names that are taken.
 #[test]
-fn a_host_that_is_nearly_empty_takes_nobody_while_another_one_serves() {
+fn a_nearly_empty_host_is_not_ready_while_another_one_serves() {
     let mut rig = Rig::new();
     rig.serving.on_incarnation_settled();
     let b = |version, entries, serving| HostRecord { version: Hlc(version), entries, ..record(host("b"), serving) };
     let mut views = [(3_000, Some("W2")), (3_000, None), (1_500, Some("W2"))].into_iter().zip(1..);
-    let mut tell = |rig: &mut Rig| {
+    let mut next_view = |rig: &mut Rig| {
         let ((entries, serving), version) = views.next().unwrap();
         let record = b(version, entries, serving.map(id));
         rig.members.on_view(HostView { record, up: true }, ViewSource::OwnRelay);
     };
-    // Also a successor, who has not asked the others what they hold.
-    tell(&mut rig);
+    // This also holds after a failover, when the primary does not ask the other hosts what they hold.
+    next_view(&mut rig);
     rig.leads(store_state(1, Some(origin())));
     let fitness = |rig: &mut Rig| {
         rig.serving.compare_with_others(&rig.members);
@@ -424,9 +424,9 @@ fn a_host_that_is_nearly_empty_takes_nobody_while_another_one_serves() {
     };
     assert_eq!(rig.serving.status(at(2).mono, 0).unwrap().fitness, Fitness::CatchingUp);
     assert_eq!(fitness(&mut rig), [Fitness::CatchingUp; 2]);
-    tell(&mut rig);
-    assert_eq!(fitness(&mut rig), [Fitness::Ready; 2], "nobody else serves");
-    tell(&mut rig);
+    next_view(&mut rig);
+    assert_eq!(fitness(&mut rig), [Fitness::Ready; 2], "no other host serves");
+    next_view(&mut rig);
     assert_eq!(fitness(&mut rig), [Fitness::Ready; 2], "a new cluster");
 }
 
@@ -448,7 +448,7 @@ fn a_stopped_sibling_that_may_hold_the_lock_is_killed_at_once_and_the_last_prima
 
     let mut rig = waiting(Life::Up, None);
     assert_eq!(rig.timeout(2 + wait), [], "it was not the primary");
-    let mut rig = waiting(Life::Up, Some(told_by_primary(Fitness::Ready)));
+    let mut rig = waiting(Life::Up, Some(primary_heartbeat(Fitness::Ready)));
     assert_eq!(rig.timeout(1 + wait), []);
     assert_eq!(rig.timeout(1 + wait + 100), kill);
 }

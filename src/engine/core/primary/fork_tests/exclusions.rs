@@ -1,4 +1,7 @@
-//! A restricted post reaches a host without the write that had narrowed its audience (P12).
+//! Tests in which a restricted post reaches a host without the write that had narrowed its audience, such as a block.
+//!
+//! The post must stay hidden from the excluded reader (guarantee P12). To that end it names a *tree* of its author's
+//! exclusions, whose nodes are replicated as records.
 
 mod late;
 
@@ -113,7 +116,8 @@ fn cases() -> impl Iterator<Item = (usize, usize)> {
     (0..NARROWINGS.len()).flat_map(|narrowing| (0..ROUTES.len()).map(move |route| (narrowing, route)))
 }
 
-/// Both branches, a post of ours, the cursor after it, and their post of this cluster version, which has reached us without the narrowing.
+/// Lets a post of the second branch, written at cluster version `version`, reach the first without the narrowing.
+/// Returns both branches, a concurrent post of the first, its cursor before the arrival, and the restricted post.
 fn overtaken((narrowing, route): (usize, usize), version: u16) -> (Branch, Branch, PostId, VersionVector, PostId) {
     let (mut ours, mut theirs) = fork_with_eve();
     NARROWINGS[narrowing](&mut ours, &mut theirs);
@@ -153,7 +157,7 @@ fn no_route_shows_a_post_before_the_write_that_excludes_its_reader() {
 }
 
 #[test]
-fn an_edit_and_a_direct_message_are_hidden_too_until_the_host_knows_better() {
+fn an_edit_and_a_direct_message_are_hidden_until_the_block_is_lifted() {
     let (mut ours, _) = fork_with_eve();
     let edited = ours.run(ANN, post(Visibility::Private, "harmless"));
     let mut theirs = ours.clone();

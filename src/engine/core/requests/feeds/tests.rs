@@ -1,4 +1,4 @@
-//! What a feed is told at a host that is not the one where it was before.
+//! Tests of streams: resuming on another host, limits, and the live group.
 
 use super::*;
 use crate::core::testing::at;
@@ -13,26 +13,26 @@ use gaggle_base::time::Hlc;
 
 const FEED: FeedId = FeedId(1);
 
-/// A client of this person.
-fn whose(client: u64, person: u64) -> (ClientId, UserId, Share) {
+/// The identity of a client that belongs to the user with this number.
+fn identity(client: u64, person: u64) -> (ClientId, UserId, Share) {
     let user = UserId::of(&PublicKey(blake3::hash(&person.to_le_bytes()).into()));
     (ClientId(client), user, Share::Person(user))
 }
 
-/// So many entries of the hosts `a` and `b`.
+/// A vector with these numbers of entries from the hosts `a` and `b`.
 fn held(a: u64, b: u64) -> VersionVector {
     let origin = |host: &str| Origin { host: host.parse().unwrap(), incarnation: 1 };
     [(origin("a"), Seq(a)), (origin("b"), Seq(b))].into_iter().collect()
 }
 
-/// The feeds of a primary with this epoch: one, whose client has seen what the token names, and which goes on after `since`.
+/// A primary's streams, with one stream that resumes after `since` and whose client has seen `token`.
 fn feeds(epoch: u64, token: VersionVector, since: VersionVector) -> Feeds {
     let mut feeds = Feeds::new(Epoch(epoch), Readers::Everybody);
-    feeds.open(at(0).mono, (FEED, LiveList::Home.into()), whose(1, 1), token, since);
+    feeds.open(at(0).mono, (FEED, LiveList::Home.into()), identity(1, 1), token, since);
     feeds
 }
 
-/// From where the log is read when this is shown, if it is.
+/// Advances the streams. Returns the read that this starts, if any, and its cursor.
 fn advance(feeds: &mut Feeds, high_watermark: &VersionVector) -> Option<(ReadId, VersionVector)> {
     let mut out = Outputs::new();
     feeds.advance(.., high_watermark, &mut out);
@@ -43,9 +43,9 @@ fn advance(feeds: &mut Feeds, high_watermark: &VersionVector) -> Option<(ReadId,
     }
 }
 
-/// Otherwise it is told a post again that it was shown under another entry, or posts of somebody whom its reader has left.
+/// Otherwise it could repeat a post that it delivered under another entry, or deliver posts of an unfollowed account.
 #[test]
-fn a_feed_that_comes_from_a_host_that_is_ahead_waits_for_what_it_has_seen_there() {
+fn a_resumed_stream_waits_for_the_entries_that_its_client_has_seen() {
     let (seen, before) = (held(3, 0), held(2, 0));
     for (token, since) in [(VersionVector::new(), seen.clone()), (seen, before)] {
         let mut feeds = feeds(1, token, since.clone());
@@ -54,9 +54,9 @@ fn a_feed_that_comes_from_a_host_that_is_ahead_waits_for_what_it_has_seen_there(
     }
 }
 
-/// A primary was stopped, woke up and came to serve again: then the answer to a read from before was still under way.
+/// A stopped primary may resume and be elected again while one of its old reads is still running.
 #[test]
-fn an_answer_to_a_read_of_an_earlier_epoch_tells_a_feed_nothing() {
+fn the_result_of_a_read_from_an_earlier_epoch_is_ignored() {
     let open = |epoch| feeds(epoch, VersionVector::new(), VersionVector::new());
     let (mut before, mut now, shown) = (open(1), open(3), held(1, 0));
     let [(late, _), (current, _)] = [&mut before, &mut now].map(|feeds| advance(feeds, &shown).unwrap());
@@ -69,7 +69,7 @@ fn an_answer_to_a_read_of_an_earlier_epoch_tells_a_feed_nothing() {
         cursor: shown.clone(),
         details: PostDetails::default(),
     };
-    let told = [late, current].map(|read| {
+    let delivered = [late, current].map(|read| {
         let mut out = Outputs::new();
         now.on_read(
             read,
@@ -82,12 +82,12 @@ fn an_answer_to_a_read_of_an_earlier_epoch_tells_a_feed_nothing() {
         );
         out.len()
     });
-    assert_eq!(told, [0, 1]);
+    assert_eq!(delivered, [0, 1]);
 }
 
-/// A front door has one token for all its people: what a stranger makes up must not get into it.
+/// A gateway has one token for all its users, so an invented cursor must not get into it.
 #[test]
-fn what_only_a_cursor_names_was_not_seen() {
+fn the_token_omits_entries_that_only_the_cursor_names() {
     let (mut feeds, shown) = (feeds(1, VersionVector::new(), VersionVector::new()), held(1, 0));
     let (read, _) = advance(&mut feeds, &shown).unwrap();
     let mut cursor = shown.clone();
@@ -104,7 +104,7 @@ fn what_only_a_cursor_names_was_not_seen() {
 }
 
 #[test]
-fn feeds_that_cannot_be_read_here_go_on_elsewhere() {
+fn a_failed_read_ends_its_streams() {
     let (mut feeds, shown) = (feeds(1, VersionVector::new(), VersionVector::new()), held(1, 0));
     let (read, _) = advance(&mut feeds, &shown).unwrap();
     let (refusal, mut out) = (Refusal::new(ErrorCode::Behind, "a row"), Outputs::new());
@@ -113,7 +113,7 @@ fn feeds_that_cannot_be_read_here_go_on_elsewhere() {
     assert_eq!(advance(&mut feeds, &held(2, 0)), None, "it is closed");
 }
 
-/// Who may read is checked by a read. A cursor beyond everything must not keep a feed from it for ever.
+/// Only a read checks access, so a cursor in the future must not let a stream avoid reads.
 #[test]
 fn a_feed_is_read_after_each_commit_whatever_its_cursor_names() {
     let since = held(u64::MAX, u64::MAX);
@@ -128,16 +128,16 @@ fn a_feed_is_read_after_each_commit_whatever_its_cursor_names() {
     assert!(advance(&mut feeds, &held(2, 0)).is_some(), "that entry may have revoked its key");
 }
 
-/// Anybody can have many keys.
+/// An anonymous client can create any number of keys.
 #[test]
-fn who_has_no_name_cannot_take_all_places() {
+fn anonymous_clients_cannot_use_all_stream_slots() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let places = u64::try_from(limits::NAMELESS_FEEDS_MAX).unwrap();
     for number in 0..=places {
         feeds.open(
             at(0).mono,
             (FeedId(number), LiveList::Everybody.into()),
-            whose(number, number),
+            identity(number, number),
             VersionVector::new(),
             VersionVector::new(),
         );
@@ -149,17 +149,17 @@ fn who_has_no_name_cannot_take_all_places() {
     assert_eq!(last.collect::<Vec<_>>(), [FeedId(places)]);
 }
 
-/// Each one that is opened queues a read, in front of those of everybody else.
+/// Otherwise a user could queue unlimited reads ahead of other users, by opening and closing streams.
 #[test]
 fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
     let (mut feeds, shown) = (Feeds::new(Epoch(1), Readers::Everybody), held(1, 0));
-    let (share, mut reads) = (whose(0, 1).2, Vec::new());
+    let (share, mut reads) = (identity(0, 1).2, Vec::new());
     for number in (0..).take(limits::PERSON_FEEDS_MAX) {
         let (feed, client) = (FeedId(number), ClientId(number));
         feeds.open(
             at(0).mono,
             (feed, LiveList::Home.into()),
-            whose(number, 1),
+            identity(number, 1),
             VersionVector::new(),
             VersionVector::new(),
         );
@@ -175,7 +175,7 @@ fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
 fn open_at(feeds: &mut Feeds, numbers: std::ops::Range<u64>, cursor: &VersionVector) {
     for number in numbers {
         let request = (FeedId(number), LiveList::Everybody.into());
-        feeds.open(at(0).mono, request, whose(number, number), VersionVector::new(), cursor.clone());
+        feeds.open(at(0).mono, request, identity(number, number), VersionVector::new(), cursor.clone());
     }
     let (read, _) = advance(feeds, cursor).unwrap();
     finish(feeds, read, &[], cursor);

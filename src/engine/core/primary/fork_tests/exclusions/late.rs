@@ -1,4 +1,5 @@
-//! A part of a tree reaches a host after the post that names it, or never. Readers get the post when that is safe (P8).
+//! Tests in which part of an exclusion tree reaches a host after the post that names it, or never. Streams must deliver
+//! the post once its audience is known, without a gap (guarantee P8).
 
 use super::*;
 use crate::service::faults::lose_request;
