@@ -1,15 +1,16 @@
-//! Runs simulated clusters, seed after seed: `cargo run --release --example sim -- --seeds 1000 --start 0`.
+//! Runs the simulator over a range of seeds: `cargo run --release --example sim -- --seeds 1000 --start 0`.
 //!
 //! Seeds run on all cores, or on `--jobs N` threads, and are reported in order.
 //!
-//! `--verbose` shows the last lines of each run (`--lines N` of them, `--heartbeats` too). A failing seed is replayed
-//! with its last lines, and the run goes on with `--keep-going`. The exit status is 1 if any seed failed.
+//! A failing seed is replayed to print the end of its trace, and the program stops there unless `--keep-going` is
+//! given. `--verbose` prints the trace of every run (`--lines N` sets its length, and `--heartbeats` includes
+//! heartbeats). The exit status is 1 if any seed failed.
 //!
-//! `--minimise` cuts each failing seed down to the faults, people and time that it needs to fail, and prints the command
-//! that replays what is left (`--faults`, `--who` and `--until` are for that).
+//! `--minimise` shrinks each failing run to the faults, users and duration that it needs to fail. It prints a command
+//! that replays the smaller run with `--faults`, `--who` and `--until`.
 //!
-//! `--mutants` puts each known bug back in turn and looks for a seed that finds it, for a minute at most: a line for
-//! each, and exit status 1 if one lives.
+//! `--mutants` reintroduces each known bug in turn, and searches for up to a minute for a seed that detects it. It
+//! prints one line per mutant, and exits with status 1 if any survives.
 
 #![expect(clippy::unwrap_used, reason = "test code: the harness makes these values itself")]
 
@@ -28,11 +29,11 @@ use clap::Parser;
 use gaggle_testkit::sim::minimise::{minimise, plan};
 use gaggle_testkit::sim::{AppTally, Mutant, Options, Outcome, Scenario, Shape, Tally, run, seconds};
 
-/// The server's allocator. That of the C library takes a seventh of a run.
+/// The same allocator as the server's. With the C library's, allocation takes a seventh of a run.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The outcomes by which a thread may be ahead of the report.
+/// How many outcomes per thread may wait to be reported.
 const OUTCOMES_AHEAD: usize = 64;
 
 thread_local! {
@@ -117,7 +118,7 @@ impl FromStr for Numbers {
 }
 
 impl Arguments {
-    /// How to run this seed.
+    /// The options for the run of this seed.
     fn options(&self, seed: u64) -> Options {
         let options = Options {
             mutant: self.mutant,
@@ -169,13 +170,13 @@ fn command(options: &Options) -> String {
     command
 }
 
-/// How long a mutant is hunted for.
+/// How long the search for one mutant may take.
 const HUNT: Duration = Duration::from_secs(60);
 
-/// Looks for each mutant.
+/// Searches for a seed that detects each mutant, and prints the results.
 #[expect(clippy::disallowed_methods, reason = "measures the simulator, decides nothing in it")]
 fn hunt_mutants(start: u64) -> ExitCode {
-    let mut lives = 0;
+    let mut survivors = 0;
     for mutant in Mutant::ALL {
         let begun = Instant::now();
         let found = mutant.hunt((start..).take_while(|_| begun.elapsed() < HUNT));
@@ -189,11 +190,11 @@ fn hunt_mutants(start: u64) -> ExitCode {
             }
             None => {
                 println!("{name:23} LIVES after {seconds:.1} s");
-                lives += 1;
+                survivors += 1;
             }
         }
     }
-    if lives == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if survivors == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 fn main() -> ExitCode {
@@ -240,7 +241,7 @@ fn run_alone(options: Options) -> Outcome {
     thread::scope(|scope| scope.spawn(work).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-/// Prints the failures among so many seeds, and a summary.
+/// Prints each failure and a summary. `seeds` is the total for the progress display.
 fn report(arguments: &Arguments, seeds: u64, outcomes: impl Iterator<Item = (u64, Outcome)>) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "measures the simulator, decides nothing in it")]
     let begun = Instant::now();
@@ -304,7 +305,7 @@ fn show_apps(tally: AppTally, runs: u64) {
     }
 }
 
-/// Prints what the checker for P12 has judged.
+/// Prints how many cases of each kind the checker for P12 has examined.
 fn show_privacy(tally: Tally, runs: u64) {
     let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged, commands } = tally;
     if runs > 0 {
@@ -316,11 +317,11 @@ fn show_privacy(tally: Tally, runs: u64) {
     }
 }
 
-/// Replays a seed with its lines.
+/// Replays a seed with tracing, and prints the trace and the result.
 fn show(arguments: &Arguments, options: &Options, outcome: &Outcome) {
     let lines = match (arguments.verbose, arguments.minimise) {
         (true, _) => arguments.lines,
-        // The lines of the smaller run are more to the point.
+        // The trace of the minimised run follows, and is more useful.
         (false, true) => 0,
         (false, false) => arguments.lines.min(60),
     };
@@ -336,8 +337,8 @@ fn show(arguments: &Arguments, options: &Options, outcome: &Outcome) {
     }
 }
 
-/// Lines that tell what a fault did.
-const TELLING: &[&str] = &[
+/// Substrings of the trace lines that show what a fault did.
+const FAULT_MARKERS: &[&str] = &[
     " FAULT ",
     " UNDO ",
     " HEAL",
@@ -350,7 +351,7 @@ const TELLING: &[&str] = &[
     "'s clocks ",
 ];
 
-/// Makes a failing run as small as it gets, and shows what it still needs to fail.
+/// Minimises a failing run, and prints the faults that remain and the command that replays them.
 fn show_minimised(options: Options) {
     let (faults, people) = plan(&options);
     let Some(found) = minimise(options) else { return };
@@ -364,9 +365,9 @@ fn show_minimised(options: Options) {
         people.len(),
         seconds(found.options.calls_until)
     );
-    // What each fault did stands in the lines of the run.
+    // The plan names only the kind of each fault. The trace also shows its victim.
     let again = run(Options { trace: usize::MAX, ..found.options.clone() });
-    for line in again.trace.iter().filter(|line| TELLING.iter().any(|word| line.contains(word))) {
+    for line in again.trace.iter().filter(|line| FAULT_MARKERS.iter().any(|word| line.contains(word))) {
         println!("  {line}");
     }
     if let Some(failure) = again.failure {

@@ -1,11 +1,11 @@
-//! Simulated clusters under faults: every promise, many seeds, each of which replays to the event.
+//! Checks the guarantees on simulated clusters under faults, over many seeds. Each seed replays exactly.
 
 use gaggle_testkit::sim::{AppBug, AppTally, Mutant, Options, Scenario, Tally, run};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// How these tests run a seed. Few have members, who take most of the time.
+/// The options for a seed. Only a few seeds get members (users who write restricted posts), which make a run slow.
 fn options(seed: u64) -> Options {
     Options { members: seed % 12 == 1, ..Options::new(seed) }
 }
@@ -16,12 +16,12 @@ fn replay(seed: u64) -> String {
     format!("cargo run --release --example sim -- --seeds 1 --verbose --start {seed}{flag}")
 }
 
-/// Runs seeds up to the first that fails, and shows its last lines. Together they must give the checkers for P11 and
-/// P12 every kind of case.
-fn assert_promises_hold(seeds: std::ops::Range<u64>) {
+/// Runs the seeds, and panics with the trace of the first that fails. Together, the seeds must exercise every kind of
+/// case that the checkers for P11 and P12 count, or passing would prove little.
+fn assert_guarantees_hold(seeds: std::ops::Range<u64>) {
     let (mut tally, mut apps, mut repaired) = (Tally::default(), AppTally::default(), 0);
     for seed in seeds {
-        let _guard = NameSeed(seed);
+        let _guard = PrintSeedOnPanic(seed);
         let outcome = run(options(seed));
         tally += outcome.privacy;
         apps += outcome.apps;
@@ -41,10 +41,10 @@ fn assert_promises_hold(seeds: std::ops::Range<u64>) {
     assert!(cases.iter().all(|count| *count > 0) && missed <= notified / 100, "{apps:?}");
 }
 
-/// Says which seed failed, also when the node itself panicked.
-struct NameSeed(u64);
+/// Prints the seed during unwinding, so that a panic inside the node can be replayed too.
+struct PrintSeedOnPanic(u64);
 
-impl Drop for NameSeed {
+impl Drop for PrintSeedOnPanic {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("seed {} failed; replay it: {}", self.0, replay(self.0));
@@ -53,16 +53,16 @@ impl Drop for NameSeed {
 }
 
 #[test]
-fn promises_hold_in_the_first_seeds() {
-    assert_promises_hold(0..100);
+fn guarantees_hold_in_the_first_seed_range() {
+    assert_guarantees_hold(0..100);
 }
 
 #[test]
-fn promises_hold_in_the_second_seeds() {
-    assert_promises_hold(1_000..1_100);
+fn guarantees_hold_in_the_second_seed_range() {
+    assert_guarantees_hold(1_000..1_100);
 }
 
-/// In the first, a salvaged message arrives late. In the second, the recipient's account is lost with its only copy.
+/// In the first seed, a salvaged message arrives late. In the second, the only copy of the recipient's account is lost.
 #[test]
 fn polling_misses_nothing_after_a_store_is_replaced() {
     for seed in [1_326, 1_826] {
@@ -71,7 +71,7 @@ fn polling_misses_nothing_after_a_store_is_replaced() {
 }
 
 #[test]
-fn a_disk_put_back_while_all_others_are_down_breaks_no_guarantee_and_needs_no_repair() {
+fn rollback_while_peers_are_down_keeps_guarantees_without_repair() {
     for seed in 0..40 {
         let outcome = run(Options { scenario: Scenario::PutBackAlone, ..Options::new(seed) });
         assert_eq!((outcome.failure, outcome.counts.repaired), (None, 0), "seed {seed}");
@@ -98,36 +98,36 @@ fn the_mutant_that_omits_cutoffs_diverges() {
 
 /// `sim --scenario week` runs it with longer days.
 #[test]
-fn a_week_of_operation_shows_people_no_error() {
+fn a_week_of_operation_shows_users_no_error() {
     let outcome = run(Options::new(0).for_a_week());
     outcome.lived.iter().for_each(|case| println!("{case}"));
     assert_eq!(outcome.failure, None);
 }
 
 #[test]
-fn a_seed_replays_to_the_event() {
+fn the_same_seed_gives_an_identical_run() {
     for options in [options(1), Options { apps: true, ..options(2) }] {
         assert_eq!(run(options.clone()), run(options.clone()), "{options:?}");
     }
 }
 
-/// Some need a few hundred, in which most seeds show nothing.
+/// The most seeds to try for one mutant. Some mutants show so rarely that they need a few hundred.
 const SEEDS_PER_MUTANT: u64 = 1_000;
 
-fn living(mutants: &[Mutant]) -> Vec<Mutant> {
+fn surviving(mutants: &[Mutant]) -> Vec<Mutant> {
     mutants.iter().copied().filter(|mutant| mutant.hunt(0..SEEDS_PER_MUTANT).is_none()).collect()
 }
 
 #[test]
 #[ignore = "slow: searches for mutants"]
 fn every_mutant_of_the_first_half_is_found() {
-    assert_eq!(living(&Mutant::ALL[..9]), []);
+    assert_eq!(surviving(&Mutant::ALL[..9]), []);
 }
 
 #[test]
 #[ignore = "slow: searches for mutants"]
 fn every_mutant_of_the_second_half_is_found() {
-    assert_eq!(living(&Mutant::ALL[9..26]), []);
+    assert_eq!(surviving(&Mutant::ALL[9..26]), []);
 }
 
 #[test]

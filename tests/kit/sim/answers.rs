@@ -1,4 +1,4 @@
-//! What people do about answers and feeds. Whether they may be so, the judge says ([`super::history`]).
+//! How simulated users react to responses and stream frames. Each result is passed to the checker ([`super::history`]).
 
 use gaggle_base::error::{Advice, ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, SessionToken};
@@ -10,6 +10,7 @@ use super::people::Call;
 use super::world::World;
 
 impl World {
+    /// A frame arrives on a user's connection. It is dropped if the user has closed that connection.
     pub(crate) fn on_frame(&mut self, conn: u64, frame: ServerFrame) {
         let Some(person) = self.conns.get(&conn).map(|conn| conn.person) else { return };
         self.note(|| format!("person{person} <- {}", short(&frame)));
@@ -38,7 +39,7 @@ impl World {
         }
     }
 
-    /// Most go where they are sent; some insist on another host that serves.
+    /// Picks a primary from a director's assignment. Most users take the first one, and the others pick at random.
     fn choose_home(&mut self, person: usize, assignment: &Assignment) {
         let serving: Vec<_> =
             assignment.hosts.iter().filter(|host| host.ready).filter_map(|host| host.serving).collect();
@@ -55,6 +56,8 @@ impl World {
         self.tick_after(person, after);
     }
 
+    /// Completes a call, or retries it as the response advises. After `Missing`, the retry uses a reduced session
+    /// token.
     fn on_response(&mut self, person: usize, call: &Call, token: &SessionToken, result: Result<Response, Refusal>) {
         match result {
             Ok(Response::Missing { gaps }) => {
@@ -114,11 +117,12 @@ impl World {
         }
     }
 
+    /// Records how long the call took, and schedules the user's next one.
     fn call_done(&mut self, person: usize) {
         let me = &mut self.people[person];
         let waited = me.call.take().map_or(0, |call| self.clock - call.begun_at);
         self.counts.longest_wait = self.counts.longest_wait.max(waited);
-        let think = me.think_micros / if self.load.is_busy(self.clock) { BUSY } else { 1 };
+        let think = me.think_micros / if self.load.is_busy(self.clock) { BURST_SPEEDUP } else { 1 };
         let after = me.dice.between(think / 10, think * 2);
         self.tick_after(person, after);
     }
@@ -149,7 +153,7 @@ impl World {
                 self.note(|| format!("person{person}'s feed ends: {refusal:?}"));
                 self.feeds.remove(&feed);
                 self.people[person].feed_open = None;
-                // Whoever lives in a feed alone looks for another way as for a call.
+                // Without a call whose retry would reconnect, the user disconnects so that the next tick does.
                 if self.people[person].call.is_none() {
                     self.hang_up(person);
                 }
@@ -158,8 +162,8 @@ impl World {
     }
 }
 
-/// How much less people think while they are busy.
-const BUSY: u64 = 16;
+/// The factor by which the pause between calls shrinks during a burst.
+const BURST_SPEEDUP: u64 = 16;
 
 fn short(frame: &ServerFrame) -> String {
     format!("{frame:?}").chars().take(400).collect()

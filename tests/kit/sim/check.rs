@@ -1,4 +1,4 @@
-//! The end of a simulation: what the world looks like then, for the judge ([`super::history::end`]).
+//! Collects the cluster's state for the checks that follow the faults ([`super::history::end`]).
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use super::history::{Guarantee, Verdict, Violation};
 use super::world::{Proc, State, World};
 
 impl World {
-    /// How the cluster is now.
+    /// Captures the current processes, duties, pending calls and replicas.
     pub(crate) fn moment(&self) -> ClusterState {
         let down = self.procs.iter().filter(|proc| proc.state != State::Running);
         let waiting = self.people.iter().enumerate();
@@ -38,7 +38,8 @@ impl World {
         }
     }
 
-    /// Each host serves and relays; one master directs, or in a cluster without masters one process of each host.
+    /// Lists each duty that needs exactly one holder, with its actual holders. Every host needs a primary and a relay.
+    /// One master directs for the cluster; without masters, one process directs on each host.
     fn duties(&self) -> Vec<(String, Duty, Vec<ProcessId>)> {
         let mut duties = Vec::new();
         let masters = self.topology.has_masters();
@@ -50,7 +51,7 @@ impl World {
         }
         if masters {
             let holders = self.holders(Duty::Direct, |_| true);
-            // No master knows of those of other hosts that they are drained: when all are, nobody need direct.
+            // A master does not know that those on other hosts are drained. If all are, there may be no director.
             let mut willing = self.masters().filter(|proc| !proc.drained).peekable();
             let hosts: BTreeSet<usize> = self.masters().map(|proc| proc.host).collect();
             if willing.peek().is_some() || hosts.len() == 1 || holders.len() > 1 {
@@ -65,7 +66,7 @@ impl World {
         self.procs.iter().filter(move |proc| is_master(proc.id))
     }
 
-    /// Who was drained, and has a duty that another of those that can have it would take.
+    /// The drained processes that hold a duty although an undrained process could take it.
     fn unwilling(&self) -> Vec<(ProcessId, Duty)> {
         let masters = self.topology.has_masters();
         let mut unwilling = Vec::new();
@@ -91,9 +92,9 @@ impl World {
         procs.map(|proc| proc.id).collect()
     }
 
-    /// P5: a node that finds another host's log to differ is right.
-    pub(crate) fn blame_differences(&self, host: usize, with: HostId, differing: &[EntryId]) -> Verdict {
-        // Its entries differ from those of others, and it is there to show what that leads to.
+    /// P5: any difference that a comparison finds between two hosts' logs is a violation.
+    pub(crate) fn check_no_differences(&self, host: usize, with: HostId, differing: &[EntryId]) -> Verdict {
+        // This mutant alters entries in transit. It must be detected by the loss of causal order, not by their bytes.
         if differing.is_empty() || self.is(Mutant::NoCausalGate) {
             return Ok(());
         }
@@ -101,7 +102,7 @@ impl World {
         Err(Violation { promise: Guarantee::P5, what })
     }
 
-    /// In the end the logs of all hosts are compared, whether nodes told each other of those blocks or not.
+    /// Compares the logs of all pairs of hosts, including blocks whose digests the nodes never exchanged.
     pub(crate) fn compare_logs(&self) -> Verdict {
         for host in 0..self.disks.len() {
             let rows = self.seen_rows(host);
@@ -109,7 +110,7 @@ impl World {
             let digests = log_digest::digests(&rows, &after);
             for other in host + 1..self.disks.len() {
                 let compared = log_digest::compare(&self.seen_rows(other), &digests);
-                self.blame_differences(other, self.topology.hosts[host].id, &compared.differing)?;
+                self.check_no_differences(other, self.topology.hosts[host].id, &compared.differing)?;
             }
         }
         Ok(())
@@ -126,13 +127,14 @@ impl World {
         Ok(())
     }
 
-    /// Has the judge look at what the hosts show in the end.
+    /// Runs the final checks on every host's log, query results and derived rows.
     pub(crate) fn check_end(&mut self) {
         let shown: Vec<Shown> = (0..self.disks.len()).map(|host| self.shown(host)).collect();
         let verdict = self.compare_logs().and_then(|()| self.history.on_end(&shown)).and_then(|()| self.recount());
         self.judge(verdict);
     }
 
+    /// Queries a host's store for each user's name and timeline.
     fn shown(&self, host: usize) -> Shown {
         let mut shown = Shown { host, ..Shown::default() };
         let rows = self.seen_rows(host);

@@ -7,14 +7,14 @@ const WALL_START: u64 = 1_700_000_000_000_000;
 /// Parts per million.
 const MILLION: i128 = 1_000_000;
 
-/// The clocks of one host. The true time is that of the simulation.
+/// The monotonic clock and the wall clock of one host, as functions of the simulator's true time.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Clocks {
     /// The true time when the rate changed last, and what the clocks had counted by then.
     since: (u64, u64),
-    /// How much faster than the true time they run, in parts per million; not -1,000,000.
+    /// How much faster than true time both clocks run, in parts per million. It must be above -1,000,000.
     rate: i64,
-    /// Of the wall clock alone.
+    /// The offset of the wall clock, in microseconds. The monotonic clock never jumps.
     offset: i64,
 }
 
@@ -23,14 +23,14 @@ impl Clocks {
     fn counted(&self, clock: u64) -> u64 {
         let elapsed = clock.saturating_sub(self.since.0);
         if self.rate == 0 {
-            // As below, without the division: mostly it is so.
+            // Most clocks do not drift, so this skips the division below.
             return self.since.1 + elapsed;
         }
         let elapsed = i128::from(elapsed);
         self.since.1 + u64::try_from(elapsed * (MILLION + i128::from(self.rate)) / MILLION).unwrap_or(0)
     }
 
-    /// The first true time at which the clocks have counted so much.
+    /// The inverse of [`Self::counted`]. It rounds up, so that a timer never fires early.
     fn when(&self, counted: u64) -> u64 {
         let elapsed = counted.saturating_sub(self.since.1);
         if self.rate == 0 {
@@ -45,7 +45,7 @@ impl Clocks {
         Instant::from_micros(self.counted(clock) + offset)
     }
 
-    /// The true time at which the monotonic clock shows this.
+    /// The true time at which the monotonic clock reaches `mono`.
     pub(crate) fn when_mono(&self, mono: Instant, offset: u64) -> u64 {
         self.when(mono.as_micros().saturating_sub(offset))
     }
@@ -54,11 +54,12 @@ impl Clocks {
         Wall((WALL_START + self.counted(clock)).saturating_add_signed(self.offset))
     }
 
-    /// The wall clock is set to the true time and so much more.
+    /// Replaces the wall clock's offset. Any drift so far remains.
     pub(crate) fn jump(&mut self, offset: i64) {
         self.offset = offset;
     }
 
+    /// Changes the rate of both clocks from the true time `clock` on.
     pub(crate) fn run_at(&mut self, rate: i64, clock: u64) {
         self.since = (clock, self.counted(clock));
         self.rate = rate;
@@ -70,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_runs_at_its_rates_and_never_back() {
+    fn rate_changes_never_move_a_clock_backwards() {
         let mut clocks = Clocks::default();
         assert_eq!(clocks.counted(1_000_000), 1_000_000);
         clocks.run_at(50_000, 1_000_000);

@@ -35,7 +35,7 @@ impl World {
         }
     }
 
-    /// The writes as a mutant's store performs them.
+    /// Under [`Mutant::NoClockCorrection`], replaces each clock correction with a write that does nothing.
     pub(crate) fn with_clock_mutant(&self, mut writes: Vec<(WriteId, Write)>) -> Vec<(WriteId, Write)> {
         for (_, write) in &mut writes {
             if self.is(Mutant::NoClockCorrection) && matches!(write, Write::CorrectClock(_)) {

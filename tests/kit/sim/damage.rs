@@ -4,6 +4,9 @@
 //! hosts in the end (P13). Like a lost disk, it hits only one host of a cluster ([`super::losses`]).
 //!
 //! A damaged store must serve nobody until it is refilled.
+//!
+//! A repair moves from [`Damage::Found`] to [`Damage::SetAside`] once the engine decides that peers can refill the
+//! store. An empty store then catches up to a target, and finally commits the entries salvaged from the old one.
 
 use gaggle_base::id::VersionVector;
 use gaggle_engine::core::damage::{self, Condition, DamagedStore, Upkeep};
@@ -19,8 +22,9 @@ use super::history::{Guarantee, Verdict, Violation};
 use super::world::{State, World};
 use super::{Mutant, Options, Scenario};
 
-/// The part of a seed's randomness that plans the damage, and the number of its fault.
+/// The random stream that plans the damage.
 const DAMAGE: u64 = 1 << 43;
+/// The fault's index, for `--faults`.
 const INDEX: usize = 13_000;
 /// The pause between two steps of a repair, in microseconds.
 const STEP: u64 = 50_000;
@@ -56,13 +60,13 @@ impl World {
         self.continue_repair();
     }
 
-    /// One step of the repair.
+    /// Takes one step of the repair, and schedules the next unless it is complete.
     pub(crate) fn continue_repair(&mut self) {
         let host = self.history.losses.host;
         let (held, peers) = (self.disks[host].vector(), self.replicas_seen_by(host));
         let is_salvaging = self.is_salvaging(host);
         let upkeep = match &mut self.damage {
-            None => return self.tell_host(host, &Upkeep::Refilled),
+            None => return self.notify_host(host, &Upkeep::Refilled),
             Some(Damage::Found { unreadable }) => {
                 let unreadable = *unreadable;
                 self.try_set_aside(host, unreadable, &peers);
@@ -71,10 +75,10 @@ impl World {
             Some(Damage::SetAside { target: target @ Some(_), .. }) => {
                 target.take_if(|target| damage::is_refilled(&held, target, &peers)).map(|_| Upkeep::Salvaging)
             }
-            Some(Damage::SetAside { .. }) if !is_salvaging => return self.tell_host(host, &Upkeep::Refilled),
+            Some(Damage::SetAside { .. }) if !is_salvaging => return self.notify_host(host, &Upkeep::Refilled),
             Some(Damage::SetAside { salvage, .. }) => Some(Upkeep::Salvaged(salvage.writes(&held))),
         };
-        upkeep.iter().for_each(|upkeep| self.tell_host(host, upkeep));
+        upkeep.iter().for_each(|upkeep| self.notify_host(host, upkeep));
         self.undo_after(STEP, Undo::Repair);
     }
 
@@ -82,9 +86,9 @@ impl World {
         let (condition, held) = (Condition::Unreadable, self.disks[host].vector());
         let store = DamagedStore { condition, held, bytes: 0, free_bytes: u64::MAX, earlier: 0 };
         let decision = damage::decide(&store, peers, |held| self.salvage(host, held, unreadable));
-        // The checker takes the cluster for sound once the faults have ended.
+        // The checker assumes a healthy cluster after the faults, so the store is not replaced then.
         let Some(refill) = decision.ok().filter(|_| self.faults.active) else { return };
-        // A commit may end with the host.
+        // Killing the host may make a commit in progress durable, so the salvage is read again afterwards.
         self.kill_host(host);
         let salvage = self.salvage(host, &refill.target, unreadable);
         self.note(|| format!("host {host} sets its store aside: {refill:?}, salvaged {:?}", salvage.vector()));
@@ -112,7 +116,7 @@ impl World {
         states.map(|state| Replica { held: state.vector.clone(), is_intact: state.snapshot.is_none() }).collect()
     }
 
-    fn tell_host(&mut self, host: usize, upkeep: &Upkeep) {
+    fn notify_host(&mut self, host: usize, upkeep: &Upkeep) {
         for proc in 0..self.procs.len() {
             if self.procs[proc].host == host {
                 self.reach(proc, self.procs[proc].life, Input::Upkeep(upkeep.clone()));

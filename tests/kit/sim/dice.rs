@@ -1,4 +1,4 @@
-//! All chance of a simulation: one seeded generator, whose stream is fixed between releases.
+//! The source of all randomness in a simulation. It uses ChaCha8, whose output for a seed is stable across releases.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
@@ -12,7 +12,7 @@ impl SeededRng {
         Self(ChaCha8Rng::seed_from_u64(seed))
     }
 
-    /// A source of its own for one part of a run: what one part draws moves no other.
+    /// An independent random stream for one part of a run. Adding or removing draws in one part does not affect others.
     pub(crate) fn of(seed: u64, part: u64) -> Self {
         let mut dice = Self::new(seed);
         dice.0.set_stream(part);
@@ -28,7 +28,7 @@ impl SeededRng {
         if high <= low { low } else { low + self.number() % (high - low) }
     }
 
-    /// True in so many of 1,000 throws.
+    /// Returns true with a probability of `per_mille` in 1,000.
     pub(crate) fn chance(&mut self, per_mille: u64) -> bool {
         self.between(0, 1_000) < per_mille
     }
@@ -38,7 +38,7 @@ impl SeededRng {
         usize::try_from(self.between(0, length as u64)).unwrap_or(0)
     }
 
-    /// One of these.
+    /// A random item, or `None` if there are none.
     pub(crate) fn pick<T: Copy>(&mut self, items: &[T]) -> Option<T> {
         if items.is_empty() { None } else { Some(items[self.index(items.len())]) }
     }

@@ -1,8 +1,21 @@
-//! Each host's store: one writer at a time, group commits that take simulated time, readers that see what was synced.
+//! The simulated store of each host. It runs the engine's real commit and query code on tables in memory.
 //!
-//! Legal here: a process that dies between the start of its transaction and the end of the sync leaves all of it or
-//! nothing; a stopped process keeps the lock; a full disk refuses the whole batch; a sync may fail, and then its batch
-//! is there or not. Not legal, and not simulated: a sync that lies (P1 would have nothing to stand on).
+//! As with LMDB, the processes of a host share one write lock. A write passes through these states:
+//!
+//! 1. **Queued.** It is a [`Job`] of its process, which waits for the lock.
+//! 2. **Syncing.** The lock's holder runs its queued writes as one transaction (group commit). The changes are recorded
+//!    in [`Running`] and undone, so that readers see nothing that is not yet durable.
+//! 3. **Durable.** After a random delay, the changes are applied, the checker and the node are notified, and the lock
+//!    passes on.
+//!
+//! # Fault model
+//!
+//! - If a process dies during a transaction, either all or none of the transaction survives.
+//! - A stopped process keeps the lock.
+//! - A full disk rejects the whole batch.
+//! - After a failed sync, the batch may or may not be on disk.
+//!
+//! A sync never reports success falsely, because durability (P1) cannot hold on such a disk.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -28,19 +41,19 @@ use super::mutants::{Mutant, MutatedRows};
 use super::shape::{AUDIENCES_SINCE, first_version};
 use super::world::{Event, State, World};
 
-/// Why a process ends itself, without blame.
+/// The error of an injected sync failure. A process that exits with it does not fail the run.
 pub(crate) const SYNC_FAILED: &str = "a sync failed, as it was told to";
 
 /// No commit takes longer, in microseconds, however slow the disk is.
 const COMMIT_MAX: u64 = 3_000_000;
 
-/// What is said here is little: small parts, so that a snapshot has many, and breaks between them.
+/// The size of a snapshot chunk. It is tiny, so that even a small store has many chunks and faults fall between them.
 const SNAPSHOT_BYTES: usize = 100;
 
-/// Entries of one digest of the log: few, so that there are some, and comparisons of them.
+/// The number of log entries per digest. It is small, so that short runs complete blocks and compare them.
 pub(crate) const LOG_BLOCK: u64 = 8;
 
-/// What waits for the lock.
+/// A request that waits for the write lock.
 #[expect(clippy::large_enum_variant, reason = "nearly every job is a write")]
 #[derive(Debug)]
 pub(crate) enum Job {
@@ -54,7 +67,7 @@ pub(crate) enum Job {
     },
 }
 
-/// A transaction under way.
+/// The transaction that holds the write lock.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of one transaction, each read by its name")]
 #[derive(Debug)]
 struct Running {
@@ -66,11 +79,12 @@ struct Running {
     store_state: Option<StoreState>,
     /// The sync is done, but the process is stopped and has not seen it.
     synced: bool,
-    /// The tables before it, where a mutant shows it at once.
+    /// The tables before the transaction. [`Mutant::ServeBeforeSync`] applies changes early, and needs these at a
+    /// crash.
     before: Option<Tables>,
-    /// It holds rows of a snapshot, so that the vector does not tell what is held.
+    /// Set if the transaction writes snapshot rows, which the version vector may not yet account for.
     snapshot: Option<SnapshotRows>,
-    /// It takes an epoch.
+    /// Whether the transaction takes a new epoch.
     takes: bool,
 }
 
@@ -86,13 +100,13 @@ pub(crate) struct Disk {
     waiting: VecDeque<(usize, u32)>,
     pub(crate) store_state: Option<StoreState>,
     pub(crate) full: bool,
-    /// Bytes that are left, if they are few.
+    /// The free bytes, if the disk is nearly full.
     pub(crate) free: Option<u64>,
     /// The next sync fails.
     pub(crate) sync_fails: bool,
-    /// Commits take so many times longer.
+    /// The factor by which commits are slowed down; 0 counts as 1.
     pub(crate) slowness: u64,
-    /// Reads take so many times longer.
+    /// The factor by which reads are slowed down; 0 counts as 1.
     pub(crate) read_slowness: u64,
 }
 
@@ -116,7 +130,7 @@ impl Disk {
         StoreDisk { free: self.free.unwrap_or(room.free), ..room }
     }
 
-    /// What a backup of it holds.
+    /// Copies the durable contents, without the lock or any injected fault.
     pub(crate) fn backup(&self) -> Self {
         Self {
             tables: self.tables.clone(),
@@ -128,7 +142,7 @@ impl Disk {
 }
 
 impl World {
-    /// Has a process ask for the lock, if it has something to write.
+    /// Queues a process for the write lock, if it has jobs and neither holds nor awaits the lock.
     pub(crate) fn start_writer(&mut self, proc: usize) {
         let process = &mut self.procs[proc];
         if process.writing || process.jobs.is_empty() {
@@ -140,7 +154,7 @@ impl World {
         self.grant(host);
     }
 
-    /// Gives the lock to the first that waits and runs.
+    /// If the lock is free, gives it to the first waiting process that is not stopped.
     pub(crate) fn grant(&mut self, host: usize) {
         if self.disks[host].running.is_some() {
             return;
@@ -152,6 +166,7 @@ impl World {
         self.begin(host, proc, life);
     }
 
+    /// Starts a transaction with the process's next jobs, and schedules the end of its sync.
     fn begin(&mut self, host: usize, proc: usize, life: u32) {
         let token = self.fresh_id();
         let mut running = Running {
@@ -207,7 +222,7 @@ impl World {
         self.after(after, Event::Synced { host, token });
     }
 
-    /// Nobody knows whether the batch is on the disk, and its process cannot go on.
+    /// Turns the transaction's result into a fatal error. Half of the time, its batch still reaches the disk.
     fn fail_sync(&mut self, running: &mut Running) {
         let trouble = || CommitError::Failed(SYNC_FAILED.to_owned());
         running.input = match running.input.take() {
@@ -233,6 +248,7 @@ impl World {
         running.input = Some(Input::EpochTaken(Ok(store_state)));
     }
 
+    /// Computes a batch's changes. The store checks `fence`, which differs from the writer's `epoch` only for mutants.
     fn commit(
         &mut self,
         host: usize,
@@ -247,7 +263,7 @@ impl World {
             return;
         }
         let writes = self.with_clock_mutant(writes);
-        let snapshot = self.rows_in(host, &writes);
+        let snapshot = self.snapshot_rows_in(host, &writes);
         let verdict = self.check_versions(proc, &writes);
         self.judge(verdict);
         let wall = self.procs[proc].clock_bounds.wall(self.now(proc));
@@ -276,7 +292,7 @@ impl World {
         running.input = Some(Input::Persisted { writes: ids, result });
     }
 
-    /// No process is handed an entry that it cannot read, and a store is raised only to what every process understands.
+    /// Checks that the process can decode every entry, and that the cluster version rises only to one that all support.
     fn check_versions(&self, proc: usize, writes: &[(WriteId, Write)]) -> Verdict {
         let known = self.procs[proc].versions.newest;
         let oldest = self.procs.iter().map(|proc| proc.versions.newest).min();
@@ -286,12 +302,12 @@ impl World {
                     known == 0 && matches!(entry.payload, Payload::Set(_) | Payload::Trim(_) | Payload::Revision(_))
                 })
         };
-        let is_unread = |write: &Write| {
+        let is_unsupported = |write: &Write| {
             let is_raised = |version: u16| oldest.is_some_and(|oldest| version > oldest);
             matches!(write, Write::Batch(batch) if batch.entries.iter().any(is_new))
                 || matches!(write, Write::RaiseVersion(version) if is_raised(*version))
         };
-        match writes.iter().find(|(_, write)| is_unread(write)) {
+        match writes.iter().find(|(_, write)| is_unsupported(write)) {
             Some((_, write)) => {
                 let what = format!("{} of version {known} is handed {write:?}", self.procs[proc].id);
                 Err(Violation { promise: Guarantee::Rules, what })
@@ -300,8 +316,8 @@ impl World {
         }
     }
 
-    /// What a batch holds of a snapshot.
-    fn rows_in(&mut self, host: usize, writes: &[(WriteId, Write)]) -> Option<SnapshotRows> {
+    /// Classifies the last snapshot chunk in a batch, if there is one.
+    fn snapshot_rows_in(&mut self, host: usize, writes: &[(WriteId, Write)]) -> Option<SnapshotRows> {
         let mut rows = writes.iter().filter_map(|(_, write)| match write {
             Write::Snapshot(part) if part.next.is_some() => Some(SnapshotRows::Some),
             Write::Snapshot(_) => Some(SnapshotRows::Last),
@@ -333,7 +349,7 @@ impl World {
             self.fail(format!("a commit under {epoch:?} while the store is at {:?}", committed.store_state.epoch));
         }
         if !committed.outcomes.iter().map(|(id, _)| id).eq(ids) {
-            self.fail(format!("host {host}: a commit of {ids:?} tells of {:?}", committed.outcomes));
+            self.fail(format!("host {host}: a commit of {ids:?} reports {:?}", committed.outcomes));
         }
     }
 
@@ -347,7 +363,7 @@ impl World {
         self.finish(host);
     }
 
-    /// A process that goes on sees that its sync is done.
+    /// Completes a transaction whose sync ended while its process was stopped.
     pub(crate) fn finish_if_synced(&mut self, host: usize, proc: usize) {
         if self.disks[host].running.as_ref().is_some_and(|running| running.proc == proc && running.synced) {
             self.finish(host);
@@ -368,13 +384,13 @@ impl World {
         self.start_writer(proc);
     }
 
-    /// A process died: its transaction happened or did not, and the lock is free.
+    /// Releases the lock of a process that died. An unsynced transaction survives half of the time.
     pub(crate) fn abandon(&mut self, host: usize, proc: usize) {
         if self.disks[host].running.as_ref().is_some_and(|running| running.proc == proc)
             && let Some(running) = self.disks[host].running.take()
         {
-            let lucky = running.synced || self.dice.chance(500);
-            if lucky && !self.is(Mutant::AckBeforeSync) {
+            let survives = running.synced || self.dice.chance(500);
+            if survives && !self.is(Mutant::AckBeforeSync) {
                 self.make_durable(host, running);
             } else if let Some(before) = running.before {
                 self.disks[host].tables = before;
@@ -411,7 +427,7 @@ impl World {
         self.read_entries(host, &before, &store_state, &holding);
     }
 
-    /// Reads what a commit brought.
+    /// Passes the entries that a commit appended to the checkers.
     fn read_entries(&mut self, host: usize, before: &VersionVector, after: &StoreState, holding: &HostState) {
         let rows = &self.disks[host].tables;
         // What a snapshot brought is not in the log.
@@ -451,12 +467,12 @@ impl World {
         self.judge(verdict);
     }
 
-    /// What a host's processes read.
+    /// A host's tables as its processes see them, with the run's mutant applied.
     pub(crate) fn seen_rows(&self, host: usize) -> MutatedRows<&Tables> {
         MutatedRows::new(&self.disks[host].tables, self.options.mutant, self.topology.hosts[host].id)
     }
 
-    /// Answers a read from what is durable now.
+    /// Performs a read on the durable tables.
     pub(crate) fn on_read(&mut self, proc: usize, life: u32, read: &Output) {
         if !self.lives(proc, life) {
             return;
@@ -490,7 +506,7 @@ impl World {
                 client: *client,
                 number: *number,
                 epoch: commit::epoch(rows),
-                result: self.changed_answer(
+                result: self.mutate_result(
                     high_watermark,
                     answer::answer(&self.v1_rows(rows), high_watermark, *readers, query),
                 ),
@@ -527,7 +543,7 @@ impl World {
     fn finish_read(&mut self, proc: usize, life: u32, input: Input) {
         let host = self.procs[proc].host;
         if let Input::DigestsCompared { with, compared } = &input {
-            let verdict = self.blame_differences(host, *with, &compared.differing);
+            let verdict = self.check_no_differences(host, *with, &compared.differing);
             self.judge(verdict);
         }
         let after = self.dice.between(10, 100) * self.disks[host].read_slowness.max(1);

@@ -1,11 +1,10 @@
-//! Drains: an operator moves a process's duties and clients away, and ends it a while later, or forgets it.
+//! Drains: an operator moves a process's duties and clients to other processes.
 //!
-//! A drained process runs on ([`gaggle_engine::core::node`]): it is the end of its life that makes it willing again, whoever
-//! brings that about. So what follows a drain is part of the fault: SIGTERM, and a start by hand, as when a machine is
-//! looked after; a death, and a start by whoever supervises it; or nothing, and it is drained when all is judged.
+//! A drained process keeps running, and stays drained until it restarts ([`gaggle_engine::core::node`]). So the fault
+//! includes one of three sequels: SIGTERM and a manual start, as during maintenance; a crash and a restart by the
+//! supervisor; or nothing, so that the process may still be drained at the final checks.
 //!
-//! Drains have chance of their own, and numbers of their own among the faults: a run without them is what the seed made
-//! before there were any.
+//! Drains have their own random stream and fault indexes, so they do not change the other faults that a seed plans.
 
 use std::net::Ipv4Addr;
 
@@ -27,18 +26,18 @@ const KINDS: &[Kind] = &[
     Kind::DrainTwo,
 ];
 
-/// The part of a seed's chance that plans the drains: far from those of the other faults and of the load.
+/// The random stream that plans the drains.
 const DRAINS: u64 = 1 << 34;
 
-/// Drains are numbered from here: no run has so many other faults, and how many it has depends on its length.
+/// The index of the first drain. The number of ordinary faults depends on the run's length, but stays below this.
 const NUMBERED_FROM: usize = 1_000;
 
 /// What becomes of a drained process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum End {
-    /// SIGTERM, and after so many microseconds an operator starts it again.
+    /// It gets SIGTERM, and an operator starts it again after this many microseconds.
     Leaves { returns_after: u64 },
-    /// It dies, and whoever supervises it starts it again.
+    /// It crashes, and its supervisor restarts it.
     Dies,
 }
 
@@ -46,7 +45,7 @@ pub(crate) enum End {
 pub(crate) fn draw(options: &Options) -> (Vec<Kind>, Vec<Fault>) {
     let mut dice = SeededRng::of(options.seed, DRAINS);
     let needed = options.mutant.is_some_and(|mutant| mutant.needs().iter().any(|kind| KINDS.contains(kind)));
-    // In runs of a mutant only if it needs them.
+    // A run with a mutant has drains only if the mutant needs them.
     let share = match options.mutant {
         None => 300,
         Some(_) if needed => 1_000,
@@ -89,7 +88,7 @@ impl World {
         self.undo_after(ends_after, Undo::Drained { proc, life, end });
     }
 
-    /// Drains two processes of one host, the second while the first one's duties move, or when they have.
+    /// Drains two processes of one host. The second drain comes during or after the handover of the first one's duties.
     pub(crate) fn drain_two(&mut self, host: usize, dice: &mut SeededRng) {
         let running = |proc: &usize| self.procs[*proc].host == host && self.procs[*proc].state == State::Running;
         let mut running: Vec<usize> = (0..self.procs.len()).filter(running).collect();
@@ -120,7 +119,7 @@ impl World {
         }
     }
 
-    /// The life of a drained process ends, unless it has.
+    /// Ends a drained process, unless it has died since the drain.
     pub(crate) fn end_drained(&mut self, proc: usize, life: u32, end: End) {
         if !self.lives(proc, life) {
             return;

@@ -1,11 +1,13 @@
-//! What breaks, when, and for how long. Each seed draws which kinds of faults it knows (swarm testing: a run with two
-//! kinds finds what a run with all of them hides), then how often they come.
+//! Plans, injects and undoes faults.
 //!
-//! All is drawn before the run begins, and each fault has chance of its own: a run without one of them has the others at
-//! the same times, with the same victims ([`super::minimise`]).
+//! Each seed enables a random subset of the kinds of fault, and chooses how often they strike. This is swarm testing: a
+//! run with two kinds can reach states that a run with all kinds would hide.
 //!
-//! Within the budget of the promises: only one host's disk is ever lost ([`super::losses`]), so what two hosts held may
-//! not be.
+//! The plan is drawn before the run begins, and each fault has its own random stream. Removing one fault therefore
+//! leaves the times and random choices of the others unchanged, which [`super::minimise`] relies on.
+//!
+//! Faults stay within what the guarantees tolerate. Only one host ever loses its disk ([`super::losses`]), so an entry
+//! that two hosts held must survive.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -28,42 +30,42 @@ pub(crate) enum Kind {
     Kill,
     /// A process that holds this duty dies.
     KillHolder(Duty),
-    /// Every process of a host dies at once, and comes back after a second.
+    /// All processes of a host die at once, and restart within about a second.
     KillHost,
     /// A host loses power for a while.
     Dark,
-    /// SIGSTOP for a while.
+    /// Any process is paused for a while, as by SIGSTOP.
     Stop,
     /// A process that holds this duty is stopped for a while.
     StopHolder(Duty),
-    /// Two groups of hosts do not hear each other.
+    /// The network is partitioned into two groups of hosts.
     Cut,
-    /// One host does not hear another.
+    /// Packets from one host to another are lost, while the reverse direction works.
     CutOneWay,
     SlowDisk,
     FullDisk,
-    /// Reads of a host's store take long, and see what was there when they began.
+    /// Reads of a host's store are slow, so their results may be stale on arrival.
     SlowReads,
     ClockJump,
-    /// From now on a host's clocks, both of them, run fast or slow.
+    /// Both clocks of a host run fast or slow from now on.
     ClockDrift,
-    /// A person is gone without a word, in the midst of a call perhaps; some have forgotten the call when they are back.
+    /// A user disconnects silently, possibly during a call, and may have forgotten that call on returning.
     Vanish,
     /// A host's folder is emptied.
     LoseDisk,
-    /// A backup is made, or put back.
+    /// A backup is made, or restored if one exists.
     Restore,
-    /// A host's folder is copied, or put back from the copy, by hand.
+    /// A host's folder is copied by hand, or replaced by the earlier copy without the host's knowledge.
     PutBack,
-    /// The same, while every other host is down.
+    /// Like `PutBack`, but while every other host is down.
     PutBackAlone,
     /// A host returns to an earlier state, or loses rows ([`rollbacks`]).
     Accident(Accident),
     /// The next sync fails.
     SyncFails,
-    /// SIGTERM, and an operator starts it again.
+    /// A process gets SIGTERM, and an operator starts it again later.
     Leave,
-    /// Links get slow and lossy, or good again.
+    /// The network's delay, loss rate and duplication rate change.
     Weather,
     /// An operator drains any process, and ends it later ([`drains`]).
     Drain,
@@ -77,7 +79,8 @@ pub(crate) enum Kind {
     Damage,
 }
 
-/// All but the drains and upgrades, which are drawn apart: one more of these changes what every seed draws.
+/// The kinds in the main plan. Adding one changes the plan of every seed, so drains, accidents, damage and upgrades are
+/// planned separately.
 const KINDS: &[Kind] = &[
     Kind::Kill,
     Kind::KillHolder(Duty::Serve),
@@ -104,10 +107,10 @@ const KINDS: &[Kind] = &[
     Kind::Weather,
 ];
 
-/// A read takes 0.5 s then: no read transaction may last over 1 s.
+/// The largest slowdown of reads. A read then takes about 0.5 s, within the limit of 1 s for a read transaction.
 const READ_SLOWNESS_MAX: u64 = 1_500;
 
-/// What is mended later.
+/// The scheduled end, or next step, of a fault.
 #[derive(Debug)]
 pub(crate) enum Undo {
     Continue { proc: usize },
@@ -125,7 +128,7 @@ pub(crate) enum Undo {
 /// One fault of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fault {
-    /// Its place among all that the seed draws.
+    /// Its index among all faults of the seed, by which `--faults` selects it.
     pub(crate) index: usize,
     pub(crate) at: u64,
     pub(crate) kind: Kind,
@@ -135,31 +138,32 @@ pub struct Fault {
 #[derive(Debug)]
 pub(crate) struct Faults {
     kinds: Vec<Kind>,
-    /// What is still to come.
+    /// The remaining faults, in order of time.
     pub(crate) plan: VecDeque<Fault>,
     pub(crate) active: bool,
-    /// Until then none comes.
+    /// Faults that are due before this time are skipped.
     pub(crate) quiet_until: u64,
-    /// (from, to): packets between these hosts get lost.
+    /// The pairs of hosts `(from, to)` whose packets are lost.
     pub(crate) cut: BTreeSet<(usize, usize)>,
     /// Hosts without power.
     pub(crate) dark: BTreeSet<usize>,
     /// Bounds of the one-way delay between hosts, in microseconds, beyond their distance.
     pub(crate) delay: (u64, u64),
-    /// What a message takes from one host to another if nothing delays it: no fault, but the speed of light.
+    /// The fixed one-way latency between hosts. It is not a fault, so healing leaves it.
     pub(crate) distance: u64,
-    /// Datagrams lost, and repeated, of 1,000.
+    /// How many of 1,000 datagrams between hosts are lost.
     pub(crate) lost: u64,
+    /// How many of 1,000 datagrams are duplicated.
     pub(crate) duplicated: u64,
 }
 
 impl Faults {
-    /// Draws the faults of a run; those that a mutant needs to show itself are always among them.
+    /// Plans the faults of a run. The kinds that expose the run's mutant are always enabled.
     pub(crate) fn draw(options: &Options, topology: &Topology) -> Self {
         let hosts = topology.hosts.len();
         let mut dice = SeededRng::of(options.seed, PLAN);
         let needed = options.mutant.map_or(&[] as &[Kind], Mutant::needs);
-        // Few others beside those that are needed, so that these come often.
+        // Enable few other kinds beside those that a mutant needs, so that those strike often.
         let share = if needed.is_empty() { dice.between(100, 700) } else { 100 };
         let alone = |kind: &Kind| {
             hosts == 1 && matches!(kind, Kind::Cut | Kind::CutOneWay | Kind::LoseDisk | Kind::Restore | Kind::PutBack)
@@ -167,7 +171,7 @@ impl Faults {
         let drawn = |kind: &&Kind| !alone(kind) && (needed.contains(kind) || dice.chance(share));
         let kinds: Vec<Kind> = KINDS.iter().filter(drawn).copied().collect();
         let mean = dice.between(150_000, if needed.is_empty() { 2_000_000 } else { 600_000 });
-        // Clusters are hit while they start, too.
+        // Faults may strike while the cluster is still starting.
         let mut at = dice.between(0, 2_000_000);
         let mut plan = Vec::new();
         for index in 0.. {
@@ -202,7 +206,7 @@ impl Faults {
     }
 }
 
-/// The part of a seed's chance that decides how far apart the hosts are.
+/// The random stream that decides how far apart the hosts are.
 const DISTANCE: u64 = (1 << 32) + 1;
 
 /// In some runs, the hosts are on different continents.
@@ -212,7 +216,7 @@ fn draw_distance(options: &Options) -> u64 {
     if is_far { dice.between(20_000, 150_000) } else { 0 }
 }
 
-/// The part of a seed's chance that plans the faults; each fault has the next after it.
+/// The random stream that plans the faults. The fault with index `i` uses the stream `PLAN + 1 + i`.
 const PLAN: u64 = 1 << 32;
 
 impl World {
@@ -221,8 +225,8 @@ impl World {
         self.note(|| line);
     }
 
-    /// Has the next fault come at its time.
-    pub(crate) fn await_fault(&mut self) {
+    /// Schedules the next fault of the plan.
+    pub(crate) fn schedule_next_fault(&mut self) {
         if let Some(fault) = self.faults.plan.front() {
             self.at(fault.at, Event::Fault);
         }
@@ -237,7 +241,7 @@ impl World {
             self.inflict(kind, &mut SeededRng::of(self.options.seed, PLAN + 1 + index as u64));
             self.record_clocks();
         }
-        self.await_fault();
+        self.schedule_next_fault();
     }
 
     fn inflict(&mut self, kind: Kind, dice: &mut SeededRng) {
@@ -291,11 +295,11 @@ impl World {
             Kind::Restore => self.back_up_or_restore(),
             Kind::PutBack => self.copy_or_put_back(),
             Kind::PutBackAlone => self.copy_or_put_back_alone(),
-            Kind::Accident(accident) => self.suffer(accident, dice),
+            Kind::Accident(accident) => self.inflict_accident(accident, dice),
             Kind::SyncFails => self.disks[host].sync_fails = true,
             Kind::Leave if self.procs[any].state == State::Dead => {}
             Kind::Leave => self.leave(any, dice.between(500_000, 4_000_000)),
-            Kind::Weather => self.change_weather(dice),
+            Kind::Weather => self.change_link_quality(dice),
             Kind::Drain => self.drain(any, 0, dice),
             Kind::DrainHolder(duty) => {
                 if let Some(proc) = self.holder(duty, dice) {
@@ -308,7 +312,7 @@ impl World {
         }
     }
 
-    /// A running process with this duty, by chance.
+    /// Picks a random running process that holds this duty.
     fn holder(&mut self, duty: Duty, dice: &mut SeededRng) -> Option<usize> {
         let holds = |node: &Node| node.snapshot().duties.contains(&duty);
         let holders: Vec<usize> = (0..self.procs.len())
@@ -319,7 +323,7 @@ impl World {
         dice.pick(&holders)
     }
 
-    /// Clocks of computers are off by up to 500 ppm; those of virtual machines by some percent, for a while.
+    /// Changes a host's clock rate: by up to 500 ppm like a physical machine, or by up to 5% like a virtual one.
     fn drift(&mut self, host: usize, dice: &mut SeededRng) {
         let most = if dice.chance(500) { 500 } else { 50_000 };
         let rate = i64::try_from(dice.between(0, 2 * most + 1)).unwrap_or(0) - i64::try_from(most).unwrap_or(0);
@@ -353,7 +357,7 @@ impl World {
         self.undo_after(dice.between(60_000, 6_000_000), Undo::Continue { proc });
     }
 
-    /// SIGTERM, and a start by hand later.
+    /// Sends SIGTERM to a process, and schedules its restart by an operator.
     pub(crate) fn leave(&mut self, proc: usize, returns_after: u64) {
         self.procs[proc].left = true;
         let life = self.procs[proc].life;
@@ -369,7 +373,7 @@ impl World {
         self.cut(pairs, dice.between(100_000, 6_000_000));
     }
 
-    /// The second host of each pair does not hear the first one for a while.
+    /// Drops packets from the first host of each pair to the second, for `mended_after` microseconds.
     pub(crate) fn cut(&mut self, pairs: Vec<(usize, usize)>, mended_after: u64) {
         self.faults.cut.extend(pairs.iter().copied());
         let idle = micros(gaggle_base::limits::PEER_IDLE_TIMEOUT);
@@ -382,7 +386,7 @@ impl World {
         self.faults.cut.contains(&(from, to)) || self.faults.cut.contains(&(to, from))
     }
 
-    fn change_weather(&mut self, dice: &mut SeededRng) {
+    fn change_link_quality(&mut self, dice: &mut SeededRng) {
         let high = dice.between(300, 20_000);
         self.faults.delay = (high / 4, high);
         self.faults.lost = dice.between(0, 300);
@@ -396,8 +400,8 @@ impl World {
     pub(crate) fn on_undo(&mut self, undo: &Undo) {
         self.note(|| format!("UNDO {undo:?}"));
         match undo {
-            Undo::Continue { proc } => self.go_on(*proc),
-            Undo::Light { host } => self.light(*host),
+            Undo::Continue { proc } => self.resume(*proc),
+            Undo::Light { host } => self.power_on(*host),
             Undo::Mend { pairs } => {
                 for pair in pairs {
                     self.faults.cut.remove(pair);
@@ -409,12 +413,12 @@ impl World {
             Undo::SetClock { host } => self.clocks[*host].jump(0),
             Undo::Room { host } => self.disks[*host].full = false,
             Undo::Repair => self.continue_repair(),
-            Undo::Return { proc } => self.bring_back(*proc),
+            Undo::Return { proc } => self.restart_manually(*proc),
             Undo::Drained { proc, life, end } => self.end_drained(*proc, *life, *end),
         }
     }
 
-    fn light(&mut self, host: usize) {
+    fn power_on(&mut self, host: usize) {
         self.faults.dark.remove(&host);
         for proc in 0..self.procs.len() {
             if self.procs[proc].host == host {
@@ -424,14 +428,14 @@ impl World {
         }
     }
 
-    /// An operator starts again what was told to leave; what has not left by now never will.
-    fn bring_back(&mut self, proc: usize) {
+    /// An operator restarts a process that got SIGTERM, and kills it first if it has not exited by now.
+    fn restart_manually(&mut self, proc: usize) {
         self.kill(proc);
         self.procs[proc].left = false;
         self.after(1_000, Event::Start { proc });
     }
 
-    /// The end of all faults: everything runs, hears everything, and has room. Clocks stay as they are.
+    /// Ends the fault phase: restores links and disks, and resumes or starts all processes. Clocks stay as they are.
     pub(crate) fn heal(&mut self) {
         self.note(|| "HEAL".to_owned());
         self.faults.active = false;
@@ -443,10 +447,10 @@ impl World {
             self.disks[host].sync_fails = false;
             self.disks[host].slowness = 1;
             self.disks[host].read_slowness = 1;
-            self.light(host);
+            self.power_on(host);
         }
         for proc in 0..self.procs.len() {
-            self.go_on(proc);
+            self.resume(proc);
             self.procs[proc].left = false;
             self.after(60_000, Event::Start { proc });
         }

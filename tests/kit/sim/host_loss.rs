@@ -1,4 +1,4 @@
-//! How soon the other hosts know that a host with clients has lost power. `--nocapture` prints the times.
+//! Measures how soon other hosts detect that a host with clients has lost power. `--nocapture` prints the times.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,8 @@ fn hosts_seen_by(world: &mut World, proc: usize) -> Option<Vec<HostStatus>> {
     Some(world.procs[proc].node.as_mut()?.cluster_status(now).hosts)
 }
 
-/// Milliseconds until no process takes the busiest host for up, if `lost` of 1,000 datagrams get lost.
+/// Powers off the busiest host, and returns the milliseconds until all processes consider it down. The network loses
+/// `lost` of 1,000 datagrams.
 fn detection_ms(seed: u64, lost: u64) -> u64 {
     let (shape, faults) = (Some(Shape::Spread), Some(BTreeSet::new()));
     let mut world = World::new(Options { shape, faults, people: Some(3), members: false, ..Options::new(seed) });

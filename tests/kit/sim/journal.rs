@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use gaggle_engine::service::rows::{Changed, Rows, RowsVersion, Table, Walk};
 
-/// Few, so that readers also fall behind the journal.
+/// The journal's length. It is short, so that runs also cover readers that fall behind it.
 const COMMITS_KEPT: usize = 16;
 
 /// The keys that one commit changed.
@@ -35,7 +35,7 @@ impl Journal {
     }
 }
 
-/// Rows that can tell what has changed.
+/// Rows with a journal, which can report the keys that changed since a version.
 pub(crate) struct Journaled<'a, R>(pub(crate) R, pub(crate) &'a Journal);
 
 impl<R: Rows> Rows for Journaled<'_, R> {

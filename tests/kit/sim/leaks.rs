@@ -1,4 +1,4 @@
-//! Mutants that break P12. Each changes what a read sees of the tables, whom it is made for, or its result.
+//! Mutants that break privacy (P12). Each alters the rows that a read sees, the account that it runs as, or its result.
 
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{FeedId, UserId, VersionVector};

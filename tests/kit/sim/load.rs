@@ -1,19 +1,19 @@
-//! How busy a run is: how fast people call, how long commits take, what loss does to streams, and whether calls go on
-//! when the faults have ended.
+//! The load of a run: how fast users call, how long commits take, how packet loss affects streams, and whether calls
+//! continue after the faults.
 //!
-//! A cluster that nobody uses heals by its silences: each stream on which nothing comes is opened anew. So some runs
-//! are judged while people go on calling. All of it has chance of its own: a calm run of a seed is what the seed made
-//! before there were busy ones.
+//! An idle cluster can hide bugs, because it reopens any replication stream that stays silent. Some runs therefore
+//! check recovery while users keep calling. The load has its own random stream, so it does not change a seed's other
+//! choices.
 
 use super::dice::SeededRng;
 use super::world::World;
 use super::{LOOK_EVERY, Options, Scenario, WHOLE_WITHIN, seconds};
 
-/// How fast people call.
+/// How fast users call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pace {
     Calm,
-    /// For a while there is hardly a thought between two calls, and most of them are posts.
+    /// During this burst, users hardly pause between calls, and most calls are posts.
     Busy {
         from: u64,
         until: u64,
@@ -24,7 +24,7 @@ pub(crate) enum Pace {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Streams {
     Smooth,
-    /// What was lost comes again later, and what was sent behind it waits for it.
+    /// A lost packet is retransmitted later, and delays all that follows it (head-of-line blocking).
     Stalling,
 }
 
@@ -35,26 +35,26 @@ pub(crate) struct Load {
     pub(crate) streams: Streams,
     /// Bounds of the time that a commit takes, in microseconds.
     pub(crate) commit: (u64, u64),
-    /// For how long people go on calling after the faults, at least, in microseconds; 0 if they do not.
-    pub(crate) goes_on: u64,
-    /// People post no more than this, all together: a timeline shows so many at once, and the judge looks for all of them.
+    /// The minimum time for which users keep calling after the faults, in microseconds; 0 skips that phase.
+    pub(crate) after_faults: u64,
+    /// The most posts of all users together. The checker looks for each of them, so they must fit in one response.
     pub(crate) posts_max: usize,
 }
 
-/// The part of a seed's chance that draws the load: far from those of the people and of the faults.
+/// The random stream that chooses the load.
 const LOAD: u64 = 1 << 33;
 
-/// People think for so long while they go on calling, in microseconds: never is a host silent for a second.
-const THINKS: (u64, u64) = (30_000, 150_000);
+/// The bounds of a user's pause between calls after the faults, in microseconds. No host is then silent for a second.
+const THINK_TIME: (u64, u64) = (30_000, 150_000);
 
-/// Once each duty has its one holder, what is anywhere is everywhere after this: well below the standstill after which a
-/// sender opens a stream anew ([`gaggle_base::limits::REPLICATION_STALL`]), so that this hides no bug. 2.5 s did, too.
+/// The time within which an entry must reach all hosts once each duty has one holder. It is well below
+/// [`gaggle_base::limits::REPLICATION_STALL`], after which a sender reopens its stream, so reopening cannot hide a bug.
 const SPREADS_WITHIN: u64 = 4_000_000;
 
 impl Load {
-    /// Slow people who fall silent, fast disks, and loss that only datagrams feel.
+    /// The baseline: no burst, fast disks, loss that affects only datagrams, and no extra calls after the faults.
     const CALM: Self =
-        Self { pace: Pace::Calm, streams: Streams::Smooth, commit: (200, 1_000), goes_on: 0, posts_max: 400 };
+        Self { pace: Pace::Calm, streams: Streams::Smooth, commit: (200, 1_000), after_faults: 0, posts_max: 400 };
 
     pub(crate) fn draw(options: &Options) -> Self {
         let mut dice = SeededRng::of(options.seed, LOAD);
@@ -68,8 +68,8 @@ impl Load {
         let slowest = dice.between(2_000, 40_000);
         let commit = if dice.chance(250) { (slowest / 4, slowest) } else { Self::CALM.commit };
         let longest = dice.between(500_000, 4_000_000);
-        let goes_on = if dice.chance(400) { longest } else { 0 };
-        Self { pace, streams, commit, goes_on, ..Self::CALM }
+        let after_faults = if dice.chance(400) { longest } else { 0 };
+        Self { pace, streams, commit, after_faults, ..Self::CALM }
     }
 
     pub(crate) fn is_busy(&self, clock: u64) -> bool {
@@ -78,15 +78,15 @@ impl Load {
 }
 
 impl World {
-    /// Lets people go on calling though the faults have ended: who waited is answered, and what any host held is held
-    /// by every host, over and over, each within a bound.
-    pub(crate) fn go_on_calling(&mut self) {
-        // Between continents, nobody says how long it may take: a log may be cut faster than it is sent.
-        if self.load.goes_on == 0 || self.faults.distance > 0 || self.failure.is_some() {
+    /// Checks liveness under load after the faults. It repeatedly marks the pending calls and the entries that any host
+    /// holds. Within a bound, those calls must complete and those entries must reach every host.
+    pub(crate) fn check_progress_under_load(&mut self) {
+        // No bound holds between continents, where a log may be truncated faster than it is sent.
+        if self.load.after_faults == 0 || self.faults.distance > 0 || self.failure.is_some() {
             return;
         }
         for person in &mut self.people {
-            person.think_micros = person.dice.between(THINKS.0, THINKS.1);
+            person.think_micros = person.dice.between(THINK_TIME.0, THINK_TIME.1);
         }
         self.note(|| "people go on".to_owned());
         self.calls_until = u64::MAX;
@@ -99,7 +99,7 @@ impl World {
                 return;
             }
             let moment = self.moment();
-            let (verdict, since, within) = match moment.is_manned() {
+            let (verdict, since, within) = match moment.check_duties() {
                 Err(breach) => {
                     sound_at = None;
                     self.history.sound_since = None;
@@ -111,7 +111,7 @@ impl World {
                 }
             };
             match verdict {
-                Ok(()) if self.clock >= begun + self.load.goes_on => break,
+                Ok(()) if self.clock >= begun + self.load.after_faults => break,
                 Ok(()) => {
                     (mark, marked_at) = (moment.mark(), self.clock);
                     self.history.sound_since.get_or_insert(self.clock);

@@ -1,8 +1,8 @@
-//! Disks that do not survive: emptied, put back to an older backup, or failing to sync.
+//! Faults that lose data: a disk is emptied, restored from a backup, or replaced by an older copy.
 //!
-//! Within the budget of the promises: of one cluster only one host ever loses what it had, so whatever two hosts held
-//! is still somewhere. What only the lost disk held is noted as gone: people may miss it, if it was shown because no
-//! second copy could be had. What a failed sync should have covered is on the disk or not; the process ends either way.
+//! Only one host of a cluster ever loses data, so an entry that two hosts held always survives. The checker records the
+//! entries that only the lost disk held. A user may have seen such an entry only if no second copy could be made in
+//! time.
 
 use gaggle_base::id::VersionVector;
 use gaggle_engine::service::commit;
@@ -14,32 +14,33 @@ use super::history::Facts;
 use super::history::privacy::Falsified;
 use super::world::{Proc, State, World};
 
-/// No other fault comes before the host is back and the others have answered it, in microseconds.
+/// How long faults are suspended after a rollback, so that the host can restart and query its peers, in microseconds.
 const QUIET_AFTER_PUT_BACK: u64 = 4_000_000;
 
-/// A backup, and what is known of the disk that it makes.
+/// A copy of a disk, with the checker's facts about it at that time.
 #[derive(Debug)]
 pub(crate) struct Backup(pub(crate) Disk, pub(crate) Facts);
 
 impl World {
-    /// The host's folder is emptied while none of its processes lives.
+    /// Kills the host's processes and empties its data folder.
     pub(crate) fn lose_disk(&mut self) {
         let host = self.history.losses.host;
         self.kill_host(host);
         self.replace_disk(host, Disk::default(), Facts::default());
     }
 
-    /// An operator copies a host's folder by hand, and another time puts it back. Nothing tells the host that, but the others
-    /// hold more of its log than itself. So this happens only while they can answer, and hold all of it.
+    /// Copies a host's folder by hand or, if a copy exists, rolls the folder back to it. The host can detect that only
+    /// because its peers hold more of its log than it does. So the rollback is skipped unless they are reachable and
+    /// hold all of that log.
     pub(crate) fn copy_or_put_back(&mut self) {
         let host = self.history.losses.host;
         let Some(Backup(disk, facts)) = self.take_backup() else { return };
-        let is_known = self.can_answer_for(host);
+        let is_known = self.peers_know_log_of(host);
         if is_known {
             self.kill_host(host);
         }
-        // A commit may have ended with the host.
-        if !is_known || !self.can_answer_for(host) {
+        // Check again, because killing the host may have made a commit in progress durable.
+        if !is_known || !self.peers_know_log_of(host) {
             self.backup = Some(Backup(disk, facts));
             return;
         }
@@ -47,7 +48,7 @@ impl World {
         self.faults.quiet_until = self.clock + QUIET_AFTER_PUT_BACK;
     }
 
-    /// The same while every other host is down, and comes back 2 s later.
+    /// Like [`Self::copy_or_put_back`], but all other hosts are down during the rollback and return 2 s later.
     pub(crate) fn copy_or_put_back_alone(&mut self) {
         let host = self.history.losses.host;
         let Some(Backup(disk, facts)) = self.take_backup() else { return };
@@ -64,8 +65,9 @@ impl World {
         self.replace_disk(host, disk, facts);
     }
 
-    /// Whether every other host can be reached, none of its processes is about to end, and all that this one ever made is elsewhere, too.
-    fn can_answer_for(&self, host: usize) -> bool {
+    /// Whether all peers are reachable, running and not drained, and one of them holds every entry that this host
+    /// created.
+    fn peers_know_log_of(&self, host: usize) -> bool {
         let is_calm = self.faults.cut.is_empty() && self.faults.dark.is_empty();
         let runs = |proc: &Proc| proc.host == host || (proc.state == State::Running && !proc.drained);
         let (me, held) = (self.topology.hosts[host].id, self.disks[host].vector());
@@ -75,7 +77,7 @@ impl World {
         is_calm && self.procs.iter().all(runs) && is_elsewhere && !self.history.has_gone_of(me)
     }
 
-    /// An operator makes a backup, and another time puts it back.
+    /// Makes a backup or, if one exists, restores it. A restored host starts a new incarnation of its log.
     pub(crate) fn back_up_or_restore(&mut self) {
         let host = self.history.losses.host;
         let Some(Backup(mut disk, facts)) = self.take_backup() else { return };
@@ -86,7 +88,7 @@ impl World {
         self.replace_disk(host, disk, facts);
     }
 
-    /// The backup, or none if it is made only now.
+    /// Takes the existing backup. If there is none, makes one for the next call and returns `None`.
     fn take_backup(&mut self) -> Option<Backup> {
         let (host, found) = (self.history.losses.host, self.backup.take());
         if found.is_none() {
@@ -95,6 +97,7 @@ impl World {
         found
     }
 
+    /// Replaces a host's data, and reports the loss to the checker. A full or slow disk stays so.
     pub(crate) fn replace_disk(&mut self, host: usize, new: Disk, facts: Facts) {
         let (before, kept) = (self.disks[host].vector(), new.vector());
         self.note(|| format!("host {host} is put back from {before:?} to {kept:?}"));

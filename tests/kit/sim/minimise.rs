@@ -1,9 +1,11 @@
-//! Cuts a run that fails down to what it needs to fail: delta debugging over its faults, its people and its length.
+//! Shrinks a failing run by delta debugging over its faults, its users and its length.
 //!
-//! First whole kinds of faults go, then faults, then people, then time, over and over until nothing more can go alone. A
-//! smaller run counts only if it fails in the same manner. Chance has a part of its own for each fault and each person
-//! ([`super::dice`]), so what stays comes at the same times, with the same victims and choices; but the network and the
-//! disks draw as they are used, so a smaller run is a run of its own, not a part of the first.
+//! Each round removes whole kinds of fault, then single faults, then users, and finally shortens the run. Rounds repeat
+//! until one removes nothing. A smaller run is accepted only if it fails with the same [`FailureKind`].
+//!
+//! Each fault and each user has its own random stream ([`super::dice`]), so those that remain keep their times and
+//! random choices. The network and the disks draw their delays on demand, however. A smaller run is therefore a new
+//! run, whose events are not a subset of the original's.
 
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
@@ -13,15 +15,15 @@ use super::history::Guarantee;
 use super::world::World;
 use super::{Options, run};
 
-/// How a run failed, as far as two runs are compared.
+/// The part of a failure that must stay the same while a run shrinks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FailureKind {
     Broke(Guarantee),
-    /// A broken belief of the node itself; only a build that unwinds lives on to tell.
+    /// The run panicked, for example on an assertion of the node. Only a build that unwinds can report this.
     Panicked,
 }
 
-/// How a run fails; none if it does not.
+/// Runs a simulation and returns how it failed, or `None` if it passed.
 pub fn manner(options: &Options) -> Option<FailureKind> {
     match std::panic::catch_unwind(AssertUnwindSafe(|| run(options.clone()))) {
         Ok(outcome) => outcome.failure.map(|failure| FailureKind::Broke(failure.breach.promise)),
@@ -29,7 +31,7 @@ pub fn manner(options: &Options) -> Option<FailureKind> {
     }
 }
 
-/// The faults that a run is to have, and its people.
+/// The planned faults and the active users of a run, without running it.
 pub fn plan(options: &Options) -> (Vec<Fault>, Vec<usize>) {
     let world = World::new(options.clone());
     let people = 0..world.people.len();
@@ -46,23 +48,23 @@ pub struct Minimised {
     pub runs: usize,
 }
 
-/// Makes a run smaller as long as it fails as it did; none if it does not fail.
+/// Shrinks a run while it keeps failing in the same way. Returns `None` if the run passes.
 pub fn minimise(options: Options) -> Option<Minimised> {
     let manner = manner(&options)?;
     let mut smaller = Minimised { options, manner, runs: 1 };
     loop {
-        let runs = smaller.size();
+        let before = smaller.size();
         smaller.drop_kinds();
         smaller.drop_faults();
         smaller.drop_people();
         smaller.shorten();
-        if smaller.size() == runs {
+        if smaller.size() == before {
             return Some(smaller);
         }
     }
 }
 
-/// Simulated time goes in steps of this.
+/// The granularity of a run's length, in microseconds.
 const STEP: u64 = 500_000;
 
 impl Minimised {
@@ -71,8 +73,8 @@ impl Minimised {
         (faults.len(), people.len(), self.options.calls_until)
     }
 
-    /// Whether this fails in the same manner; if so, it is the run to go on with.
-    fn take(&mut self, options: Options) -> bool {
+    /// Runs a candidate, and adopts it if it fails in the same way. Returns whether it did.
+    fn try_candidate(&mut self, options: Options) -> bool {
         self.runs += 1;
         let same = manner(&options) == Some(self.manner);
         if same {
@@ -91,14 +93,14 @@ impl Minimised {
         }
         reduce(&kinds, |kept| {
             let faults = faults.iter().filter(|fault| kept.contains(&fault.kind)).map(|fault| fault.index);
-            self.take(Options { faults: Some(faults.collect()), ..self.options.clone() })
+            self.try_candidate(Options { faults: Some(faults.collect()), ..self.options.clone() })
         });
     }
 
     fn drop_faults(&mut self) {
         let faults: Vec<usize> = plan(&self.options).0.iter().map(|fault| fault.index).collect();
         reduce(&faults, |kept| {
-            self.take(Options { faults: Some(kept.iter().copied().collect()), ..self.options.clone() })
+            self.try_candidate(Options { faults: Some(kept.iter().copied().collect()), ..self.options.clone() })
         });
     }
 
@@ -106,16 +108,16 @@ impl Minimised {
         let people = plan(&self.options).1;
         reduce(&people, |kept| {
             let who: BTreeSet<usize> = kept.iter().copied().collect();
-            self.take(Options { who: Some(who), ..self.options.clone() })
+            self.try_candidate(Options { who: Some(who), ..self.options.clone() })
         });
     }
 
-    /// Ends the run as early as it still fails.
+    /// Bisects for the earliest end at which the run still fails.
     fn shorten(&mut self) {
         let (mut fine, mut fails) = (0, self.options.calls_until.div_ceil(STEP));
         while fine + 1 < fails {
             let middle = fine.midpoint(fails);
-            if self.take(self.options.clone().until(middle * STEP)) {
+            if self.try_candidate(self.options.clone().until(middle * STEP)) {
                 fails = middle;
             } else {
                 fine = middle;
@@ -124,8 +126,8 @@ impl Minimised {
     }
 }
 
-/// Delta debugging: the items without which `fails` says no, having asked about ever smaller parts. No single one of
-/// them can go.
+/// Removes ever smaller chunks of `items` while `fails` holds for the rest. This is the ddmin algorithm, testing only
+/// complements. The result is 1-minimal: `fails` is false without any single one of its items.
 fn reduce<T: Clone>(items: &[T], mut fails: impl FnMut(&[T]) -> bool) -> Vec<T> {
     let mut items = items.to_vec();
     let mut parts = 2;
@@ -152,7 +154,7 @@ mod tests {
     use crate::sim::Mutant;
 
     #[test]
-    fn what_is_needed_stays_and_nothing_else() {
+    fn reduce_keeps_exactly_the_needed_items() {
         let items: Vec<u32> = (0..100).collect();
         for needed in [&[] as &[u32], &[0], &[99], &[3, 4, 50], &[0, 25, 50, 75, 99]] {
             let mut asked = 0;
@@ -165,19 +167,18 @@ mod tests {
         }
     }
 
-    /// Two of three will do, so that what goes first decides what stays.
+    /// Any two of three items cause the failure, so the order of removal decides which two remain.
     #[test]
-    fn nothing_can_go_alone_from_what_stays() {
+    fn reduce_leaves_no_removable_item() {
         let fails = |kept: &[u32]| kept.iter().filter(|item| [1, 5, 9].contains(item)).count() >= 2;
         let kept = reduce(&(0..10).collect::<Vec<u32>>(), fails);
         assert_eq!(kept.len(), 2);
         assert!(fails(&kept));
     }
 
-    /// A seed that a mutant fails keeps fewer faults, and what is left fails alike, again and again. How few depends on
-    /// the run: every change of the node makes others.
+    /// The exact number of remaining faults is not asserted, because every change of the node changes the runs.
     #[test]
-    fn a_failing_seed_comes_down_to_fewer_faults_and_replays() {
+    fn a_failing_seed_shrinks_to_fewer_faults_and_replays() {
         const FAULTS_DRAWN: usize = 8;
         for mutant in [Mutant::NoFence, Mutant::FenceOutside, Mutant::NoCausalGate] {
             let options = |seed: u64| Options { mutant: Some(mutant), ..Options::new(seed) };

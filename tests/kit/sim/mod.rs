@@ -1,14 +1,42 @@
-//! The simulator: whole clusters of the very node that runs on QUIC and LMDB, under a seeded scheduler, a virtual
-//! clock, simulated disks and links, and faults.
+//! A deterministic simulator for whole clusters.
 //!
-//! One seed makes a cluster, its people, its load and its faults; the same seed gives the same run, event for event.
-//! A run has two phases: faults, then none, in which the cluster must become whole within a bound; in some runs while
-//! people go on calling ([`load`]). What happens, at each
-//! commit ([`disk`]), answer, feed item ([`answers`]) and at the end ([`check`]), is told to a judge ([`history`]).
-//! Most runs also have users who write followers-only and direct posts ([`members`]). Some have [`apps`] instead.
-//! What it leaves to others: real sockets, real LMDB, and the client library.
+//! It runs the same node that runs on QUIC and LMDB in production. The node is a pure state machine, so the simulator
+//! can supply all its inputs and perform all its outputs, with a virtual [`clock`], a simulated [`disk`] and a
+//! simulated [`network`]. This is deterministic simulation testing, as in TigerBeetle's VOPR. Real sockets, LMDB and
+//! the client library are tested elsewhere.
 //!
-//! Users also send compound requests: an acknowledged one must be whole, and a rejected one must leave no entry.
+//! # The phases of a run
+//!
+//! 1. **Setup.** The seed chooses the cluster's [`shape`], its users ([`people`]), the [`load`] and a plan of
+//!    [`faults`].
+//! 2. **Faults.** The event loop ([`world`]) repeatedly takes the earliest event from the [`queue`], advances the clock
+//!    to it and handles it, which schedules further events. Users make calls while the faults strike.
+//! 3. **Healing.** The faults end, and the cluster must recover within [`WHOLE_WITHIN`]. In some runs, users keep
+//!    calling meanwhile.
+//! 4. **Final checks.** What each host returns is compared with an independent model ([`check`]).
+//!
+//! Every commit, response and stream item is reported to the checker ([`history`]), and the first violation of a
+//! guarantee ends the run. [`mutants`] reintroduce known bugs to prove that the checker detects them, and [`minimise`]
+//! shrinks a failing run.
+//!
+//! Most runs also have [`members`]: users who write followers-only and direct posts. They send compound requests too,
+//! of which an acknowledged one must be stored completely and a rejected one must leave no entry. Some runs have
+//! [`apps`] instead.
+//!
+//! # Determinism
+//!
+//! The same options give the same run, event for event. A run uses one thread, takes all randomness from its seed
+//! ([`dice`]), and handles simultaneous events in the order in which they were scheduled.
+//!
+//! # Conventions
+//!
+//! - Times and durations are microseconds. *True time* is the simulator's clock, from which a host's clocks may
+//!   deviate.
+//! - `proc`, `host` and `person` are indexes into the world's processes, disks and users.
+//! - A process's `life` counts its starts. Events carry it, so that those for an earlier life are dropped.
+//! - Events are never cancelled. One that can become obsolete carries a `token` or `generation`, and is ignored if that
+//!   is no longer current.
+//! - A `feed` is a live stream of posts to a user.
 
 use std::collections::BTreeSet;
 
@@ -59,13 +87,13 @@ pub use world::{Failure, seconds};
 /// Which faults a run has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scenario {
-    /// Those that its seed draws: all promises must hold.
+    /// Random faults, chosen by the seed.
     Drawn,
     /// A host's disk is rolled back while all other hosts are down ([`losses`]).
     PutBackAlone,
     /// The drawn faults, with rollbacks, clones or lost rows in nearly every run ([`rollbacks`]).
     Accidents,
-    /// What operators live through in a week, one case after the other ([`week`]).
+    /// A scripted week of operational incidents, one after another ([`week`]).
     Week,
     /// Drawn faults, after which overwritten records are removed and an older backup is restored ([`compaction`]).
     Compaction,
@@ -98,33 +126,34 @@ impl std::str::FromStr for Scenario {
 #[derive(Debug, Clone)]
 pub struct Options {
     pub seed: u64,
-    /// How many of the last lines to keep; 0 keeps none.
+    /// How many of the last trace lines to keep; 0 turns tracing off.
     pub trace: usize,
-    /// Whether heartbeats are among them.
+    /// Whether the trace includes heartbeats.
     pub heartbeats: bool,
     pub mutant: Option<Mutant>,
     pub scenario: Scenario,
-    /// Else one is drawn.
+    /// The cluster's shape, or `None` to let the seed choose.
     pub shape: Option<Shape>,
-    /// How many people; else that is drawn.
+    /// The number of ordinary users, or `None` to let the seed choose.
     pub people: Option<u64>,
     /// Whether the seed may add users who write restricted posts. They make a run about three times as long.
     pub members: bool,
     /// Whether the run has apps, whatever its seed draws.
     pub apps: bool,
-    /// Which of them come, and which of the drawn faults; none for all.
+    /// The indexes of the users who take part, or `None` for all.
     pub who: Option<BTreeSet<usize>>,
+    /// The indexes of the planned faults that happen, or `None` for all.
     pub faults: Option<BTreeSet<usize>>,
     /// When faults end, in microseconds.
     pub faults_until: u64,
-    /// When people stop to begin calls.
+    /// When users stop starting calls, in microseconds.
     pub calls_until: u64,
-    /// How long a day of a week is, in microseconds.
+    /// The length of a day in [`Scenario::Week`], in microseconds.
     pub day: u64,
 }
 
 impl Options {
-    /// A run of this seed, as tests do it.
+    /// The default options for this seed.
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
@@ -144,38 +173,40 @@ impl Options {
         }
     }
 
-    /// The same run, which ends earlier.
+    /// Sets the time at which users stop starting calls. Faults end shortly before it.
     pub fn until(self, calls_until: u64) -> Self {
         Self { faults_until: calls_until.saturating_sub(FAULTS_BEFORE), calls_until, ..self }
     }
 }
 
-/// When people stop to begin calls, and so long before that faults end.
+/// When users stop starting calls, by default.
 const CALLS_UNTIL: u64 = 9_000_000;
+/// Faults end this long before the calls do.
 const FAULTS_BEFORE: u64 = 1_000_000;
-/// A day in which an hour takes a second.
+/// The default length of a day, in which an hour takes a second.
 const DAY: u64 = 24_000_000;
 
-/// The simulated time within which a healed cluster becomes whole.
+/// The simulated time within which a cluster must recover once faults and calls have ended.
 const WHOLE_WITHIN: u64 = 30_000_000;
 
-/// What came out of a run.
+/// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
     pub counts: Counts,
-    /// What the checker for P12 has judged.
+    /// How many cases the checker for P12 has examined.
     pub privacy: Tally,
     /// What happened to apps.
     pub apps: AppTally,
-    /// Simulated time in all, in microseconds.
+    /// The total simulated time, in microseconds.
     pub micros: u64,
-    /// From the end of the faults until all was well.
+    /// How long the cluster took to recover once faults and calls had ended.
     pub healed_in: u64,
+    /// A hash of the sequence of events, which is equal for identical runs.
     pub fingerprint: u64,
-    /// What went wrong.
+    /// The first violation, if any.
     pub failure: Option<Failure>,
     pub trace: Vec<String>,
-    /// How each case of a week went.
+    /// A report for each incident of [`Scenario::Week`].
     pub lived: Vec<IncidentReport>,
 }
 
@@ -187,14 +218,14 @@ pub fn run(mut options: Options) -> Outcome {
     let (scenario, faults_until) = (options.scenario, options.faults_until);
     let mut world = World::new(options);
     world.note_faults();
-    world.await_fault();
-    let lived = if scenario == Scenario::Week { world.live_a_week() } else { Vec::new() };
+    world.schedule_next_fault();
+    let lived = if scenario == Scenario::Week { world.run_week() } else { Vec::new() };
     while scenario != Scenario::Week && world.step(faults_until) {}
     let mut healed_in = 0;
     if world.failure.is_none() {
         world.heal();
         while world.step(world.calls_until) {}
-        world.go_on_calling();
+        world.check_progress_under_load();
         healed_in = settle(&mut world);
     }
     if world.failure.is_none() && scenario == Scenario::Compaction {
@@ -224,10 +255,10 @@ pub fn run(mut options: Options) -> Outcome {
     }
 }
 
-/// How often it is looked whether it is, in microseconds.
+/// The interval at which the simulator polls a condition that it waits for, in microseconds.
 const LOOK_EVERY: u64 = 200_000;
 
-/// Lets the healed cluster run until it is whole, and every feed has been told all.
+/// Runs until the cluster has recovered and every stream has caught up. Returns how long that took, or 0 on a failure.
 fn settle(world: &mut World) -> u64 {
     let begun = world.clock;
     let deadline = begun + WHOLE_WITHIN;
@@ -249,7 +280,7 @@ fn settle(world: &mut World) -> u64 {
     }
 }
 
-/// The one with this name, for the command line.
+/// Looks up a command-line value by name. The error lists the valid names.
 fn named<T: Copy>(all: &[T], name_of: fn(T) -> &'static str, kind: &str, name: &str) -> Result<T, String> {
     all.iter().copied().find(|one| name_of(*one) == name).ok_or_else(|| {
         let names = all.iter().map(|one| name_of(*one)).collect::<Vec<_>>().join(", ");

@@ -1,10 +1,10 @@
-//! Known bugs, each put back into the protocol to prove that the simulator finds it.
+//! Mutants: known bugs that are reintroduced to prove that the simulator detects them.
 //!
-//! They stand where the simulator performs what the node decides, or hands to it what happened: on the links, at the
-//! disks, in people's memory. The node itself is the one that runs for real.
+//! The node is always the unmodified production code. A mutant is injected where the simulator performs the node's
+//! outputs or supplies its inputs: it alters messages in transit, the rows of a store, or what users remember.
 //!
-//! The scrub needs real checksums, so its mutants are among the store's unit tests. That of exclusions is in the tests
-//! of forks, because a simulated repair ends before most reads.
+//! The scrub needs real checksums, so its mutants are among the store's unit tests. The mutant for exclusions is in the
+//! tests of forks, because a simulated repair ends before most reads.
 
 use std::borrow::Cow;
 use std::ops::{Deref, DerefMut};
@@ -36,42 +36,41 @@ pub enum Mutant {
     NoFence,
     /// The epoch is compared when a write is handed over, not in the transaction that commits it (P6).
     FenceOutside,
-    /// A host remembers only the request ids that it took itself (P2).
+    /// A host recognises a retry only if it accepted the original request itself (P2).
     LocalRequestIds,
-    /// People forget what they have seen (P3).
+    /// Users send an empty session token (P3).
     NoToken,
-    /// Entries are applied in whatever order they come (P4).
+    /// Entries are applied on arrival, without waiting for their causal dependencies (P4).
     NoCausalGate,
-    /// The store answers before it has synced (P1).
+    /// The store acknowledges a commit before it has synced (P1).
     AckBeforeSync,
     /// The relay reads what is not synced yet (P1).
     ServeBeforeSync,
-    /// After a restore the host goes on under its old incarnation, whatever others hold (P5).
+    /// A restored host continues its old incarnation, even if peers hold more of that log (P5).
     OldIncarnation,
-    /// A contested name belongs to whoever claimed it last (P5).
+    /// A contested name goes to the last claim instead of the first (P5).
     LastClaimWins,
-    /// A heartbeat is taken for that of another process (P7).
+    /// Some heartbeats are attributed to the wrong process (P7).
     WrongSender,
-    /// A snapshot names the vector of its end, not of its beginning (P5).
+    /// A snapshot claims the sender's version vector at the end of the transfer instead of the start (P5).
     SnapshotOfTheEnd,
-    /// A broken snapshot goes on behind the key at which it should (P5).
+    /// An interrupted snapshot resumes one key too late (P5).
     ResumeSkipsAKey,
-    /// A stream goes on one entry too late (P7).
+    /// A replication batch starts one entry too late (P7).
     ResumesOneLate,
-    /// A host does not remember what it was trimmed to: posts that come late are kept (P5).
+    /// A host forgets its retention cutoff, so it keeps expired posts that arrive late (P5).
     ForgetsTheTrim,
     /// The weekly counts restart at every change. They are outside the digest, so only the recount finds it (P5).
     ForgetsCounts,
-    /// A host does not remember that it deleted a post: one that comes again stays (P5).
+    /// A host forgets that a post was deleted, so the post returns if it arrives again (P5).
     ForgetsTheDelete,
     /// An edit that comes after the delete of its post brings the post back (P5).
     EditUndoesDelete,
-    /// Other hosts are sent one host's entries with other bytes, which change nothing else: only digests of the log tell
-    /// (P5).
+    /// One host sends its entries with different but equivalent bytes. Only the log's digests reveal this (P5).
     OtherBytes,
-    /// A primary never hears what other hosts hold: each write waits for copies that were made long ago (P1).
+    /// A primary never learns what other hosts hold, so each write waits for copies that already exist (P1).
     DeafToCopies,
-    /// The cursor of a page stands behind posts that had no room in it (P8).
+    /// A page's cursor skips the posts that did not fit in the page (P8).
     PassesOver,
     /// A host that no peer responds to continues its log (P5).
     TrustsItsDisk,
@@ -86,11 +85,11 @@ pub enum Mutant {
     NoSalvage,
     /// The empty replacement of a damaged store serves clients before it is refilled (P13).
     NoRefillGate,
-    /// Dates stay ahead after a clock was (P13).
+    /// Dates stay in the future after a clock that was ahead has been corrected (P13).
     NoClockCorrection,
     /// A restricted post reaches the wrong readers (P12).
     Leak(Leak),
-    /// What an app was told does not stay true (P11).
+    /// A gateway or a primary breaks a guarantee to apps (P11).
     App(AppBug),
 }
 
@@ -177,7 +176,7 @@ impl Mutant {
 }
 
 impl Mutant {
-    /// Faults without which it cannot show itself: a hunt always has them.
+    /// The kinds of fault that expose this mutant. Runs with the mutant always enable them.
     pub(crate) fn needs(self) -> &'static [Kind] {
         match self {
             Self::ServeBeforeSync => {
@@ -238,8 +237,8 @@ impl World {
         self.options.mutant == Some(mutant)
     }
 
-    /// What a mutant's process sends instead.
-    pub(crate) fn changed_on_its_way(&self, proc: usize, mut message: PeerMessage) -> PeerMessage {
+    /// Applies the run's mutant to a message that `proc` sends.
+    pub(crate) fn mutate_message(&self, proc: usize, mut message: PeerMessage) -> PeerMessage {
         if self.is(Mutant::NoCausalGate)
             && let PeerMessage::FromSender { message: SenderMessage::Batch { batches, .. }, .. } = &mut message
         {
@@ -256,7 +255,7 @@ impl World {
             let own = batches.iter_mut().filter(|batch| batch.origin.host == self.topology.hosts[0].id);
             for bytes in own.flat_map(|batch| &mut batch.entries) {
                 if let Ok(mut entry) = Entry::decode(bytes) {
-                    // That it comes after the one before it goes without saying.
+                    // An entry implicitly depends on its predecessor, so stating that changes only the bytes.
                     entry.after.set(entry.id.origin, Seq(entry.id.seq.0 - 1));
                     *bytes = entry.encode();
                 }
@@ -281,7 +280,8 @@ impl World {
             part.vector = part.vector.iter().map(|(origin, _)| (origin, Seq(u64::MAX - 1))).collect();
         }
         if self.is(Mutant::ResumeSkipsAKey) {
-            // The relay begins behind the key that it was asked for, and says that it did not. No key ends so.
+            // Appending a zero byte makes the relay start after the requested key. Removing it from the response hides
+            // the change. No real key ends in that byte.
             if let PeerMessage::FromReceiver { message: ReceiverMessage::SnapshotRequest(at), .. } = &mut message
                 && !at.is_empty()
             {
@@ -301,8 +301,8 @@ impl World {
         message
     }
 
-    /// What a mutant's process answers instead.
-    pub(crate) fn changed_answer(&self, shown: &VersionVector, mut result: QueryResult) -> QueryResult {
+    /// Applies the run's mutant to a query's result. `shown` is the high watermark of the read.
+    pub(crate) fn mutate_result(&self, shown: &VersionVector, mut result: QueryResult) -> QueryResult {
         if self.is(Mutant::PassesOver)
             && let Ok(Answer::Posts { cursor, .. }) = &mut result
         {
@@ -311,8 +311,8 @@ impl World {
         result
     }
 
-    /// Who seems to have sent a datagram.
-    pub(crate) fn seeming_sender(&mut self, from: usize, to: usize) -> usize {
+    /// The process to which the receiver attributes a datagram. It is `from`, except under [`Mutant::WrongSender`].
+    pub(crate) fn apparent_sender(&mut self, from: usize, to: usize) -> usize {
         if self.is(Mutant::WrongSender) && self.dice.chance(50) {
             let other = self.dice.index(self.procs.len());
             return if other == to { from } else { other };
@@ -327,13 +327,13 @@ type Revision = (Carrier, RequestId, Option<PostText>, Option<Box<Presentation>>
 /// A row of Requests, as the service writes it: its kind and subject, its entries, their revisions, and what they do.
 type RequestRow = (u32, Vec<u8>, Vec<Carrier>, Vec<Revision>, Option<Payload>);
 
-/// The row of a deleted post.
+/// Decodes a request's row if it belongs to a deleted post.
 fn deleted(value: &[u8]) -> Option<RequestRow> {
     let row: RequestRow = postcard::from_bytes(value).ok()?;
     row.3.iter().any(|(_, _, text, _)| text.is_none()).then_some(row)
 }
 
-/// The same before its delete: an edit puts its own text in the place of this one.
+/// Encodes the row as if the post had not been deleted. The text is a placeholder, which the late edit replaces.
 fn undeleted((kind, subject, entries, _, _): RequestRow) -> Vec<u8> {
     let payload = Payload::Post(Post::new("deleted".parse().unwrap()));
     let row: RequestRow = (kind, subject, entries, Vec::new(), Some(payload));
@@ -352,8 +352,9 @@ impl<R> MutatedRows<R> {
         Self { rows, mutant, host }
     }
 
-    /// Turns the timestamp in a key of Names round, so that the last claim comes first; twice is as before.
-    fn turned<'a>(&self, table: Table, key: &'a [u8]) -> Cow<'a, [u8]> {
+    /// Under [`Mutant::LastClaimWins`], inverts the timestamp in a key of `Names`, so that the last claim sorts first.
+    /// Applying it twice restores the key.
+    fn mutated_key<'a>(&self, table: Table, key: &'a [u8]) -> Cow<'a, [u8]> {
         const USER: usize = 16;
         const STAMP: usize = 28;
         let mut key = Cow::Borrowed(key);
@@ -371,7 +372,7 @@ impl<R: Deref<Target: Rows>> Rows for MutatedRows<R> {
     }
 
     fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
-        let value = self.rows.get(table, &self.turned(table, key))?;
+        let value = self.rows.get(table, &self.mutated_key(table, key))?;
         let forgetful = self.mutant == Some(Mutant::LocalRequestIds) && table == Table::Requests;
         if self.mutant == Some(Mutant::ForgetsCounts) && table == Table::Meta && key.starts_with(b"x\x04") {
             return None;
@@ -397,23 +398,23 @@ impl<R: Deref<Target: Rows>> Rows for MutatedRows<R> {
         self.rows.ascend(table, from, to, &mut |key, value| {
             let is_omitted =
                 self.mutant == Some(Mutant::OmitsCutoffs) && super::compaction::is_cutoff_request(table, value);
-            if is_omitted { Walk::On } else { visit(&self.turned(table, key), value) }
+            if is_omitted { Walk::On } else { visit(&self.mutated_key(table, key), value) }
         });
     }
 
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
-        self.rows.descend(table, from, to, &mut |key, value| visit(&self.turned(table, key), value));
+        self.rows.descend(table, from, to, &mut |key, value| visit(&self.mutated_key(table, key), value));
     }
 }
 
 impl<R: DerefMut<Target: RowsMut>> RowsMut for MutatedRows<R> {
     fn put(&mut self, table: Table, key: &[u8], value: &[u8]) {
-        let key = self.turned(table, key);
+        let key = self.mutated_key(table, key);
         self.rows.put(table, &key, value);
     }
 
     fn delete(&mut self, table: Table, key: &[u8]) {
-        let key = self.turned(table, key);
+        let key = self.mutated_key(table, key);
         self.rows.delete(table, &key);
     }
 }

@@ -1,5 +1,14 @@
-//! The network: connections that come up, hold back, break; streams in order; datagrams that get lost, repeated and
-//! overtaken.
+//! The simulated network between processes. It models what QUIC provides, without packets or cryptography.
+//!
+//! Each ordered pair of processes has a [`Link`]:
+//!
+//! - `Down` becomes `Connecting` when the process tries to send. What it sends before the link is up is dropped.
+//! - `Connecting` becomes `Up` once the peer runs and packets pass both ways, and the node gets `PeerUp`. It returns to
+//!   `Down` at the connect timeout.
+//! - `Up` becomes `Down` at the idle timeout, or when a restarted peer resets the connection. The node gets `PeerDown`.
+//!
+//! Stream messages arrive in order within their lane, and are lost only with their connection. A partition holds them
+//! back until it heals. Datagrams may be lost, duplicated or reordered.
 
 use gaggle_base::id::ProcessId;
 use gaggle_engine::core::io::Input;
@@ -9,12 +18,12 @@ use gaggle_engine::wire::peer::{Lane, PeerHello, PeerMessage};
 use super::load::Streams;
 use super::world::{Event, State, World, micros};
 
-/// What was lost on a stream is sent again after this, in microseconds.
-const RESENT: (u64, u64) = (20_000, 250_000);
+/// The bounds of the retransmission delay on a stream, in microseconds.
+const RETRANSMIT: (u64, u64) = (20_000, 250_000);
 /// The first version that knows pulses.
 const PULSES_SINCE: u16 = 8;
 
-/// How a connection stands.
+/// The state of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum LinkState {
     #[default]
@@ -23,25 +32,25 @@ enum LinkState {
     Up,
 }
 
-/// One process's connection to another, for what it sends.
+/// The connection on which one process sends to another.
 #[derive(Debug, Default)]
 pub(crate) struct Link {
     state: LinkState,
-    /// Counts attempts and breaks: what belongs to an earlier one is lost.
+    /// Rises with each attempt and each break. Events of an earlier generation are dropped.
     generation: u64,
-    /// The receiver's start that this connection leads to.
+    /// The life of the receiver that accepted this connection.
     life: u32,
     /// When the last message of each lane arrives.
     arrival: [u64; 2],
-    /// Sent, and held back by a cut, in order.
+    /// The messages that a partition holds back, in order.
     held: Vec<PeerMessage>,
 }
 
-/// What is sent outside of streams.
+/// An unreliable message for failure detection.
 #[derive(Debug, Clone)]
 pub(crate) enum Datagram {
     Heartbeat(Box<Heartbeat>),
-    /// With its sender's boot id, which a real receiver knows from the connection.
+    /// A pulse with its sender's boot id, which a real receiver knows from the connection.
     Pulse(u64, Pulse),
 }
 
@@ -74,8 +83,8 @@ impl World {
         by_process.flat_map(|(from, links)| links.iter().enumerate().map(move |(to, link)| (from, to, link)))
     }
 
-    /// The connection to use now; starts one where there is none.
-    fn up(&mut self, from: usize, to: usize) -> Option<u64> {
+    /// Returns the link's generation if it is up. If it is down, starts connecting.
+    fn ensure_connected(&mut self, from: usize, to: usize) -> Option<u64> {
         let link = self.link(from, to);
         match link.state {
             LinkState::Up => Some(link.generation),
@@ -116,18 +125,18 @@ impl World {
         }
     }
 
-    /// A message on a stream.
+    /// Sends a message on a stream, and checks that the receiver's version supports it.
     pub(crate) fn send(&mut self, from: usize, to: ProcessId, message: PeerMessage) {
         let Some(to) = self.index_of(to).filter(|to| *to != from) else {
             self.fail(format!("{} sends to {to}, which is not another process", self.procs[from].id));
             return;
         };
-        let Some(generation) = self.up(from, to) else { return };
+        let Some(generation) = self.ensure_connected(from, to) else { return };
         let life = self.link(from, to).life;
         if self.lives(to, life) && !self.procs[to].versions.knows(message.since()) {
             self.fail(format!("{} is sent what it does not know: {message:?}", self.procs[to].id));
         }
-        if self.reset(from, to, generation) {
+        if self.reset_if_stale(from, to, generation) {
             return;
         }
         let lane = match message.lane() {
@@ -141,14 +150,15 @@ impl World {
         self.at(at, Event::Deliver { from, to, generation, message: Box::new(message) });
     }
 
-    /// How much later a message on a stream comes because it, or what was sent before it, was lost.
+    /// Draws the extra delay that packet loss causes for a message on a stream.
     fn stall(&mut self, from: usize, to: usize) -> u64 {
         let stalls = self.load.streams == Streams::Stalling && self.procs[from].host != self.procs[to].host;
-        if stalls && self.dice.chance(self.faults.lost) { self.dice.between(RESENT.0, RESENT.1) } else { 0 }
+        if stalls && self.dice.chance(self.faults.lost) { self.dice.between(RETRANSMIT.0, RETRANSMIT.1) } else { 0 }
     }
 
-    /// Whether the other end was started anew (it then resets the connection) or is gone.
-    fn reset(&mut self, from: usize, to: usize, generation: u64) -> bool {
+    /// Returns whether the receiver has died since it accepted the link. If it has restarted and is reachable, it
+    /// resets the connection after a round trip.
+    fn reset_if_stale(&mut self, from: usize, to: usize, generation: u64) -> bool {
         let life = self.link(from, to).life;
         if self.lives(to, life) {
             return false;
@@ -188,27 +198,27 @@ impl World {
         }
     }
 
-    /// A datagram.
-    pub(crate) fn beat(&mut self, from: usize, to: ProcessId, datagram: Datagram) {
+    /// Sends a heartbeat or a pulse, and sometimes duplicates it.
+    pub(crate) fn send_datagram(&mut self, from: usize, to: ProcessId, datagram: Datagram) {
         let Some(to) = self.index_of(to).filter(|to| *to != from) else {
             self.fail(format!("{} beats to {to}, which is not another process", self.procs[from].id));
             return;
         };
-        let Some(generation) = self.up(from, to) else { return };
-        if self.reset(from, to, generation) {
+        let Some(generation) = self.ensure_connected(from, to) else { return };
+        if self.reset_if_stale(from, to, generation) {
             return;
         }
         if matches!(datagram, Datagram::Pulse(..)) && !self.procs[to].versions.knows(PULSES_SINCE) {
             self.fail(format!("{} is sent a pulse, which it does not know", self.procs[to].id));
         }
         if self.dice.chance(self.faults.duplicated) {
-            self.fly(from, to, generation, datagram.clone());
+            self.transmit(from, to, generation, datagram.clone());
         }
-        self.fly(from, to, generation, datagram);
+        self.transmit(from, to, generation, datagram);
     }
 
-    /// A datagram gets there some time, or not.
-    fn fly(&mut self, from: usize, to: usize, generation: u64, datagram: Datagram) {
+    /// Drops a datagram or schedules its arrival. Occasional jitter lets later ones overtake it.
+    fn transmit(&mut self, from: usize, to: usize, generation: u64, datagram: Datagram) {
         if self.procs[from].host != self.procs[to].host && self.dice.chance(self.faults.lost) {
             return;
         }
@@ -224,7 +234,7 @@ impl World {
             return;
         }
         let life = link.life;
-        let seeming = self.seeming_sender(from, to);
+        let seeming = self.apparent_sender(from, to);
         let from = self.procs[seeming].id;
         let input = match datagram {
             Datagram::Heartbeat(heartbeat) => Input::Heartbeat { from, heartbeat: *heartbeat },
@@ -261,7 +271,7 @@ impl World {
         proc.state == State::Stopped && self.clock.saturating_sub(proc.stopped_at) >= idle
     }
 
-    /// Looks after the idle timeout at every connection of these that a change may have silenced.
+    /// Schedules an idle check for each established link that `concerns` selects, after a delay within the bounds.
     pub(crate) fn watch(&mut self, concerns: impl Fn(&Self, usize, usize) -> bool, after: (u64, u64)) {
         let links: Vec<(usize, usize, u64)> = self
             .all_links()
@@ -274,7 +284,7 @@ impl World {
         }
     }
 
-    /// A process is gone: what it sent last is on its way, its connections are no more.
+    /// Closes the outgoing links of a process that died. Its messages in flight are lost.
     pub(crate) fn forget_links(&mut self, proc: usize) {
         for link in &mut self.links[proc] {
             link.state = LinkState::Down;
@@ -283,7 +293,7 @@ impl World {
         }
     }
 
-    /// A cut is mended: what it held back arrives.
+    /// Schedules the delivery of the messages that a partition held back, now that it has ended.
     pub(crate) fn release_held(&mut self) {
         let links: Vec<(usize, usize, u64)> = self
             .all_links()

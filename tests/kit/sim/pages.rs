@@ -1,7 +1,7 @@
-//! Pages: instead of a timeline, some people read all posts of one author, a few at a time, each page from a cursor of the
-//! one before, over failovers and at whichever host they are.
+//! Pagination: some users read all posts of one author, a few at a time. Each page starts at a cursor from the previous
+//! one, even if the user has failed over to another host meanwhile.
 //!
-//! They have chance of their own: a run without them is what the seed made before there were any.
+//! These choices have their own random streams, so they do not change a seed's other choices.
 
 use gaggle_engine::service::query::Question;
 use gaggle_engine::wire::client::RequestBody;
@@ -11,10 +11,10 @@ use super::history::{PAGE_POSTS, UserOp, Walk};
 use super::world::World;
 use super::{Mutant, Options};
 
-/// The part of a seed's chance that has people page: far from all others.
+/// The random stream that decides whether a run has pagination. The users' streams follow it.
 const PAGES: u64 = 1 << 35;
 
-/// The chance of one person to page, and whether anybody does in this run.
+/// A user's random stream for pagination, or `None` if this run has none.
 pub(crate) fn dice_of(options: &Options, person: u64) -> Option<SeededRng> {
     let share = match options.mutant {
         None => 500,
@@ -25,7 +25,7 @@ pub(crate) fn dice_of(options: &Options, person: u64) -> Option<SeededRng> {
 }
 
 impl World {
-    /// A page instead of a timeline, perhaps: the next one, or the first one of somebody else.
+    /// Chooses a read: the home timeline, the next page of the current author, or the first page of a new one.
     pub(crate) fn draw_page(&mut self, person: usize) -> UserOp {
         if self.people[person].pages.is_none() {
             return UserOp::Timeline;
@@ -46,7 +46,7 @@ impl World {
     }
 }
 
-/// The request for a page of what this name has posted.
+/// The request for a page of an author's posts after the cursor `since`.
 pub(crate) fn request(name: String, since: gaggle_base::id::VersionVector) -> RequestBody {
     let limit = u32::try_from(PAGE_POSTS).unwrap_or(u32::MAX);
     RequestBody::Ask(Question::Timeline { of: Some(name).into(), limit, since: Some(since), before: None, after: None })

@@ -1,5 +1,10 @@
-//! People: simulated clients in a closed loop, which ask again with the same ids until they are answered. What they did
-//! and saw, and whether every answer fits it, the judge knows ([`super::history`]).
+//! Simulated users. Each is a closed-loop client: it makes one call, waits for the result, pauses, and makes the next.
+//!
+//! A user without a connection asks a random process for an assignment, and then connects to a primary, its *home*. If
+//! the primary fails or stays silent, the user starts over and retries with the same request id.
+//!
+//! [`super::answers`] handles the responses. The checker ([`super::history`]) keeps what each user has written and
+//! seen.
 
 use std::net::Ipv4Addr;
 
@@ -18,14 +23,15 @@ use super::members::Member;
 use super::world::{Event, State, World, micros};
 use super::{Mutant, pages, shape};
 
-/// A connection of a person to a process.
+/// A user's connection to a process.
 #[derive(Debug)]
 pub(crate) struct Conn {
     pub(crate) person: usize,
     pub(crate) proc: usize,
     pub(crate) life: u32,
-    /// When the last thing sent arrives, either way: streams are in order.
+    /// When the last message to the process arrives. Later ones are scheduled after it, which keeps them in order.
     up: u64,
+    /// When the last frame to the user arrives.
     down: u64,
 }
 
@@ -43,44 +49,44 @@ pub(crate) struct Call {
 /// What a connection is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// To ask the way.
+    /// The user asks which primary to use.
     Ask,
-    /// To be answered.
+    /// The user sends its calls there.
     Stay,
 }
 
-/// Nobody edits a post more often: each retry may count as an edit, and a post has a limit for them.
+/// The most edits of one post. Each retry may count as an edit, and the service limits their number.
 const EDITS_MAX: usize = 5;
 
 /// How a connection ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Disconnect {
     Closing,
-    /// The process finds out by itself.
+    /// The user sends nothing, so the process notices only at the idle timeout.
     Silence,
 }
 
-/// Whether a person knows its call still.
+/// Whether a user that vanishes remembers its pending call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Memory {
     Kept,
     Lost,
 }
 
-/// One person, apart from what it has done and seen ([`super::history::Memory`]).
+/// The client state of one user. The checker keeps what it has written and seen ([`super::history::Memory`]).
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of one person, each read by its name")]
 #[derive(Debug)]
 pub(crate) struct User {
     pub(crate) conn: Option<u64>,
-    /// Whether the connection leads to where requests are answered, or only asks the way.
+    /// Whether the connection leads to the user's primary, rather than to a process that is asked for an assignment.
     pub(crate) home: bool,
     pub(crate) call: Option<Call>,
     pub(crate) feed_open: Option<FeedId>,
     pub(crate) wants_feed: bool,
     pub(crate) think_micros: u64,
-    /// The chance to read in pages, where people do.
+    /// The random stream for pagination, if this run has any.
     pub(crate) pages: Option<SeededRng>,
-    /// What it does next is its own choice: other people and faults do not move it.
+    /// The user's own random stream, from which no other user or fault draws.
     pub(crate) dice: SeededRng,
     pub(crate) tick_token: u64,
     /// Set for the users who write restricted posts. They come after all others.
@@ -88,18 +94,19 @@ pub(crate) struct User {
 }
 
 impl World {
-    pub(crate) fn bring_people(&mut self) {
+    /// Creates the users, and schedules the first call of those who take part.
+    pub(crate) fn create_users(&mut self) {
         let count = self.dice.between(2, 8);
         let count = self.options.people.unwrap_or(count);
         for person in 0..count + shape::members(&self.options) {
             let is_member = person >= count;
-            // Part 0 is the world's.
+            // Stream 0 belongs to the world.
             let mut dice = SeededRng::of(self.options.seed, 1 + person);
             let mut key = [0; 32];
             key[..8].copy_from_slice(&dice.number().to_le_bytes());
             let think_micros = dice.between(20_000, if is_member { 200_000 } else { 400_000 });
             let wants_feed = dice.chance(600);
-            // Some want a name that another wants as well.
+            // Some users compete for the same name.
             let wanted = if dice.chance(150) && !is_member { 0 } else { person };
             let comes_after = dice.between(100_000, 1_500_000);
             self.history.people.push(history::Memory::new(PublicKey(key), &format!("person{wanted}")));
@@ -125,7 +132,7 @@ impl World {
         }
     }
 
-    /// A person's end of the connection is gone; the process finds out by itself.
+    /// Disconnects a user without notice to the process. The user returns after `micros`.
     pub(crate) fn drop_out(&mut self, person: usize, memory: Memory, micros: u64) {
         if self.people[person].tick_token == 0 {
             return;
@@ -140,13 +147,14 @@ impl World {
         self.tick_after(person, micros);
     }
 
-    /// Has a person look up after so long, and not before.
+    /// Schedules a user's next wake-up, replacing any earlier one.
     pub(crate) fn tick_after(&mut self, person: usize, micros: u64) {
         self.people[person].tick_token += 1;
         let token = self.people[person].tick_token;
         self.after(micros, Event::Tick { person, token });
     }
 
+    /// Wakes a user, who starts a call, sends the pending one, or gives up on an unresponsive process.
     pub(crate) fn on_tick(&mut self, person: usize, token: u64) {
         if self.people[person].tick_token != token {
             return;
@@ -155,18 +163,18 @@ impl World {
             self.begin_call(person);
         }
         if self.people[person].call.is_none() {
-            self.look_after_feed(person);
+            self.keep_feed_open(person);
             self.tick_after(person, 100_000);
             return;
         }
         match self.people[person].conn {
-            None => self.seek(person),
+            None => self.request_assignment(person),
             Some(conn) => {
                 let tried = self.people[person].call.as_ref().and_then(|call| call.tried_at);
                 let waited = tried.map_or(0, |at| self.clock - at);
-                if (tried.is_some() && waited >= 300_000 && !self.answers(conn)) || waited >= 3_000_000 {
+                if (tried.is_some() && waited >= 300_000 && !self.is_responsive(conn)) || waited >= 3_000_000 {
                     self.hang_up(person);
-                    self.seek(person);
+                    self.request_assignment(person);
                 } else if tried.is_none() && self.people[person].home {
                     self.try_call(person);
                 }
@@ -175,33 +183,33 @@ impl World {
         self.tick_after(person, 150_000);
     }
 
-    /// Whoever waits for nothing but a feed looks for another way when it is silent, as for a call.
-    fn look_after_feed(&mut self, person: usize) {
+    /// Reconnects a user without a pending call, if its stream is closed or its process is unresponsive.
+    fn keep_feed_open(&mut self, person: usize) {
         if self.history.people[person].feed.is_none() {
             return;
         }
-        let told =
-            self.people[person].feed_open.is_some() && self.people[person].conn.is_some_and(|conn| self.answers(conn));
-        if !told {
+        let is_open = self.people[person].feed_open.is_some()
+            && self.people[person].conn.is_some_and(|conn| self.is_responsive(conn));
+        if !is_open {
             self.hang_up(person);
-            self.seek(person);
+            self.request_assignment(person);
         }
     }
 
     /// Whether the process at the other end still acknowledges packets.
-    fn answers(&self, conn: u64) -> bool {
+    fn is_responsive(&self, conn: u64) -> bool {
         self.conns
             .get(&conn)
             .is_some_and(|conn| self.lives(conn.proc, conn.life) && self.procs[conn.proc].state == State::Running)
     }
 
-    /// Draws what a person does next; nothing once the end is near.
+    /// Chooses a user's next call. After `calls_until`, only the members' final reads start.
     fn begin_call(&mut self, person: usize) {
         let has_unread = self.people[person].member.as_ref().is_some_and(|member| !member.unread.is_empty());
         if self.clock >= self.calls_until && !has_unread {
             return;
         }
-        let want = if self.history.people[person].registered { self.draw_want(person) } else { UserOp::Register };
+        let want = if self.history.people[person].registered { self.draw_op(person) } else { UserOp::Register };
         let want = if self.is_known_yet(&want) { want } else { UserOp::Timeline };
         let millis = self.now_of_person() / 1_000;
         let mut random = [0; 10];
@@ -224,7 +232,7 @@ impl World {
         self.wall().0
     }
 
-    fn draw_want(&mut self, person: usize) -> UserOp {
+    fn draw_op(&mut self, person: usize) -> UserOp {
         if self.history.spammer == Some(person) {
             return UserOp::Post { text: format!("{:🦆<1000}", self.fresh_id()) };
         }
@@ -240,7 +248,7 @@ impl World {
         match throw {
             0..85 if busy => self.draw_post(person),
             0..35 if !full => self.draw_post(person),
-            // Whoever shares a name may be anybody.
+            // A contested name could resolve to either user, so the checker could not predict a follow of it.
             35..57 if self.history.shares_name(other) => UserOp::Users,
             35..50 if other != person => UserOp::Join(other),
             50..57 if other != person => UserOp::Leave(other),
@@ -250,7 +258,8 @@ impl World {
         }
     }
 
-    /// Likes somebody's post or no longer does, edits or deletes an own one, of those that were seen.
+    /// Chooses a change to a post that the user has seen: an edit or delete of its own, or a like or unlike of
+    /// another's.
     fn draw_change(&mut self, person: usize) -> UserOp {
         let unique = self.fresh_id();
         let (me, dice) = (&self.history.people[person], &mut self.people[person].dice);
@@ -260,7 +269,7 @@ impl World {
         }
         let posts: Vec<_> = me.seen.iter().filter(|(id, _)| !self.history.deleted.contains(*id)).collect();
         let Some(newest) = posts.len().checked_sub(1) else { return UserOp::Timeline };
-        // Most is said about what is new.
+        // Favour one post, the last by request id, so that changes to it overlap.
         let (id, (author, _)) = posts[if dice.chance(500) { newest } else { dice.index(posts.len()) }];
         let id = id.clone();
         match *author == person {
@@ -284,22 +293,22 @@ impl World {
         UserOp::Post { text: format!("{unique} re:{parent}") }
     }
 
-    /// Asks some process the way.
-    pub(crate) fn seek(&mut self, person: usize) {
+    /// Asks a random process which primary to use.
+    pub(crate) fn request_assignment(&mut self, person: usize) {
         let proc = self.dice.index(self.procs.len());
         self.open_conn(person, proc, Purpose::Ask);
         let Some(conn) = self.people[person].conn else { return };
         let token = self.history.people[person].token.clone();
         let number = self.fresh_id();
         if let Some(call) = self.people[person].call.as_mut() {
-            // The clock of this attempt: a process that does not answer is given up.
+            // Start the attempt's timeout, so that the user gives up on a process that does not respond.
             call.tried_at = Some(self.clock);
         }
         let request = Request { number, token, key: None, body: RequestBody::Assign };
-        self.tell(conn, |client| Input::Client { client, request });
+        self.send_on_conn(conn, |client| Input::Client { client, request });
     }
 
-    /// Connects to a process, which may be dead: then nobody answers.
+    /// Connects to a process. If that process is dead, the user just gets no response.
     pub(crate) fn open_conn(&mut self, person: usize, proc: usize, purpose: Purpose) {
         self.hang_up(person);
         let conn = self.fresh_id();
@@ -307,7 +316,7 @@ impl World {
         self.conns.insert(conn, Conn { person, proc, life, up: self.clock + 1_500, down: 0 });
         (self.people[person].conn, self.people[person].home) = (Some(conn), purpose == Purpose::Stay);
         let key = Some(self.history.people[person].key);
-        self.tell(conn, |client| Input::ClientOpened {
+        self.send_on_conn(conn, |client| Input::ClientOpened {
             client,
             key,
             rank: Rank::Person,
@@ -316,11 +325,11 @@ impl World {
     }
 
     pub(crate) fn hang_up(&mut self, person: usize) {
-        let farewell = if self.dice.chance(800) { Disconnect::Closing } else { Disconnect::Silence };
-        self.close(person, farewell);
+        let disconnect = if self.dice.chance(800) { Disconnect::Closing } else { Disconnect::Silence };
+        self.close(person, disconnect);
     }
 
-    fn close(&mut self, person: usize, farewell: Disconnect) {
+    fn close(&mut self, person: usize, disconnect: Disconnect) {
         let Some(conn) = self.people[person].conn.take() else { return };
         self.people[person].home = false;
         if let Some(open) = self.people[person].feed_open.take() {
@@ -332,8 +341,8 @@ impl World {
         if let Some(call) = self.people[person].call.as_mut() {
             call.tried_at = None;
         }
-        match farewell {
-            Disconnect::Closing => self.tell(conn, |client| Input::ClientClosed { client }),
+        match disconnect {
+            Disconnect::Closing => self.send_on_conn(conn, |client| Input::ClientClosed { client }),
             Disconnect::Silence => {
                 if let Some(found) = self.conns.get(&conn) {
                     let (proc, life) = (found.proc, found.life);
@@ -345,8 +354,8 @@ impl World {
         self.conns.remove(&conn);
     }
 
-    /// Sends on a person's connection.
-    pub(crate) fn tell(&mut self, conn: u64, input: impl FnOnce(ClientId) -> Input) {
+    /// Sends an input on a user's connection, in order and with a random delay.
+    pub(crate) fn send_on_conn(&mut self, conn: u64, input: impl FnOnce(ClientId) -> Input) {
         let delay = self.dice.between(200, 1_500);
         let clock = self.clock;
         let Some(found) = self.conns.get_mut(&conn) else { return };
@@ -355,7 +364,7 @@ impl World {
         self.at(at, Event::Input { proc, life, input: Box::new(input(ClientId(conn))) });
     }
 
-    /// Sends the call, with what was seen.
+    /// Sends one attempt of the pending call, with the user's session token.
     pub(crate) fn try_call(&mut self, person: usize) {
         let (Some(conn), number) = (self.people[person].conn, self.fresh_id()) else { return };
         let blind = self.is(Mutant::NoToken);
@@ -368,7 +377,7 @@ impl World {
         let (id, ack, want) = (call.asked.id.clone(), call.ack, call.asked.want.clone());
         let body = self.body(person, want, id, ack);
         let request = Request { number, token, key: None, body };
-        self.tell(conn, |client| Input::Client { client, request });
+        self.send_on_conn(conn, |client| Input::Client { client, request });
     }
 
     fn post_id(&self, post: &RequestId) -> PostId {
@@ -380,7 +389,8 @@ impl World {
         let op = match want {
             UserOp::Register => WriteOp::register(name(person).parse().unwrap()),
             UserOp::Post { text } => {
-                // To oneself, so that all who see the one see the other; what answers others says so in its text only.
+                // Only a reply to the user's own post sets `reply_to`, so that all who see it also see its parent.
+                // Other replies name their parent only in their text.
                 let parent = history::parent_of(&text).map(|parent| self.post_id(&parent));
                 let reply_to = parent.filter(|parent| parent.author == self.user(person));
                 WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None })
@@ -432,7 +442,7 @@ impl World {
         self.at(at, Event::Frame { conn: client.0, frame: Box::new(frame) });
     }
 
-    /// A node tells a feed something; it can take more when this is on its way.
+    /// A node sends a frame on a stream. `FeedWritten` lets it send more, and is sometimes late to model backpressure.
     pub(crate) fn feed(&mut self, proc: usize, feed: FeedId, frame: FeedFrame) {
         let delay = self.dice.between(200, 1_500);
         let slow = if self.dice.chance(50) { self.dice.between(0, 200_000) } else { 100 };
@@ -449,20 +459,21 @@ impl World {
         self.at(at, Event::FeedFrame { feed, frame: Box::new(frame) });
     }
 
-    /// Opens the feed on the present connection, from where it stood.
+    /// Opens the user's stream on the current connection, resuming from its cursor.
     pub(crate) fn follow(&mut self, person: usize) {
         let Some(conn) = self.people[person].conn.filter(|_| self.people[person].home) else { return };
         let feed = FeedId(self.fresh_id());
         let token = self.history.people[person].token.clone();
-        let Some(since) = self.history.people[person].feed.as_ref().map(|told| told.cursor.clone()) else { return };
+        let Some(since) = self.history.people[person].feed.as_ref().map(|feed| feed.cursor.clone()) else { return };
         if self.people[person].feed_open.is_some() {
             return;
         }
         self.people[person].feed_open = Some(feed);
         self.feeds.insert(feed, (conn, person));
-        self.tell(conn, |client| Input::FeedOpened { client, feed, list: LiveList::Home.into(), token, since });
+        self.send_on_conn(conn, |client| Input::FeedOpened { client, feed, list: LiveList::Home.into(), token, since });
     }
 
+    /// Connects a user to its assigned primary, sends the pending call, and reopens its streams.
     pub(crate) fn go_home(&mut self, person: usize, process: ProcessId) {
         let Some(proc) = self.index_of(process) else {
             self.fail(format!("people are sent to {process}, which nobody knows"));

@@ -1,4 +1,8 @@
-//! Processes: started, killed, stopped and continued as an operating system would, with what the kernel tells of it.
+//! The life cycle of simulated processes, as an operating system and a supervisor would drive it.
+//!
+//! A start takes a process from `Dead` to `Running` with a new node, so only its host's disk survives a restart.
+//! SIGSTOP and SIGCONT move it to `Stopped` and back, and a kill or an exit makes it `Dead`. Its siblings (the other
+//! processes of its host) are notified of each change after a delay.
 
 use gaggle_base::time::ClockBounds;
 use gaggle_engine::core::io::Input;
@@ -11,7 +15,7 @@ use super::disk::{LOG_BLOCK, SYNC_FAILED};
 use super::world::{Event, State, World, micros};
 
 impl World {
-    /// Starts a process unless it runs.
+    /// Starts a dead process, unless it awaits an operator or its host has no power.
     pub(crate) fn start(&mut self, proc: usize) {
         let host = self.procs[proc].host;
         if self.procs[proc].state != State::Dead || self.procs[proc].left || self.faults.dark.contains(&host) {
@@ -23,7 +27,7 @@ impl World {
         let process = &mut self.procs[proc];
         process.state = State::Running;
         process.life += 1;
-        // Those of its last life are void.
+        // The timers of its previous life no longer fire.
         process.timer_at = None;
         (process.boot_id, process.pid, process.mono_offset) = (boot_id, pid, mono_offset);
         process.backlog.clear();
@@ -47,7 +51,7 @@ impl World {
             self.on_notice(proc, life, sibling);
         }
         self.announce_refill(proc);
-        self.tell_siblings(proc, (100, 50_000));
+        self.notify_siblings(proc, (100, 50_000));
         self.rearm(proc);
     }
 
@@ -56,7 +60,7 @@ impl World {
         (0..self.procs.len()).filter(|other| *other != proc && self.procs[*other].host == host).collect()
     }
 
-    /// The kernel tells a process how a sibling is at this moment.
+    /// Reports a sibling's current state to a process, as the kernel would.
     pub(crate) fn on_notice(&mut self, proc: usize, life: u32, sibling: usize) {
         let found = &self.procs[sibling];
         let (life_now, pid) = match found.state {
@@ -68,7 +72,7 @@ impl World {
         self.reach(proc, life, Input::Sibling { process, life: life_now, pid });
     }
 
-    fn tell_siblings(&mut self, proc: usize, within: (u64, u64)) {
+    fn notify_siblings(&mut self, proc: usize, within: (u64, u64)) {
         for sibling in self.siblings(proc) {
             let life = self.procs[sibling].life;
             let after = self.dice.between(within.0, within.1);
@@ -92,15 +96,15 @@ impl World {
         process.jobs.clear();
         self.abandon(host, proc);
         self.forget_links(proc);
-        self.tell_siblings(proc, (150, 400));
+        self.notify_siblings(proc, (150, 400));
         let idle = micros(gaggle_base::limits::PEER_IDLE_TIMEOUT);
         self.watch(|_, _, to| to == proc, (idle, idle + 100_000));
-        // Whoever supervises it starts it again.
+        // The supervisor restarts it.
         let after = self.dice.between(1_000, 1_200_000);
         self.after(after, Event::Start { proc });
     }
 
-    /// A process ends itself, closing its connections.
+    /// A process exits by itself. Any error other than an injected sync failure fails the run.
     pub(crate) fn exit(&mut self, proc: usize, failure: Option<String>) {
         let id = self.procs[proc].id;
         match failure {
@@ -114,7 +118,7 @@ impl World {
         }
     }
 
-    /// SIGSTOP.
+    /// Pauses a process, like SIGSTOP. Its connections time out if the pause is long.
     pub(crate) fn stop(&mut self, proc: usize) {
         if self.procs[proc].state != State::Running {
             return;
@@ -123,20 +127,20 @@ impl World {
         self.note(|| format!("{id} is stopped"));
         self.procs[proc].state = State::Stopped;
         self.procs[proc].stopped_at = self.clock;
-        self.tell_siblings(proc, (1_000, 50_000));
+        self.notify_siblings(proc, (1_000, 50_000));
         let idle = micros(gaggle_base::limits::PEER_IDLE_TIMEOUT);
         self.watch(|_, from, to| from == proc || to == proc, (idle, idle + 100_000));
     }
 
-    /// SIGCONT: what waited is handled first, then what is due.
-    pub(crate) fn go_on(&mut self, proc: usize) {
+    /// Resumes a process, like SIGCONT. It usually handles its queued inputs first, but sometimes an overdue timer.
+    pub(crate) fn resume(&mut self, proc: usize) {
         if self.procs[proc].state != State::Stopped {
             return;
         }
         let (id, host, life) = (self.procs[proc].id, self.procs[proc].host, self.procs[proc].life);
         self.note(|| format!("{id} goes on"));
         self.procs[proc].state = State::Running;
-        self.tell_siblings(proc, (1_000, 50_000));
+        self.notify_siblings(proc, (1_000, 50_000));
         let timers_first = self.dice.chance(300);
         if timers_first {
             let token = self.procs[proc].timer_token;

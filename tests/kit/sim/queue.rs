@@ -1,46 +1,46 @@
-//! What will happen, in the order of its time; of two at the same time, what was scheduled first comes first.
+//! The event queue. Events are ordered by time, and ties by the order of scheduling, which keeps runs deterministic.
 //!
-//! Half of what a run does is to put events in and to take them out. So only times move in the heap; the events, which
-//! are larger, stay where they are until they are due.
+//! Pushing and popping events is half of a run's work. So the heap holds only small keys, and the larger events stay in
+//! fixed slots until they are due.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::world::Event;
 
-/// When an event comes: its time, and how many were scheduled before it.
+/// An event's sort key: its time and its serial number.
 pub(crate) type Due = (u64, u64);
 
-/// The events to come.
+/// The scheduled events.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
     scheduled: u64,
-    /// With the place of the event.
+    /// A min-heap of each event's key and its index in `slots`.
     order: BinaryHeap<Reverse<(Due, usize)>>,
-    places: Vec<Option<Event>>,
+    slots: Vec<Option<Event>>,
     free: Vec<usize>,
 }
 
 impl Queue {
     pub(crate) fn push(&mut self, at: u64, event: Event) {
         self.scheduled += 1;
-        let place = self.free.pop().unwrap_or_else(|| {
-            self.places.push(None);
-            self.places.len() - 1
+        let slot = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            self.slots.len() - 1
         });
-        self.places[place] = Some(event);
-        self.order.push(Reverse(((at, self.scheduled), place)));
+        self.slots[slot] = Some(event);
+        self.order.push(Reverse(((at, self.scheduled), slot)));
     }
 
-    /// Takes out what comes next, unless it comes later than this.
+    /// Removes the earliest event, unless it is due after `until`.
     pub(crate) fn pop_until(&mut self, until: u64) -> Option<(Due, Event)> {
         let Reverse(((at, _), _)) = self.order.peek()?;
         if *at > until {
             return None;
         }
-        let Reverse((due, place)) = self.order.pop()?;
-        self.free.push(place);
-        self.places[place].take().map(|event| (due, event))
+        let Reverse((due, slot)) = self.order.pop()?;
+        self.free.push(slot);
+        self.slots[slot].take().map(|event| (due, event))
     }
 }
 
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_come_by_time_and_then_as_they_were_scheduled() {
+    fn events_are_ordered_by_time_then_by_insertion() {
         let mut queue = Queue::default();
         for (proc, at) in [5, 3, 5, 4].into_iter().enumerate() {
             queue.push(at, Event::Start { proc });

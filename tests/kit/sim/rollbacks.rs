@@ -23,11 +23,11 @@ use super::losses::Backup;
 use super::world::{Event, World};
 use super::{Mutant, Options, Scenario, shape};
 
-/// The part of a seed's randomness that plans the accidents.
+/// The random stream that plans the accidents.
 const ACCIDENTS: u64 = (1 << 38) + 120;
-/// They are numbered from here, after the other faults.
+/// The fault index of the first accident.
 const NUMBERED_FROM: usize = 12_000;
-/// A killed host has a primary again within this, in microseconds.
+/// The time within which a killed host has a primary again, in microseconds.
 const RESTART: u64 = 2_000_000;
 
 /// What happens to the host. Where there is no image of its disk yet, one is made instead.
@@ -47,9 +47,9 @@ pub(crate) enum Accident {
 #[derive(Debug, Default)]
 pub(crate) struct Rollbacks {
     image: Option<Backup>,
-    /// Until then, the host believes that its position is confirmed.
+    /// Until this time, the host continues its log without confirming its position with its peers.
     resumes_until: u64,
-    /// Whether a version vector may no longer tell what a host holds.
+    /// Whether a version vector may no longer describe what a host holds.
     pub(crate) is_forked: bool,
 }
 
@@ -91,7 +91,7 @@ fn unhealed(what: String) -> Verdict {
 }
 
 impl World {
-    pub(crate) fn suffer(&mut self, accident: Accident, dice: &mut SeededRng) {
+    pub(crate) fn inflict_accident(&mut self, accident: Accident, dice: &mut SeededRng) {
         let host = self.history.losses.host;
         if accident == Accident::LostRows {
             return self.lose_rows(host, dice);
@@ -121,6 +121,7 @@ impl World {
         }
     }
 
+    /// Records that version vectors have become unreliable, which suspends the checks that depend on them.
     pub(crate) fn falsify_vectors(&mut self, part: Falsified) {
         self.rollbacks.is_forked = true;
         self.history.privacy.falsified = self.history.privacy.falsified.max(Some(part));
@@ -144,7 +145,7 @@ impl World {
         }
     }
 
-    /// Whether a process continues its host's log without asking.
+    /// Whether a process continues its host's log without asking its peers how much of it they hold.
     pub(crate) fn skips_confirmation(&self, proc: usize) -> bool {
         let is_mutant = self.is(Mutant::TrustsItsDisk) || self.is(Mutant::OldIncarnation);
         self.procs[proc].host == self.history.losses.host && (is_mutant || self.clock < self.rollbacks.resumes_until)

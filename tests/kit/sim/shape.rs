@@ -1,4 +1,5 @@
-//! The clusters that are simulated: from one host to five, with and without masters.
+//! The configuration that a seed chooses: the cluster's hosts and roles, its retention, its kinds of user and its wire
+//! versions. Clusters have one to five hosts, with or without masters.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -16,12 +17,12 @@ const M: Role = Role::Master;
 const W: Role = Role::Worker;
 const C: Role = Role::Connector;
 
-/// A cluster that can be asked for by its name.
+/// A layout of hosts and processes, which `--shape` selects by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
-    /// topology/lenss.toml
+    /// The layout of `topology/lenss.toml`.
     Lenss,
-    /// topology/spread.toml
+    /// The layout of `topology/spread.toml`.
     Spread,
     Pair,
     Alone,
@@ -43,7 +44,7 @@ impl Shape {
         }
     }
 
-    /// Its hosts, by their processes' roles.
+    /// The roles of the processes on each host.
     fn hosts(self) -> &'static [&'static [Role]] {
         match self {
             Self::Lenss => &[&[M, M, M, C], &[W, W, C], &[W, W, C]],
@@ -64,30 +65,30 @@ impl std::str::FromStr for Shape {
     }
 }
 
-/// The part of the dice that decides how many posts are kept.
+/// The random stream that decides how many posts are kept.
 const POSTS: u64 = u64::MAX;
 
-/// How long logs are.
+/// Whether a run needs short logs, which force snapshots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Logs {
     Any,
     Short,
 }
 
-/// How many posts are kept.
+/// Whether a run needs retention that keeps few posts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Posts {
     Any,
     Few,
 }
 
-/// A topology drawn by chance, unless one is asked for; the reference shapes come up most often.
+/// Builds a topology of the requested shape, or of a random one. The two reference shapes are the most likely.
 pub(crate) fn topology(dice: &mut SeededRng, logs: Logs, asked: Option<Shape>) -> Topology {
     let among = if dice.chance(600) { &Shape::ALL[..2] } else { &Shape::ALL[..] };
     let drawn = among[dice.index(among.len())];
     let mut topology = build(asked.unwrap_or(drawn).hosts());
     if logs == Logs::Short || dice.chance(400) {
-        // Short logs: whoever was away for long needs a snapshot.
+        // With short logs, a host that was away for a while needs a snapshot.
         topology.log_entries_kept = dice.between(1, 40);
         topology.log_entries_max = topology.log_entries_kept + dice.between(0, 60);
     }
@@ -111,7 +112,7 @@ pub(crate) fn posts(options: &Options) -> PostsKept {
     }
 }
 
-/// The part of a seed's randomness that decides how many members there are.
+/// The random stream that decides how many members there are.
 const MEMBERS: u64 = 1 << 36;
 
 /// How many members a run has. Some have none, so that quiet clusters are tested too.
@@ -126,7 +127,7 @@ pub(crate) fn members(options: &Options) -> u64 {
     if dice.chance(share) { dice.between(3, 5) } else { 0 }
 }
 
-/// The part of a seed's randomness that decides whether there are apps.
+/// The random stream that decides whether there are apps.
 const APPS: u64 = 1 << 44;
 
 /// Whether a run has apps. It then has no members, whose checker would not know the apps' posts, and its cluster begins at
@@ -139,7 +140,7 @@ pub(crate) fn has_apps(options: &Options) -> bool {
 /// The version since which posts have audiences, and clients can use the version 2 protocol.
 pub(crate) const AUDIENCES_SINCE: u16 = 4;
 
-/// The part of the dice that decides which versions of the wire are spoken.
+/// The random stream that decides which wire versions the processes support.
 const WIRES: u64 = u64::MAX - 1;
 
 /// The version in which the cluster of a run began.
@@ -159,7 +160,7 @@ pub(crate) fn first_version(options: &Options) -> u16 {
     }
 }
 
-/// What a process understands in one of its lives. An upgrade is not taken back.
+/// The wire versions that a process supports in one life. Any start may upgrade it, and it is never downgraded.
 pub(crate) fn versions(options: &Options, proc: usize, life: u32) -> Versions {
     let first = first_version(options);
     let is_upgraded_at = |life: u32| {

@@ -1,4 +1,4 @@
-//! Reads for the streams that keep up, through the index that each primary has for them.
+//! Reads for live streams that have caught up. Each primary serves them through its own stream index.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,8 @@ use gaggle_engine::core::io::{Input, ReadId};
 use gaggle_engine::service::commit;
 use gaggle_engine::service::feed::{LiveRead, StreamIndex};
 
-/// By process, its life and its epoch: unlike a real read, a simulated one can overtake that of an earlier epoch.
+/// The indexes by process, life and epoch. The epoch is part of the key because a simulated read, unlike a real one,
+/// can overtake a read of an earlier epoch.
 pub(crate) type Indexes = BTreeMap<(usize, u32, Epoch), StreamIndex>;
 
 impl World {

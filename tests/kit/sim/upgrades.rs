@@ -8,13 +8,13 @@ use super::faults::{Fault, Kind};
 use super::world::{State, World};
 use super::{Options, shape};
 
-/// The part of a seed's randomness that plans the upgrade.
+/// The random stream that plans the upgrade.
 const UPGRADE: u64 = 1 << 37;
 
 /// Its restarts are numbered from here, after the other faults and the drains.
 const NUMBERED_FROM: usize = 2_000;
 
-/// Draws the upgrade of a run with so many processes. Most runs with members that begin at an older version have one.
+/// Plans one restart for each of `procs` processes. Most runs with members that begin at an older version do so.
 pub(crate) fn draw(options: &Options, procs: usize) -> Vec<Fault> {
     let mut dice = SeededRng::of(options.seed, UPGRADE);
     let is_old = shape::first_version(options) < gaggle_engine::wire::VERSION;

@@ -1,8 +1,8 @@
-//! A week of operation: what operators live through, one case after the other, while people use the cluster. They must see no
-//! error, and the cluster must be healthy again after each case.
+//! The scenario `week`: a scripted series of operational incidents while users use the cluster. Users must see no
+//! error, a lasting incident must raise an alarm, and the cluster must become healthy again after each one.
 //!
-//! Each simulated second costs the same, whether anything happens in it or not. So a day may be shorter than a real one
-//! ([`Options::day`]): all happens as it would, and the quiet times and the absences between are shorter.
+//! An idle simulated second costs as much to run as a busy one. So a day may be shorter than a real one
+//! ([`Options::day`]), which shortens only the outages and the quiet periods between incidents.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -19,7 +19,7 @@ use super::people::Memory;
 use super::world::{Proc, State, World};
 use super::{Options, Scenario, Shape, seconds};
 
-/// What happens in the week, in this order.
+/// The incidents of the week, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Case {
     Start,
@@ -73,19 +73,19 @@ impl Case {
     }
 }
 
-/// How a case went.
+/// The measurements of one incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IncidentReport {
     pub name: &'static str,
-    /// From its beginning until its cause was gone, in microseconds.
+    /// The time from its start until its cause was removed, in microseconds.
     pub lasted: u64,
-    /// From then on until no process had an alarm.
+    /// The further time until no process had an alarm.
     pub healthy_after: u64,
-    /// The longest that anybody waited for an answer.
+    /// The longest time that a user waited for a response.
     pub longest_wait: u64,
-    /// Writes that were refused because their author had written too much.
+    /// Writes that were rejected because their author had exceeded a quota.
     pub over_budget: u64,
-    /// What `gaggle status` said before the cause was gone, if that was to be told.
+    /// For a lasting incident, an alarm that `gaggle status` showed just before its end.
     pub alarm: Option<String>,
 }
 
@@ -101,32 +101,32 @@ impl fmt::Display for IncidentReport {
     }
 }
 
-/// How long people think between two calls, in microseconds: while something happens, and else.
+/// The bounds of a user's pause between calls around an incident, in microseconds.
 const BUSY: (u64, u64) = (100_000, 400_000);
-/// Before and after a case people are busy for this long.
+/// How long users are busy at the start and at the end of a long wait.
 const BUSY_FOR: u64 = 3_000_000;
-/// The cluster must be healthy within this.
+/// The time within which the cluster must be healthy after an incident.
 const HEALTHY_WITHIN: u64 = 60_000_000;
-/// Nobody may wait longer for an answer.
+/// The longest that a user may wait for a response.
 const WAIT_MAX: u64 = 3_000_000;
-/// It is healthy if it stays so for this long: some alarms come only after seconds.
+/// How long the cluster must be free of alarms to count as healthy. Some alarms appear only after seconds.
 const STAYS_HEALTHY: u64 = 8_000_000;
 const LOOK_EVERY: u64 = 100_000;
-/// Posts that people write in each case.
+/// How many posts users write per incident.
 const POSTS: usize = 20;
-/// What one person may write in a day: less than the spammer tries to, and more than all others do in a week.
+/// A user's daily quota. The spammer exceeds it, and the others stay below it all week.
 const BYTES_PER_DAY: u64 = 250_000;
-/// One process of a machine starts again after the other.
+/// The interval between the restarts of a machine's processes.
 const TURN: u64 = 2_000_000;
-/// A process is gone for so long while it becomes its successor.
+/// How long a process is down during a restart.
 const HANDOVER: u64 = 450_000;
-/// An hour is never shorter than this, or nobody would notice what is wrong.
+/// The shortest simulated hour. A shorter incident would raise no alarm.
 const HOUR_MIN: u64 = 4_000_000;
-/// A link that is cut for less may pass for a machine that is down.
+/// The shortest outage of a link. A shorter one may be diagnosed as a machine that is down.
 const LINK_CUT: u64 = 20_000_000;
 
 impl Options {
-    /// The same run as a week on three equal machines, unless something else is asked for.
+    /// Selects the scenario `week`. It has three equal machines and six users, unless the options already set those.
     pub fn for_a_week(self) -> Self {
         Self {
             scenario: Scenario::Week,
@@ -143,41 +143,41 @@ impl Options {
 }
 
 impl World {
-    /// Has everything happen, and measures it.
-    pub(crate) fn live_a_week(&mut self) -> Vec<IncidentReport> {
+    /// Runs the incidents, spread evenly over seven days, and stops at the first failure.
+    pub(crate) fn run_week(&mut self) -> Vec<IncidentReport> {
         self.calls_until = u64::MAX;
         self.topology.posts = PostsKept::default();
         self.topology.budgets.bytes_per_day = BYTES_PER_DAY;
         let spammer = self.people.len() - 1;
         self.people[spammer].wants_feed = false;
-        let mut lived = Vec::new();
+        let mut reports = Vec::new();
         for (index, case) in Case::ALL.into_iter().enumerate() {
             let at = 7 * self.options.day * index as u64 / Case::ALL.len() as u64;
             self.pass(at.saturating_sub(self.clock));
-            lived.push(self.live_through(case, index % self.disks.len()));
+            reports.push(self.run_incident(case, index % self.disks.len()));
             if self.failure.is_some() {
                 break;
             }
         }
         self.calls_until = self.clock;
-        lived
+        reports
     }
 
-    fn live_through(&mut self, case: Case, host: usize) -> IncidentReport {
-        // The judge excuses what only the lost disk held.
+    fn run_incident(&mut self, case: Case, host: usize) -> IncidentReport {
+        // The checker allows only this host to lose data.
         let host = if case == Case::Burned { self.history.losses.host } else { host };
         (self.counts.longest_wait, self.counts.over_budget) = (0, 0);
         self.load.posts_max = self.history.posts.len() + POSTS;
         self.history.sound_since = None;
         self.note(|| format!("CASE {case:?} at host {host}"));
         let begun = self.clock;
-        let lasts = self.strike(case, host);
+        let lasts = self.start_incident(case, host);
         self.pass(lasts);
         let alarm = if lasts > 0 { self.alarm() } else { None };
         if lasts > 0 && alarm.is_none() {
-            self.fail(format!("{}: `gaggle status` tells nobody", case.name()));
+            self.fail(format!("{}: `gaggle status` shows no alarm", case.name()));
         }
-        self.mend(case, host);
+        self.end_incident(case, host);
         let ended = self.clock;
         let healthy_after = self.time_until_healthy();
         self.history.sound_since = Some(self.clock);
@@ -185,25 +185,25 @@ impl World {
             self.history.first_version = wire::VERSION;
         }
         if self.counts.missing > 0 {
-            let what = format!("{}: people were told that something they had seen is missing", case.name());
+            let what = format!("{}: entries that users had seen were reported missing", case.name());
             self.judge(Err(Violation { promise: Guarantee::P8, what }));
         }
         let (longest_wait, over_budget) = (self.counts.longest_wait, self.counts.over_budget);
         if longest_wait > WAIT_MAX {
-            self.fail(format!("{}: somebody waited for {longest_wait} us", case.name()));
+            self.fail(format!("{}: a user waited for {longest_wait} us", case.name()));
         }
         IncidentReport { name: case.name(), lasted: ended - begun, healthy_after, longest_wait, over_budget, alarm }
     }
 
-    /// Has a case happen, and says for how long its cause lasts from now on.
-    fn strike(&mut self, case: Case, host: usize) -> u64 {
+    /// Starts an incident. Returns how much longer its cause lasts, or 0 if it is already over.
+    fn start_incident(&mut self, case: Case, host: usize) -> u64 {
         let (day, hour) = (self.options.day, self.options.hour());
         match case {
             Case::Start => {}
             Case::Upgrade => {
                 for host in 0..self.disks.len() {
                     self.time_until_healthy();
-                    self.start_again(&[host]);
+                    self.rolling_restart(&[host]);
                 }
             }
             Case::Crash => {
@@ -214,7 +214,7 @@ impl World {
             Case::Spammer => self.spam(),
             Case::FullDisk => {
                 self.disks[host].free = Some(limits::DISK_RESERVE / 4 * 3);
-                self.look_at_disk(host);
+                self.report_disk_space(host);
                 return hour;
             }
             Case::WrongClock => {
@@ -223,7 +223,7 @@ impl World {
             }
             Case::Topology => {
                 self.topology.posts.max_count = Some(300);
-                self.start_again(&Vec::from_iter(0..self.disks.len()));
+                self.rolling_restart(&Vec::from_iter(0..self.disks.len()));
             }
             Case::Burned => {
                 self.faults.dark.insert(host);
@@ -262,12 +262,12 @@ impl World {
         0
     }
 
-    /// Takes the cause of a case away, if it does not go by itself.
-    fn mend(&mut self, case: Case, host: usize) {
+    /// Removes an incident's cause, unless it ends by itself. For a cut link, checks that all processes diagnose it.
+    fn end_incident(&mut self, case: Case, host: usize) {
         match case {
             Case::FullDisk => {
                 self.disks[host].free = None;
-                self.look_at_disk(host);
+                self.report_disk_space(host);
             }
             Case::WrongClock => self.clocks[host].jump(0),
             Case::Burned | Case::Away => self.on_undo(&Undo::Light { host }),
@@ -282,7 +282,7 @@ impl World {
         }
     }
 
-    /// Whether people know of this: not before the cluster is upgraded to it.
+    /// Whether users may use an operation yet. In the week, newer operations wait for the cluster's upgrade.
     pub(crate) fn is_known_yet(&self, want: &UserOp) -> bool {
         let is_old = matches!(
             want,
@@ -291,7 +291,7 @@ impl World {
         is_old || self.options.scenario != Scenario::Week || self.history.first_version > wire::VERSION_OLDEST
     }
 
-    /// Lets time go by. People are busy when it begins and when it ends, and hardly do anything in between.
+    /// Runs for `micros`. Users are busy at the start and at the end, and nearly idle in between.
     fn pass(&mut self, micros: u64) {
         let until = self.clock + micros;
         if micros > 2 * BUSY_FOR {
@@ -307,7 +307,7 @@ impl World {
         while self.step(until) {}
     }
 
-    /// From now on people think for so long between two calls.
+    /// Gives each user a new pause between calls, within these bounds.
     fn set_pace(&mut self, (low, high): (u64, u64)) {
         for person in 0..self.people.len() {
             let me = &mut self.people[person];
@@ -319,8 +319,8 @@ impl World {
         }
     }
 
-    /// The processes of these machines start again, on each one after the other.
-    fn start_again(&mut self, hosts: &[usize]) {
+    /// Restarts the processes of these machines, one at a time on each machine.
+    fn rolling_restart(&mut self, hosts: &[usize]) {
         let most = hosts.iter().map(|host| self.topology.hosts[*host].processes.len()).max().unwrap_or(0);
         for place in 0..most {
             self.run_until(self.clock + TURN);
@@ -332,7 +332,8 @@ impl World {
         }
     }
 
-    /// An operator believes that the cluster is healthy, stops a machine, and starts it with an empty disk.
+    /// Stops a machine and starts it with an empty disk, as an operator may when the cluster reports that it is
+    /// healthy.
     fn replace(&mut self, host: usize) {
         let held = self.disks[host].vector();
         self.run_until(self.clock + TURN);
@@ -356,7 +357,7 @@ impl World {
         (0..self.procs.len()).filter(|proc| self.procs[*proc].host == host).collect()
     }
 
-    /// The last of the people posts without a pause until he is refused, and a while longer. Then he gives up.
+    /// Makes the last user post without a pause, checks that the quota rejects posts, and then disconnects that user.
     fn spam(&mut self) {
         let spammer = self.people.len() - 1;
         self.history.spammer = Some(spammer);
@@ -369,15 +370,15 @@ impl World {
         self.drop_out(spammer, Memory::Lost, u64::MAX / 4);
     }
 
-    /// The processes of a machine look how much room its disk has.
-    fn look_at_disk(&mut self, host: usize) {
+    /// Reports the disk's free space to the processes of a machine.
+    fn report_disk_space(&mut self, host: usize) {
         for proc in self.procs_of(host) {
             let (free, size) = (self.disks[host].free.unwrap_or(1 << 40), 1 << 40);
             self.reach(proc, self.procs[proc].life, Input::DiskSpace { free, size });
         }
     }
 
-    /// How long from now anything was wrong.
+    /// Runs until the cluster stays free of alarms, and returns the time until the last one was seen.
     fn time_until_healthy(&mut self) -> u64 {
         let begun = self.clock;
         let mut wrong_at = begun;
@@ -393,21 +394,21 @@ impl World {
         wrong_at - begun
     }
 
-    /// What `gaggle status` says is wrong, whichever process it asks.
+    /// An alarm of any process, or else a note that some process is not running.
     fn alarm(&mut self) -> Option<String> {
-        let told = self.alarms().into_iter().next();
+        let reported = self.alarms().into_iter().next();
         let down = self.procs.iter().find(|proc| proc.state != State::Running);
-        told.or_else(|| down.map(|proc| format!("{} does not run", proc.id)))
+        reported.or_else(|| down.map(|proc| format!("{} does not run", proc.id)))
     }
 
-    /// All that any process says is wrong.
+    /// The distinct alarms of all running processes.
     fn alarms(&mut self) -> BTreeSet<String> {
-        let told = (0..self.procs.len()).filter_map(|proc| {
+        let reported = (0..self.procs.len()).filter_map(|proc| {
             let now = self.now(proc);
             let Proc { state, node, .. } = &mut self.procs[proc];
             let node = node.as_mut().filter(|_| *state == State::Running)?;
             Some(node.cluster_status(now).alarms)
         });
-        told.flatten().collect()
+        reported.flatten().collect()
     }
 }

@@ -1,4 +1,4 @@
-//! The world: every process, disk, link and person of one simulation, and the loop that moves its clock.
+//! The state of one simulation (processes, disks, links and users) and its event loop.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -33,27 +33,26 @@ use super::rollbacks::Rollbacks;
 use super::shape::{Logs, first_version};
 use super::{Mutant, Options, Scenario};
 
-/// Timeouts that one process may have in a millisecond; more is a timer that spins.
+/// The most timeouts that one process may handle in a millisecond. More means that its timer spins.
 const TIMEOUTS_PER_MS_MAX: u32 = 500;
 
-/// Events of one simulation; most runs have a twentieth of it.
+/// The most events in one run. Most runs have a twentieth of this.
 const EVENTS_MAX: u64 = 1_000_000;
 
-/// Events within this simulated time, in microseconds: more are messages that beget messages. Ordinary runs stay far
-/// below it.
-const RUSH: u64 = 100_000;
-const EVENTS_PER_RUSH_MAX: u64 = 20_000;
+/// The window for detecting message storms, in microseconds. Ordinary runs stay far below the limit per window.
+const STORM_WINDOW: u64 = 100_000;
+const STORM_EVENTS_MAX: u64 = 20_000;
 
-/// What will happen.
+/// Something that is scheduled to happen at a simulated time.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// A supervisor starts a process, unless it runs.
+    /// A supervisor starts a process, unless it is already running.
     Start { proc: usize },
-    /// The node's timer, if this token is still the newest.
+    /// A node's timer fires, unless a newer token has replaced it.
     Timer { proc: usize, life: u32, token: u64 },
-    /// Something reaches a process, if it has not been started anew since.
+    /// An input reaches a process, unless the process has restarted meanwhile.
     Input { proc: usize, life: u32, input: Box<Input> },
-    /// The kernel tells a process how a sibling is now.
+    /// The kernel reports the state of a sibling (a process on the same host).
     Notice { proc: usize, life: u32, sibling: usize },
     /// A read transaction runs.
     Read { proc: usize, life: u32, read: Box<Output> },
@@ -63,29 +62,29 @@ pub(crate) enum Event {
     Connect { from: usize, to: usize, generation: u64, deadline: u64 },
     /// A message arrives on a stream.
     Deliver { from: usize, to: usize, generation: u64, message: Box<PeerMessage> },
-    /// What a cut held back arrives.
+    /// The messages that a partition held back arrive.
     Redeliver { from: usize, to: usize, generation: u64 },
     /// A datagram arrives.
     Datagram { from: usize, to: usize, generation: u64, datagram: Datagram },
-    /// A connection whose other end is silent breaks.
+    /// A connection times out, unless it works again by now.
     Silence { from: usize, to: usize, generation: u64 },
-    /// A frame reaches a person.
+    /// A frame reaches a user.
     Frame { conn: u64, frame: Box<ServerFrame> },
-    /// A frame of a feed reaches a person.
+    /// A frame of a live stream reaches a user.
     FeedFrame { feed: FeedId, frame: Box<FeedFrame> },
-    /// A person looks up, if this token is still the newest.
+    /// A user wakes up to start or retry a call, unless a newer token has replaced this one.
     Tick { person: usize, token: u64 },
     /// An operator's drain reaches a process.
     Drain { proc: usize, life: u32 },
-    /// Something breaks.
+    /// The next planned fault strikes.
     Fault,
-    /// Something is mended.
+    /// A temporary fault ends.
     Undo(Undo),
     /// Something happens to an app or a gateway.
     App(AppEvent),
 }
 
-/// How a process is.
+/// The state of a process, as its operating system sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum State {
     Dead,
@@ -100,31 +99,31 @@ pub(crate) struct Proc {
     pub(crate) id: ProcessId,
     pub(crate) host: usize,
     pub(crate) state: State,
-    /// Counts its starts.
+    /// How many times the process has started.
     pub(crate) life: u32,
     pub(crate) node: Option<Node>,
     pub(crate) boot_id: u64,
     pub(crate) pid: u32,
-    /// What it understands of the wire.
+    /// The wire versions that it supports.
     pub(crate) versions: Versions,
     /// The hash of the topology file that it has read.
     pub(crate) topology: u32,
-    /// Its monotonic clock began elsewhere than the others'.
+    /// The offset of its monotonic clock, which differs between processes.
     pub(crate) mono_offset: u64,
-    /// It dates commits by its wall clock within these.
+    /// The bounds on the wall time with which it dates commits.
     pub(crate) clock_bounds: ClockBounds,
     pub(crate) timer_token: u64,
-    /// When the newest timer comes.
+    /// When the current timer fires, in true time.
     pub(crate) timer_at: Option<u64>,
     pub(crate) timeouts: (u64, u32),
     pub(crate) stopped_at: u64,
-    /// What waits for a stopped process.
+    /// The inputs that arrived while it was stopped.
     pub(crate) backlog: VecDeque<Input>,
     pub(crate) jobs: VecDeque<Job>,
     pub(crate) writing: bool,
-    /// It ended by itself, or was told to leave: only an operator starts it again.
+    /// Whether it exited cleanly or got SIGTERM. Only an operator restarts it then.
     pub(crate) left: bool,
-    /// It was told to have no duties for the rest of its life.
+    /// Whether it was drained, which lasts until it restarts.
     pub(crate) drained: bool,
     /// From its next start on, it runs the current release.
     pub(crate) is_upgraded: bool,
@@ -175,7 +174,7 @@ impl fmt::Display for Failure {
     }
 }
 
-/// What one simulation counts.
+/// Statistics of one run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
     pub events: u64,
@@ -185,11 +184,11 @@ pub struct Counts {
     pub feed_posts: u64,
     pub faults: u64,
     pub missing: u64,
-    /// Writes that were refused because their author had used up a budget.
+    /// Writes that were rejected because their author had exceeded a quota.
     pub over_budget: u64,
-    /// The longest time from a call to its answer, in microseconds.
+    /// The longest time from a call to its response, in microseconds.
     pub longest_wait: u64,
-    /// Times that a host took a whole snapshot.
+    /// Snapshots that hosts received completely.
     pub snapshots: u64,
     /// Times that a host was trimmed.
     pub trims: u64,
@@ -199,12 +198,12 @@ pub struct Counts {
     pub cutoffs: u64,
 }
 
-/// Everything.
+/// The whole state of one simulation.
 pub(crate) struct World {
     pub(crate) options: Options,
     pub(crate) clock: u64,
     queue: Queue,
-    /// Nothing, and the room for what a node wants done: asked for anew at each event it cost a tenth of all time.
+    /// An empty buffer that is reused for nodes' outputs. Allocating one per event took a tenth of a run.
     outputs: Outputs,
     pub(crate) dice: SeededRng,
     pub(crate) topology: Topology,
@@ -212,7 +211,7 @@ pub(crate) struct World {
     pub(crate) disks: Vec<Disk>,
     /// The clocks of each host.
     pub(crate) clocks: Vec<Clocks>,
-    /// By the process that connects, and then by the one that accepts.
+    /// The connections between processes, indexed as `links[sender][receiver]`.
     pub(crate) links: Vec<Vec<Link>>,
     pub(crate) people: Vec<User>,
     pub(crate) apps: Apps,
@@ -226,15 +225,15 @@ pub(crate) struct World {
     pub(crate) damage: Option<Damage>,
     pub(crate) faults: Faults,
     pub(crate) load: Load,
-    /// When people stop to begin calls.
+    /// When users stop starting calls.
     pub(crate) calls_until: u64,
     pub(crate) counts: Counts,
-    /// The events of the newest stretch of time, by its number.
-    rush: (u64, u64),
+    /// The number of the current storm window, and the count of events in it.
+    storm_window: (u64, u64),
     pub(crate) next_id: u64,
     pub(crate) failure: Option<Failure>,
     pub(crate) rollbacks: Rollbacks,
-    /// Folds every event, so that two runs of a seed can be compared.
+    /// A running hash of all events, so that two runs of a seed can be compared.
     pub(crate) fingerprint: u64,
     pub(crate) trace: VecDeque<String>,
 }
@@ -287,7 +286,7 @@ impl World {
             next_id: 1,
             failure: None,
             rollbacks: Rollbacks::default(),
-            rush: (0, 0),
+            storm_window: (0, 0),
             fingerprint: 0xcbf2_9ce4_8422_2325,
             trace: VecDeque::new(),
         };
@@ -296,12 +295,12 @@ impl World {
             world.after(after, Event::Start { proc });
         }
         world.history.losses.host = world.dice.index(world.disks.len());
-        world.bring_people();
+        world.create_users();
         world.start_apps();
         world
     }
 
-    /// Has an event happen after so many microseconds.
+    /// Schedules an event `micros` from now.
     pub(crate) fn after(&mut self, micros: u64, event: Event) {
         self.at(self.clock + micros, event);
     }
@@ -315,13 +314,13 @@ impl World {
         self.next_id
     }
 
-    /// Records the first thing that went wrong; the loop ends.
+    /// Fails the run for breaking a general rule. Only the first failure is kept, and it ends the event loop.
     pub(crate) fn fail(&mut self, what: impl Into<String>) {
         let breach = Violation { promise: Guarantee::Rules, what: what.into() };
         self.failure.get_or_insert(Failure { at: self.clock, breach });
     }
 
-    /// Records what the judge found, if it is the first.
+    /// Fails the run if the checker found a violation, unless an accident has suspended that check.
     pub(crate) fn judge(&mut self, verdict: Verdict) {
         if verdict.as_ref().is_err_and(|breach| self.rollbacks.excuses(breach.promise)) {
             return;
@@ -331,7 +330,7 @@ impl World {
         }
     }
 
-    /// Notes a line, where anybody looks at it.
+    /// Adds a line to the trace. The line is formatted only if tracing is on.
     pub(crate) fn note(&mut self, line: impl FnOnce() -> String) {
         if self.options.trace == 0 {
             return;
@@ -347,7 +346,7 @@ impl World {
         self.fingerprint = (self.fingerprint ^ number).wrapping_mul(0x0100_0000_01b3).rotate_left(23);
     }
 
-    /// Moves on to the next event; false when it lies beyond `until`, or something failed.
+    /// Handles the next event. Returns false if none is due by `until`, or if the run has failed.
     pub(crate) fn step(&mut self, until: u64) -> bool {
         if self.failure.is_some() {
             return false;
@@ -359,31 +358,31 @@ impl World {
         self.clock = at;
         self.count_event();
         self.fold(at ^ serial.rotate_left(32));
-        self.happen(event);
+        self.handle_event(event);
         true
     }
 
-    /// A run has an end: who waits for one that goes round in circles is not served.
+    /// Counts an event, and reports a livelock as a violation of availability (P7), so that every run ends.
     fn count_event(&mut self) {
         self.counts.events += 1;
-        let (window, count) = &mut self.rush;
-        if *window == self.clock / RUSH {
+        let (window, count) = &mut self.storm_window;
+        if *window == self.clock / STORM_WINDOW {
             *count += 1;
         } else {
-            (*window, *count) = (self.clock / RUSH, 1);
+            (*window, *count) = (self.clock / STORM_WINDOW, 1);
         }
-        let circles = |events: u64, within: &str| {
-            let what = format!("more than {events} events {within}: something goes round in circles");
+        let livelock = |events: u64, within: &str| {
+            let what = format!("more than {events} events {within}: the cluster is in a livelock");
             Err(Violation { promise: Guarantee::P7, what })
         };
-        if *count > EVENTS_PER_RUSH_MAX {
-            self.judge(circles(EVENTS_PER_RUSH_MAX, &format!("in {} s", seconds(RUSH))));
+        if *count > STORM_EVENTS_MAX {
+            self.judge(livelock(STORM_EVENTS_MAX, &format!("in {} s", seconds(STORM_WINDOW))));
         } else if self.counts.events > EVENTS_MAX && self.options.scenario != Scenario::Week {
-            self.judge(circles(EVENTS_MAX, "in all"));
+            self.judge(livelock(EVENTS_MAX, "in all"));
         }
     }
 
-    fn happen(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::Start { proc } => self.start(proc),
             Event::Timer { proc, life, token } => self.on_timer(proc, life, token),
@@ -406,7 +405,7 @@ impl World {
         }
     }
 
-    /// Both clocks of a process.
+    /// Reads the monotonic clock and the wall clock of a process.
     pub(crate) fn now(&self, proc: usize) -> Now {
         let Proc { host, mono_offset, .. } = &self.procs[proc];
         let clocks = &self.clocks[*host];
@@ -427,7 +426,7 @@ impl World {
         self.procs[proc].life == life && self.procs[proc].state != State::Dead
     }
 
-    /// Hands an input to a process as it is now: at once, later if it is stopped, never if it died.
+    /// Gives an input to a process. It is queued if the process is stopped, and dropped if this life has ended.
     pub(crate) fn reach(&mut self, proc: usize, life: u32, input: Input) {
         if !self.lives(proc, life) {
             return;
@@ -488,7 +487,7 @@ impl World {
         self.perform(proc, out);
     }
 
-    /// Asks the node for its next timeout. A timer that comes before it stays, and asks again when it comes.
+    /// Schedules the node's next timeout. An earlier timer is kept instead, and calls this again when it fires.
     pub(crate) fn rearm(&mut self, proc: usize) {
         let Some(at) = self.timeout_at(proc).map(|at| at.max(self.clock + 1)) else { return };
         if self.procs[proc].timer_at.is_some_and(|armed| armed > self.clock && armed <= at) {
@@ -508,7 +507,7 @@ impl World {
         Some(self.clocks[*host].when_mono(due, *mono_offset))
     }
 
-    /// Performs what a node wants done, in order, and nothing after its end.
+    /// Performs a node's outputs in order. If one of them ends the process, the rest are dropped.
     pub(crate) fn perform(&mut self, proc: usize, mut out: Outputs) {
         let life = self.procs[proc].life;
         self.fold(out.len() as u64);
@@ -535,9 +534,13 @@ impl World {
             Output::Send { to, message: PeerMessage::VectorRequest } if self.skips_confirmation(proc) => {
                 self.confirm_blindly(proc, to);
             }
-            Output::Send { to, message } => self.send(proc, to, self.changed_on_its_way(proc, message)),
-            Output::Heartbeat { to, heartbeat } => self.beat(proc, to, Datagram::Heartbeat(Box::new(heartbeat))),
-            Output::Pulse { to, pulse } => self.beat(proc, to, Datagram::Pulse(self.procs[proc].boot_id, pulse)),
+            Output::Send { to, message } => self.send(proc, to, self.mutate_message(proc, message)),
+            Output::Heartbeat { to, heartbeat } => {
+                self.send_datagram(proc, to, Datagram::Heartbeat(Box::new(heartbeat)))
+            }
+            Output::Pulse { to, pulse } => {
+                self.send_datagram(proc, to, Datagram::Pulse(self.procs[proc].boot_id, pulse))
+            }
             Output::Reply { client, frame } => self.reply(proc, client, frame),
             Output::Feed { feed, frame } => self.feed(proc, feed, frame),
             Output::TakeEpoch => self.procs[proc].jobs.push_back(Job::TakeEpoch),
@@ -575,17 +578,17 @@ impl World {
     }
 }
 
-/// A duration in simulated time.
+/// Converts a duration to microseconds.
 pub(crate) fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX / 4)
 }
 
-/// Simulated time as people read it.
+/// Formats microseconds as seconds.
 pub fn seconds(micros: u64) -> String {
     format!("{}.{:06}", micros / 1_000_000, micros % 1_000_000)
 }
 
-/// A line that fits a screen.
+/// Truncates a long trace line.
 fn short(mut line: String) -> String {
     const CHARS_MAX: usize = 400;
     if let Some((cut, _)) = line.char_indices().nth(CHARS_MAX) {

@@ -1,5 +1,5 @@
-//! The end of a history: after all faults the cluster becomes whole within a bound (P7), and what it then holds is
-//! compared with a model that knows only the entries and the merge rules of `docs/design/data-model.md`.
+//! The checks that follow the faults. The cluster must recover within a bound (P7). Its final state must then match a
+//! model that is computed from the entries alone, by the merge rules of `docs/design/data-model.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,22 +17,22 @@ use gaggle_engine::wire::heartbeat::Duty;
 
 use super::{Guarantee, History, Verdict, Violation, never};
 
-/// What all entries together say.
+/// The state that a set of entries must merge to, computed independently of the engine.
 #[derive(Debug, Default)]
 struct Model {
-    /// Who owns each name: who claimed it first.
+    /// The owner of each name, which is the user with the earliest claim.
     owners: BTreeMap<String, (Timestamp, UserId)>,
     posts: BTreeMap<(UserId, RequestId), (Timestamp, PostText)>,
-    /// follower, followee -> since when.
+    /// The timestamp at which each `(follower, followee)` pair began.
     joined: BTreeMap<(UserId, UserId), Timestamp>,
-    /// How many people like a post.
+    /// How many users like each post.
     likes: BTreeMap<PostId, u32>,
 }
 
-/// Of one thing that can be changed: each request's smallest timestamp, and what it changes it to.
+/// The changes to one toggle or text: for each request, its earliest timestamp and the value that it sets.
 type Changes<'a, T> = BTreeMap<&'a RequestId, (Timestamp, T)>;
 
-/// Each request id first collapses to its smallest timestamp.
+/// Adds a change. A request that several hosts accepted counts once, at its earliest timestamp.
 fn add<'a, T: Ord>(changes: &mut Changes<'a, T>, entry: &'a Entry, to: T) {
     let change = (entry.timestamp(), to);
     match changes.get_mut(&entry.request) {
@@ -45,8 +45,8 @@ fn add<'a, T: Ord>(changes: &mut Changes<'a, T>, entry: &'a Entry, to: T) {
 impl Model {
     fn of(entries: &[Entry]) -> Self {
         let mut model = Self::default();
-        // Of the changes of one thing, the last counts.
-        let mut switches: BTreeMap<(UserId, Setting, &Subject), Changes<'_, bool>> = BTreeMap::new();
+        // For each toggle and each text, the change with the latest timestamp wins.
+        let mut toggles: BTreeMap<(UserId, Setting, &Subject), Changes<'_, bool>> = BTreeMap::new();
         let mut edits: BTreeMap<(UserId, RequestId), Changes<'_, &PostText>> = BTreeMap::new();
         let mut registered: BTreeMap<UserId, (Timestamp, String)> = BTreeMap::new();
         let mut trim = Hlc::ZERO;
@@ -60,7 +60,7 @@ impl Model {
                     first.0 = first.0.min(timestamp);
                 }
                 Payload::Set(Set { setting, subject, value }) => {
-                    add(switches.entry((user, *setting, subject)).or_default(), entry, *value == Value::On);
+                    add(toggles.entry((user, *setting, subject)).or_default(), entry, *value == Value::On);
                 }
                 Payload::Revision(Revision { post, text: Some(text), .. }) => {
                     add(edits.entry((post.author, post.request.clone())).or_default(), entry, text);
@@ -88,9 +88,9 @@ impl Model {
             let owner = model.owners.entry(name).or_insert((timestamp, user));
             *owner = (*owner).min((timestamp, user));
         }
-        for ((user, setting, subject), changes) in switches {
+        for ((user, setting, subject), changes) in toggles {
             let changes: BTreeSet<_> = changes.into_values().collect();
-            // Both sides of a split may have switched it on.
+            // Both sides of a partition may have turned it on. It counts from the first "on" after the last "off".
             let Some((timestamp, _)) = changes.into_iter().rev().take_while(|(_, is_on)| *is_on).last() else {
                 continue;
             };
@@ -103,6 +103,7 @@ impl Model {
         model
     }
 
+    /// A user's own posts, and the posts of followed users since the follow, oldest first.
     fn timeline(&self, user: UserId) -> Vec<RequestId> {
         let mut shown: Vec<(Timestamp, RequestId)> = self
             .posts
@@ -117,44 +118,44 @@ impl Model {
     }
 }
 
-/// One moment of the cluster, once the faults have ended.
+/// The state of the cluster at one moment after the faults.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterState {
-    /// Processes that do not run, and how they are.
+    /// The processes that are not running, with their states.
     pub(crate) down: Vec<(ProcessId, String)>,
-    /// Groups of which one is to hold a duty, and who does.
+    /// Each group of processes that needs exactly one holder of a duty, with the actual holders.
     pub(crate) duties: Vec<(String, Duty, Vec<ProcessId>)>,
-    /// Who was drained, and has a duty though another would take it.
+    /// The drained processes that hold a duty although another process could take it.
     pub(crate) unwilling: Vec<(ProcessId, Duty)>,
-    /// People who wait, for the answer to which call, and how it stands.
+    /// The pending calls: the user, the request id and a description.
     pub(crate) waiting: Vec<(usize, RequestId, String)>,
-    /// What each host holds; none before its first commit.
+    /// Each host's version vector and digest, or `None` before its first commit.
     pub(crate) held: Vec<Option<(VersionVector, Digest)>>,
 }
 
-/// What may be expected of a later moment, though people go on calling.
+/// The work that was outstanding at one moment. It must complete even while users keep adding more.
 #[derive(Debug)]
 pub(crate) struct Mark {
-    /// What any host held.
+    /// The union of all hosts' version vectors.
     held: VersionVector,
     waiting: BTreeSet<RequestId>,
 }
 
-fn unrest(what: String) -> Violation {
+fn unavailable(what: String) -> Violation {
     Violation { promise: Guarantee::P7, what }
 }
 
 impl ClusterState {
-    /// Whether all processes run, and each duty has one holder.
-    pub(crate) fn is_manned(&self) -> Verdict {
+    /// Checks that all processes run, and that each duty has exactly one holder, undrained if possible.
+    pub(crate) fn check_duties(&self) -> Verdict {
         if let Some((proc, state)) = self.down.first() {
-            return Err(unrest(format!("{proc} is {state}")));
+            return Err(unavailable(format!("{proc} is {state}")));
         }
         if let Some((group, duty, holders)) = self.duties.iter().find(|(_, _, holders)| holders.len() != 1) {
-            return Err(unrest(format!("{group} has {duty:?} at {holders:?}")));
+            return Err(unavailable(format!("{group} has {duty:?} at {holders:?}")));
         }
         if let Some((proc, duty)) = self.unwilling.first() {
-            return Err(unrest(format!("{proc} was drained, and has {duty:?} though another would take it")));
+            return Err(unavailable(format!("{proc} was drained, and has {duty:?} though another would take it")));
         }
         Ok(())
     }
@@ -167,39 +168,39 @@ impl ClusterState {
         Mark { held, waiting: self.waiting.iter().map(|(_, id, _)| id.clone()).collect() }
     }
 
-    /// Whether every host holds by now what any held at the mark, and those who waited then have been answered.
+    /// Checks that every host holds the mark's entries, and that the mark's pending calls have completed.
     pub(crate) fn fulfils(&self, mark: &Mark) -> Verdict {
         let holds =
             |held: &Option<(VersionVector, Digest)>| held.as_ref().is_some_and(|(vector, _)| vector.covers(&mark.held));
         if let Some(host) = self.held.iter().position(|held| !holds(held)) {
             let found = self.held[host].as_ref().map(|(vector, _)| vector);
-            return Err(unrest(format!("host {host} holds {found:?}, and should hold {:?}", mark.held)));
+            return Err(unavailable(format!("host {host} holds {found:?}, and should hold {:?}", mark.held)));
         }
         if let Some((person, _, call)) = self.waiting.iter().find(|(_, id, _)| mark.waiting.contains(id)) {
-            return Err(unrest(format!("person{person} waits still for {call}")));
+            return Err(unavailable(format!("person{person} still waits for {call}")));
         }
         Ok(())
     }
 }
 
-/// A host's answers at the end.
+/// The results of the final queries on one host.
 #[derive(Debug, Default)]
 pub(crate) struct Shown {
     pub(crate) host: usize,
-    /// Of a person: its timeline, oldest first.
+    /// Each user's timeline, oldest first.
     pub(crate) timelines: BTreeMap<usize, Result<Vec<RequestId>, Refusal>>,
-    /// Of a person: its name as it is shown, and as it was registered (folded).
+    /// Each user's displayed name, and the case-folded name that was registered.
     pub(crate) names: BTreeMap<usize, (String, String)>,
-    /// Of a post: what it says, and how many people like it.
+    /// Each post's text and number of likes.
     pub(crate) posts: BTreeMap<PostId, (String, u32)>,
 }
 
 impl History {
-    /// What keeps the cluster from being whole.
+    /// Checks for full recovery: duties are held, no call is pending, replicas are equal, and streams have caught up.
     pub(crate) fn on_moment(&self, moment: &ClusterState) -> Verdict {
-        moment.is_manned()?;
+        moment.check_duties()?;
         if let Some((person, _, call)) = moment.waiting.first() {
-            return Err(unrest(format!("person{person} waits for {call}")));
+            return Err(unavailable(format!("person{person} waits for {call}")));
         }
         let held: Vec<_> = moment.held.iter().flatten().collect();
         let differs = |(vector, digest): &(VersionVector, Digest)| {
@@ -213,16 +214,16 @@ impl History {
         self.check_feeds()
     }
 
-    /// P8: feeds have been told what they must tell.
+    /// P8: each stream has delivered every post of the model's timeline that its user had not already read.
     fn check_feeds(&self) -> Verdict {
         let model = Model::of(&self.entries(0));
         for (index, person) in self.people.iter().enumerate() {
             let Some(state) = person.feed.as_ref().filter(|_| person.edges_certain) else { continue };
             let timeline = model.timeline(UserId::of(&person.key));
-            let untold: Vec<_> =
-                timeline.into_iter().filter(|id| !state.before.contains(id) && !state.told.contains(id)).collect();
-            never(!untold.is_empty(), Guarantee::P8, || {
-                format!("person{index}'s feed at {:?} was not told {untold:?}", state.cursor)
+            let missed: Vec<_> =
+                timeline.into_iter().filter(|id| !state.before.contains(id) && !state.delivered.contains(id)).collect();
+            never(!missed.is_empty(), Guarantee::P8, || {
+                format!("person{index}'s feed at {:?} has not delivered {missed:?}", state.cursor)
             })?;
         }
         Ok(())
@@ -274,7 +275,8 @@ impl History {
         Ok(())
     }
 
-    /// Whether an entry is what this request made. One that confirms a name is answered with the one that registered it.
+    /// Whether an entry can acknowledge this request. A registration or a revision may belong to an earlier request:
+    /// confirming a name, for example, returns the entry that registered it.
     fn carries(&self, id: EntryId, user: UserId, request: &RequestId) -> bool {
         self.archive.get(&id).is_some_and(|entry| {
             entry.user == user

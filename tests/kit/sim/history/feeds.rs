@@ -1,4 +1,6 @@
-//! What live feeds tell.
+//! Checks what live streams deliver: no duplicates and no cursor that moves back (P8), and parents before replies (P4).
+//!
+//! A gap can be distinguished from a delay only once the cluster has settled, so [`super::end`] checks for gaps.
 
 use std::collections::BTreeSet;
 
@@ -8,22 +10,22 @@ use gaggle_engine::service::query::{FeedItem, ShownPost};
 use super::{Guarantee, History, Session, StreamFacts, UserOp, Verdict, entry_of, never};
 
 impl History {
-    /// A feed begins where an answer ended.
+    /// Records that a stream starts at the cursor of a timeline that contained `posts`.
     pub(crate) fn on_feed_begun(&mut self, person: usize, posts: &[ShownPost], cursor: &VersionVector) {
         let before = posts.iter().map(|post| post.id.clone()).collect();
         self.people[person].feed =
-            Some(StreamFacts { cursor: cursor.clone(), before, told: BTreeSet::new(), lacking: false });
+            Some(StreamFacts { cursor: cursor.clone(), before, delivered: BTreeSet::new(), had_lagging_host: false });
     }
 
-    /// What a host that tells a feed something holds at that moment.
+    /// Records whether the host that sends a frame lacks entries that the user has already seen.
     pub(crate) fn on_feed_read(&mut self, person: usize, held: &VersionVector) {
         let me = &mut self.people[person];
         if let Some(state) = &mut me.feed {
-            state.lacking |= !held.covers(&me.token.vector) || !held.covers(&state.cursor);
+            state.had_lagging_host |= !held.covers(&me.token.vector) || !held.covers(&state.cursor);
         }
     }
 
-    /// A feed tells posts; `doing` is what the person wants meanwhile.
+    /// Checks the items of one frame. `doing` is the user's pending operation, which may already have taken effect.
     pub(crate) fn on_items(
         &mut self,
         person: usize,
@@ -38,7 +40,9 @@ impl History {
                 FeedItem::Post(post) => posts.push(post),
                 FeedItem::Deleted { post, .. } => {
                     let unasked = !self.deleted.contains(&post.request);
-                    never(unasked, Guarantee::Rules, || format!("person{person}'s feed tells a delete of {post:?}"))?;
+                    never(unasked, Guarantee::Rules, || {
+                        format!("person{person}'s stream delivers a delete of {post:?}")
+                    })?;
                 }
                 FeedItem::Edited(post) => edited.push(post),
                 FeedItem::Gone { .. } | FeedItem::Notification { .. } => {}
@@ -54,8 +58,10 @@ impl History {
             self.check_parent(person, doing, post)?;
             let me = &mut self.people[person];
             let Some(state) = me.feed.as_mut() else { return Ok(()) };
-            let twice = state.before.contains(&post.id) || !state.told.insert(post.id.clone());
-            never(twice && !state.lacking, Guarantee::P8, || format!("person{person}'s feed tells {post:?} twice"))?;
+            let twice = state.before.contains(&post.id) || !state.delivered.insert(post.id.clone());
+            never(twice && !state.had_lagging_host, Guarantee::P8, || {
+                format!("person{person}'s stream delivers {post:?} twice")
+            })?;
             let since = me.joined.get(&author).copied();
             if author == person || since.is_some_and(|since| since < post.timestamp.hlc) {
                 seen.push(post);
@@ -70,22 +76,22 @@ impl History {
         never(falls, Guarantee::P8, || format!("the cursor of person{person}'s feed falls back from {before:?}"))?;
         match posts.iter().find(|post| !self.token_knows(person, post)) {
             Some(post) => never(true, Guarantee::P3(Session::MonotonicReads), || {
-                format!("person{person}'s feed tells {:?}, and its token lacks it", entry_of(post))
+                format!("person{person}'s stream delivers {:?}, and its token lacks it", entry_of(post))
             }),
             None => Ok(()),
         }
     }
 
-    /// P4: what a told post answers was told or shown before, if this person is to see it at all.
+    /// P4: if a reply's parent belongs in the user's timeline, the user must have received it first.
     fn check_parent(&self, person: usize, doing: Option<&UserOp>, post: &ShownPost) -> Verdict {
         let Some(state) = &self.people[person].feed else { return Ok(()) };
-        // Whom a LEAVE under way concerns is left already, or not yet.
+        // A pending unfollow may already hide the parent.
         let left = |parent: &RequestId| match doing {
             Some(UserOp::Leave(whom)) => self.posts.get(parent).is_some_and(|facts| facts.author == *whom),
             _ => false,
         };
-        let shown = |parent: &RequestId| state.before.contains(parent) || state.told.contains(parent);
-        let lost = self.parent_lost(person, post, |parent| state.lacking || shown(parent) || left(parent));
-        never(lost, Guarantee::P4, || format!("person{person}'s feed tells {post:?} before what it answers"))
+        let shown = |parent: &RequestId| state.before.contains(parent) || state.delivered.contains(parent);
+        let lost = self.parent_lost(person, post, |parent| state.had_lagging_host || shown(parent) || left(parent));
+        never(lost, Guarantee::P4, || format!("person{person}'s stream delivers {post:?} before its parent"))
     }
 }

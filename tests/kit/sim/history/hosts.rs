@@ -1,4 +1,10 @@
-//! What hosts commit, hold, acknowledge and lose.
+//! Checks what hosts commit, acknowledge and lose.
+//!
+//! - P1: an acknowledgement counts only durable copies.
+//! - P3: users see no entry that has a single copy, unless the primary was entitled to stop waiting for a second.
+//! - P4: a host that holds a reply holds its parent.
+//! - P5: equal version vectors imply equal digests, and no entry id is used twice.
+//! - P6: each epoch has one writer, which never commits after a newer epoch was taken.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,10 +21,10 @@ use gaggle_engine::wire::client::{Response, ServerFrame};
 use super::privacy::AnyEntry;
 use super::{Guarantee, History, Session, Verdict, never};
 
-/// So long after a chunk of a snapshot a host's vector does not tell what it holds, in microseconds.
+/// How long after a snapshot chunk a host's version vector may not describe its rows, in microseconds.
 const FUZZY: u64 = 3_000_000;
 
-/// So long after all was well a write that had waited for its copies until then has been answered, in microseconds.
+/// The grace period after recovery, in microseconds. Writes that began to wait for copies earlier complete within it.
 const SOUND_AFTER: u64 = 1_000_000;
 
 /// How long a primary waits for copies, in microseconds.
@@ -26,15 +32,15 @@ fn ack_wait() -> u64 {
     u64::try_from(gaggle_base::limits::ACK_WAIT.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// A process in one of its lives.
+/// A process's index and life. A restarted process is a different writer.
 pub(crate) type Writer = (usize, u32);
 
 /// Rows of a snapshot in a commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SnapshotRows {
-    /// Some of them, without the vector that tells of them.
+    /// An intermediate chunk, whose rows the version vector does not cover yet.
     Some,
-    /// The last, with the vector.
+    /// The last chunk, which also advances the version vector.
     Last,
 }
 
@@ -42,11 +48,11 @@ pub(crate) enum SnapshotRows {
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Facts {
     store_state: Option<StoreState>,
-    /// Who took each epoch.
+    /// The writer that took each epoch.
     takers: BTreeMap<Epoch, Writer>,
-    /// Until then rows of a snapshot may be in whose vector is not: two relays may send one at a time.
+    /// Until this time, the host may have snapshot rows beyond its vector: two relays can send snapshots at once.
     fuzzy_until: u64,
-    /// A snapshot was adopted: the log does not hold all that is held.
+    /// Whether the host has received snapshot rows, so that its log does not contain all that it holds.
     adopted: bool,
     held_posts: BTreeSet<RequestId>,
     /// When the primary took over, and the entries of that moment that no other host has confirmed to it yet.
@@ -56,7 +62,7 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
-    /// What a backup of it holds.
+    /// The facts that stay true of a backup, which has no writer.
     pub(crate) fn backup(&self) -> Self {
         Self { takers: BTreeMap::new(), inherited: None, unconfirmed_at: None, ..self.clone() }
     }
@@ -83,12 +89,12 @@ pub(crate) struct Losses {
     pub(crate) host: usize,
     /// What the lost disks held.
     held: VersionVector,
-    /// Held by no disk after a loss.
+    /// The entries that no disk held after a loss.
     pub(crate) gone: BTreeSet<EntryId>,
     /// When each entry was first durable.
     made_at: BTreeMap<EntryId, u64>,
     /// Origins of which an entry was acknowledged with one copy.
-    thin: BTreeSet<Origin>,
+    under_replicated: BTreeSet<Origin>,
 }
 
 impl Losses {
@@ -99,7 +105,7 @@ impl Losses {
 }
 
 impl History {
-    /// An epoch was taken, durably.
+    /// P6: records that a writer has durably taken an epoch, which no other writer may have taken.
     pub(crate) fn on_taken(&mut self, host: usize, writer: Writer, epoch: Epoch) -> Verdict {
         let taker = *self.hosts[host].takers.entry(epoch).or_insert(writer);
         never(taker != writer, Guarantee::P6, || {
@@ -123,7 +129,7 @@ impl History {
         }
     }
 
-    /// P6: under an epoch commits only who took it, and nobody once a newer one was taken.
+    /// P6: only the writer that took an epoch commits under it, and only while that epoch is the newest.
     pub(crate) fn on_commit(&mut self, host: usize, writer: Writer, epoch: Epoch) -> Verdict {
         let takers = &self.hosts[host].takers;
         let taker = takers.get(&epoch).copied();
@@ -136,7 +142,7 @@ impl History {
         })
     }
 
-    /// A commit is durable. Its new entries are told next ([`Self::on_entries`]).
+    /// Records a durable commit, and checks that the store has not moved back. [`Self::on_entries`] is called next.
     pub(crate) fn on_durable(
         &mut self,
         host: usize,
@@ -159,8 +165,8 @@ impl History {
         self.compare_digests(host, store_state, clock)
     }
 
-    /// P5: hosts that hold the same entries hold the same state. Who has a part of a snapshot has rows of more than it holds, until it has
-    /// the rest.
+    /// P5: hosts with equal version vectors have equal digests. A host that is receiving a snapshot is exempt, because
+    /// it has rows that its vector does not cover yet.
     fn compare_digests(&self, host: usize, store_state: &StoreState, clock: u64) -> Verdict {
         if self.hosts[host].fuzzy_until > clock || !store_state.unheld.is_empty() {
             return Ok(());
@@ -187,15 +193,15 @@ impl History {
         !self.privacy.is_member(entry.user) || matches!(entry.payload, v2::Payload::Register(_))
     }
 
-    /// What a commit brought to a host's log.
+    /// Records and checks the entries that a commit appended to a host's log.
     pub(crate) fn on_entries(&mut self, host: usize, entries: &[Entry], clock: u64) -> Verdict {
         let mut posts = Vec::new();
         for entry in entries {
-            // One name, one entry: whatever was lost, no seq is taken twice.
+            // An id always identifies the same entry: a sequence number is not reused even after data loss.
             let known = self.archive.entry(entry.id).or_insert_with(|| entry.clone());
             self.losses.made_at.entry(entry.id).or_insert(clock);
             let same = (&known.request, &known.payload, known.hlc) == (&entry.request, &entry.payload, entry.hlc);
-            never(!same, Guarantee::P5, || format!("two entries have one name: {known:?} and {entry:?}"))?;
+            never(!same, Guarantee::P5, || format!("two entries have one id: {known:?} and {entry:?}"))?;
             if let Payload::Trim(Trim { before }) = entry.payload {
                 self.trim = self.trim.max(before);
             }
@@ -215,16 +221,14 @@ impl History {
         posts.into_iter().try_for_each(|entry| self.check_causes(host, entry))
     }
 
-    /// A host that holds a post holds what it answers, and what its author posted before.
+    /// Checks that a host with a post also holds its parent (P4) and its author's previous post (P3).
     fn check_causes(&self, host: usize, entry: &Entry) -> Verdict {
         let Some(facts) = self.posts.get(&entry.request).filter(|facts| !facts.orphaned) else { return Ok(()) };
         let lacks = |cause: &Option<RequestId>| {
             cause.as_ref().filter(|cause| !self.hosts[host].held_posts.contains(*cause)).cloned()
         };
         if let Some(parent) = lacks(&facts.parent) {
-            never(true, Guarantee::P4, || {
-                format!("host {host} holds {entry:?}, and not {parent:?}, which it answers")
-            })?;
+            never(true, Guarantee::P4, || format!("host {host} holds {entry:?}, and not {parent:?}, its parent"))?;
         }
         if let Some(previous) = lacks(&facts.previous) {
             let what = || format!("host {host} holds {entry:?}, and not {previous:?}, which its author posted before");
@@ -233,8 +237,8 @@ impl History {
         Ok(())
     }
 
-    /// P1: an acknowledgement counts no copy that is not durable, at the moment when it leaves its host; and it waits for
-    /// those of its level, as long as they can be had.
+    /// P1: checks an acknowledgement as it leaves its host. Every copy that it counts must be durable, and in a healthy
+    /// cluster it must count as many as its level requires.
     pub(crate) fn on_reply(&mut self, frame: &ServerFrame, clock: u64) -> Verdict {
         let ServerFrame::Response {
             result: Ok(Response::Written(written) | Response::Performed(Some(written), _)),
@@ -245,7 +249,7 @@ impl History {
         };
         let copies = self.copies(written.accepted.entry);
         if written.copies < 2 {
-            self.losses.thin.insert(written.accepted.entry.origin);
+            self.losses.under_replicated.insert(written.accepted.entry.origin);
         }
         let too_few = written.copies == 0 || copies < usize::try_from(written.copies).unwrap_or(usize::MAX);
         never(too_few, Guarantee::P1, || format!("{written:?} is acknowledged while {copies} hosts hold it durably"))?;
@@ -256,25 +260,25 @@ impl History {
             AckLevel::All => hosts,
         };
         never(written.copies < level && self.is_sound(clock), Guarantee::P1, || {
-            format!("{written:?} is acknowledged with too few copies while every host can be had")
+            format!("{written:?} is acknowledged with too few copies while every host is available")
         })
     }
 
-    /// Whether there was no fault for a while, and every host held what any did before.
+    /// Whether the cluster has been healthy for at least the grace period.
     pub(super) fn is_sound(&self, clock: u64) -> bool {
         self.sound_since.is_some_and(|since| clock >= since + SOUND_AFTER)
     }
 
-    /// All processes of a host die: nobody has seen what had to have two copies and had one.
+    /// When all processes of a host die, checks that no user has prematurely seen an entry that only this host holds.
     pub(crate) fn on_dark(&self, host: usize, clock: u64) -> Verdict {
         let held = self.hosts[host].vector();
         let mut alone = self.beyond(&held, |origin| self.held_elsewhere(host, origin));
-        // The other copy may have been lost a moment ago: two failures at once.
+        // The second copy may have been on a disk that was just lost. Two simultaneous failures are excused.
         alone.retain(|entry| !self.losses.held.holds(*entry));
         self.check_unseen(&alone, self.hosts[host].last_unconfirmed(clock), clock, "host is down")
     }
 
-    /// The entries of a vector after what is left of each origin.
+    /// The entries of `held` after the sequence number that `left` gives for their origin.
     fn beyond(&self, held: &VersionVector, left: impl Fn(Origin) -> Seq) -> Vec<EntryId> {
         let of = |(origin, seq): (Origin, Seq)| {
             (left(origin).0 + 1..=seq.0).map(move |seq| EntryId { origin, seq: Seq(seq) })
@@ -282,13 +286,13 @@ impl History {
         held.iter().flat_map(of).collect()
     }
 
-    /// How far any other host holds an origin.
+    /// The highest sequence number of an origin that any other host holds.
     fn held_elsewhere(&self, host: usize, origin: Origin) -> Seq {
         let others = self.hosts.iter().enumerate().filter(|(other, _)| *other != host);
         others.map(|(_, facts)| facts.vector().get(origin)).max().unwrap_or(Seq::ZERO)
     }
 
-    /// A host's disk is emptied, or put back to a backup.
+    /// Records that a host's disk was emptied or restored, and which entries lost their only copy.
     pub(crate) fn on_replaced(&mut self, host: usize, new: Facts, clock: u64) -> Verdict {
         let unconfirmed = self.hosts[host].last_unconfirmed(clock);
         let before = std::mem::replace(&mut self.hosts[host], new).vector();
@@ -300,16 +304,17 @@ impl History {
         verdict
     }
 
-    /// Nobody has seen what had to have two copies and had one. Entries up to `unconfirmed` did not have to.
+    /// Checks that no user has seen the entries in `alone`, which have one copy. Entries created up to the time
+    /// `unconfirmed` are exempt, as are origins with an entry that was acknowledged with one copy.
     fn check_unseen(&self, alone: &[EntryId], unconfirmed: Option<u64>, clock: u64, whose: &str) -> Verdict {
-        // A write of which fewer copies could be had is answered after this, shown, and lost if it must be; and nothing waits
-        // then for hosts that lack it.
+        // Once a write has waited this long, it is acknowledged and shown with fewer copies, and may be lost. Later
+        // writes then do not wait for the hosts that lack it.
         let waited = |entry: &EntryId| self.losses.made_at.get(entry).is_none_or(|at| clock - at >= ack_wait());
         if alone.iter().any(waited) {
             return Ok(());
         }
         let seen = |entry: EntryId| self.people.iter().position(|person| person.token.vector.holds(entry));
-        let blamed = alone.iter().filter(|entry| !self.losses.thin.contains(&entry.origin));
+        let blamed = alone.iter().filter(|entry| !self.losses.under_replicated.contains(&entry.origin));
         let blamed = blamed.filter(|entry| self.losses.made_at.get(entry).copied() > unconfirmed);
         match blamed.copied().find_map(|entry| Some(entry).zip(seen(entry))) {
             Some((entry, person)) => never(true, Guarantee::P3(Session::MonotonicReads), || {
@@ -319,12 +324,12 @@ impl History {
         }
     }
 
-    /// Whether nobody can be blamed for the lack of this entry.
+    /// Whether an entry's only copy was lost with a disk, which excuses its absence.
     pub(super) fn is_gone(&self, entry: EntryId) -> bool {
         self.losses.gone.contains(&entry)
     }
 
-    /// Whether entries of this host's own are on no disk any more.
+    /// Whether any entry that this host created has been lost from all disks.
     pub(crate) fn has_gone_of(&self, host: HostId) -> bool {
         self.losses.gone.iter().any(|entry| entry.origin.host == host)
     }

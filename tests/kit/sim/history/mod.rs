@@ -1,8 +1,16 @@
-//! The judge: what was called, answered, told and committed in a run, in order, and whether it may be so.
+//! The checker: it records the calls, responses and commits of a run, and verifies the guarantees against them.
 //!
-//! Pure: it is told of each happening ([`sessions`], [`feeds`], [`hosts`], [`privacy`]) and of the state at the end ([`end`]), and
-//! knows no node, no network and no chance, so each promise is tested on histories made by hand, a bad one and its good
-//! neighbour (`tests`). A breach names the promise that it breaks.
+//! The simulator calls an `on_*` method of [`History`] for each observation. A check returns a [`Verdict`], whose error
+//! names the broken guarantee.
+//!
+//! - [`sessions`] checks responses, mainly for the session guarantees (P3) and causal order (P4).
+//! - [`feeds`] and [`pages`] check streams and pagination (P8).
+//! - [`hosts`] checks commits and acknowledgements: durability (P1), equal digests (P5) and one writer per epoch (P6).
+//! - [`apps`] and [`privacy`] check P11 and P12.
+//! - [`end`] checks recovery (P7), and compares the final state with a model.
+//!
+//! The checker uses no node, network or randomness. So its own tests can give it scripted histories: one that breaks a
+//! guarantee, and a nearly identical one that does not.
 //!
 //! The checker does not bound waits during random faults. It relaxes timeline checks after an ambiguous request or a
 //! report of missing data, and order checks after a snapshot.
@@ -37,7 +45,7 @@ pub enum Session {
     WritesFollowReads,
 }
 
-/// What was broken: a guarantee of `docs/design/guarantees.md`, or what goes without saying.
+/// What a violation breaks: a guarantee of `docs/design/guarantees.md`, or a general rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Guarantee {
     P1,
@@ -51,7 +59,7 @@ pub enum Guarantee {
     P11,
     P12,
     P13,
-    /// A rule of the service or of the node's dealings with the world, whatever is promised.
+    /// A rule of the service or of the node's interface that no numbered guarantee covers.
     Rules,
 }
 
@@ -79,7 +87,7 @@ impl fmt::Display for Guarantee {
     }
 }
 
-/// Whether an answer holds all, or was cut.
+/// Whether a response contains all matching posts, or was truncated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Extent {
     All,
@@ -92,7 +100,7 @@ impl Extent {
     }
 }
 
-/// A promise that was not kept, and how.
+/// A broken guarantee, with a description of the evidence.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     pub promise: Guarantee,
@@ -105,16 +113,16 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Whether a happening may be.
+/// The result of a check.
 pub(crate) type Verdict = Result<(), Violation>;
 
-/// Fails if something is so that must not be.
+/// Returns a violation if `is_violated` is true. The description is built only then.
 #[expect(clippy::fn_params_excessive_bools, reason = "an assertion: what must not be comes first")]
-fn never(so: bool, promise: Guarantee, what: impl FnOnce() -> String) -> Verdict {
-    if so { Err(Violation { promise, what: what() }) } else { Ok(()) }
+fn never(is_violated: bool, promise: Guarantee, what: impl FnOnce() -> String) -> Verdict {
+    if is_violated { Err(Violation { promise, what: what() }) } else { Ok(()) }
 }
 
-/// What a person wants.
+/// An operation of a user. Other users are identified by their index, and posts by their request id.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum UserOp {
     Register,
@@ -123,83 +131,86 @@ pub(crate) enum UserOp {
     },
     Join(usize),
     Leave(usize),
-    /// Somebody's post.
+    /// Likes another user's post.
     Like(RequestId),
     Unlike(RequestId),
-    /// What a post of one's own says from now on.
+    /// Replaces the text of one of the user's posts.
     Edit {
         post: RequestId,
         text: String,
     },
-    /// A post of one's own.
+    /// Deletes one of the user's posts.
     Delete(RequestId),
     Timeline,
-    /// The next posts of a person, from this cursor.
+    /// Reads the next posts of the user `of`, from a cursor.
     Page {
         of: usize,
         since: VersionVector,
     },
     Users,
-    /// What a member has drawn ([`super::members`]).
+    /// An operation of a member, whose details are kept by [`super::members`].
     Member,
 }
 
-/// What a call was asked with.
+/// What the checker knows about one call, across its attempts.
 #[derive(Debug, Clone)]
 pub(crate) struct CallFacts {
     pub(crate) want: UserOp,
     pub(crate) id: RequestId,
-    /// Stamps of what the person had written, and had seen, when it began: each is below the timestamp of what it writes.
+    /// The highest timestamp that the user had written when the call began. A new write must get a higher one.
     pub(crate) wrote: Hlc,
+    /// The highest timestamp that the user had read when the call began. A new write must exceed it too.
     pub(crate) saw: Hlc,
     pub(crate) attempts: u32,
-    /// What the last attempt named as seen.
+    /// The session token of the last attempt.
     pub(crate) token: SessionToken,
-    /// After `Missing`: the part that can be had.
+    /// After a `Missing` response: the token without the unavailable entries.
     pub(crate) reduced: Option<SessionToken>,
 }
 
-/// What a feed has told, across connections.
+/// What a user's stream has delivered, across connections.
 #[derive(Debug, Default)]
 pub(crate) struct StreamFacts {
     pub(crate) cursor: VersionVector,
-    /// Shown before the feed began.
+    /// The posts of the timeline that the stream continues.
     pub(crate) before: BTreeSet<RequestId>,
-    pub(crate) told: BTreeSet<RequestId>,
-    /// A host told it that lacked what was told elsewhere: entries of a post, a join or a leave. It cannot know what
-    /// those were worth, then or later; the client library sorts posts out by their ids.
-    pub(crate) lacking: bool,
+    pub(crate) delivered: BTreeSet<RequestId>,
+    /// Whether the stream was ever served by a host that lacked entries which the user had seen. Such a host cannot
+    /// know which posts those entries caused to be delivered, so the checks for duplicates and order are relaxed. The
+    /// real client library removes duplicates by id.
+    pub(crate) had_lagging_host: bool,
 }
 
-/// What one person has done and seen.
+/// What one user has written and seen.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of one person, each read by its name")]
 #[derive(Debug)]
 pub(crate) struct Memory {
     pub(crate) key: PublicKey,
-    /// The name that it goes by; during a partition another may have claimed it, too.
+    /// The user's current name. During a partition, another user may have claimed it too.
     pub(crate) name: String,
-    /// The name that it asked for first: it may have got it somewhere, whatever it was told.
+    /// The name that the user requested first. One host may have granted it even if another rejected it.
     pub(crate) wanted: String,
     pub(crate) token: SessionToken,
     pub(crate) registered: bool,
-    /// Since when: the timestamp of the acknowledged JOIN.
+    /// The followed users, each with the timestamp of the acknowledged follow.
     pub(crate) joined: BTreeMap<usize, Hlc>,
-    /// Posts that every later timeline must hold, unless their author was left.
+    /// The posts that every later timeline must contain unless their author is unfollowed, with author and entry.
     pub(crate) seen: BTreeMap<RequestId, (usize, EntryId)>,
     pub(crate) acknowledged: BTreeMap<RequestId, EntryId>,
-    /// Posts that it likes, as far as it was told.
+    /// The posts that the user likes, according to acknowledged writes.
     pub(crate) liked: BTreeSet<RequestId>,
     /// Own posts whose delete was acknowledged.
     removed: BTreeSet<RequestId>,
-    /// The newest post that was acknowledged: no host holds the next and not this one.
+    /// The user's last acknowledged post. A host that holds the next one must hold this one too.
     newest_post: Option<RequestId>,
-    /// The highest timestamps that were acknowledged, and seen.
+    /// The highest timestamp of the user's acknowledged writes.
     wrote: Hlc,
+    /// The highest timestamp of the posts that the user has read.
     saw: Hlc,
     pub(crate) feed: Option<StreamFacts>,
-    /// Pages that are being read.
+    /// The user's progress through an author's posts.
     pub(crate) walk: Option<Walk>,
-    /// Once something seen could not be had, joins, leaves and likes may have gone elsewhere.
+    /// Whether `joined` and `liked` are reliable. Missing entries or a call with an unknown outcome end that.
     pub(crate) edges_certain: bool,
 }
 
@@ -230,18 +241,18 @@ impl Memory {
 #[derive(Debug, Clone)]
 pub(crate) struct PostFacts {
     pub(crate) author: usize,
-    /// What it was ever asked to say, oldest first.
+    /// The original text and that of every requested edit, oldest first.
     pub(crate) texts: Vec<String>,
     pub(crate) parent: Option<RequestId>,
-    /// The author's post before it.
+    /// The author's previous acknowledged post.
     previous: Option<RequestId>,
-    /// Its author was told that something seen could not be had, and went on without: perhaps without the parent.
+    /// Whether it was sent with a reduced token, so that a host may have accepted it without its parent.
     pub(crate) orphaned: bool,
     /// The entries that carry it, as they were seen on disks.
     pub(crate) entries: BTreeMap<EntryId, Timestamp>,
 }
 
-/// Everything that happened, as far as a promise speaks of it.
+/// Everything about a run that the guarantees depend on.
 #[derive(Debug, Default)]
 pub(crate) struct History {
     pub(crate) people: Vec<Memory>,
@@ -252,20 +263,20 @@ pub(crate) struct History {
     pub(crate) losses: Losses,
     pub(crate) privacy: privacy::Privacy,
     pub(crate) apps: apps::AppHistory,
-    /// Posts whose delete was ever asked for: each may be missing anywhere.
+    /// The posts whose deletion was requested. Any host may lack them.
     pub(crate) deleted: BTreeSet<RequestId>,
-    /// The largest trim that was ever committed: posts of an earlier time may be missing anywhere.
+    /// The latest retention cutoff that any host has committed. Any host may lack older posts.
     pub(crate) trim: Hlc,
-    /// Since when all is well, if it is: no fault is left, and every host holds what any did.
+    /// Since when the cluster has been healthy, if it is: no fault remains, and all hosts have caught up.
     pub(crate) sound_since: Option<u64>,
     /// The version in which the cluster began.
     pub(crate) first_version: u16,
-    /// Who writes more than one person may.
+    /// The user who is expected to exceed the quota.
     pub(crate) spammer: Option<usize>,
 }
 
 impl History {
-    /// A person begins a call.
+    /// Records the start of a call.
     pub(crate) fn on_call(&mut self, person: usize, id: RequestId, want: UserOp) -> CallFacts {
         let me = &self.people[person];
         if let UserOp::Post { text } = &want {
@@ -291,7 +302,7 @@ impl History {
         CallFacts { want, id, wrote, saw, attempts: 0, token: SessionToken::default(), reduced: None }
     }
 
-    /// A person asks, for the first time or again, with what it has seen or with the part that can be had.
+    /// Records an attempt of a call, with the full or reduced token that it carries.
     pub(crate) fn on_attempt(&mut self, asked: &mut CallFacts, token: &SessionToken) {
         asked.attempts += 1;
         asked.token.clone_from(token);
@@ -302,40 +313,40 @@ impl History {
         }
     }
 
-    /// A person forgets a call: it may have been taken, or will be.
+    /// Records that a user has abandoned a call, which may have taken effect or still may.
     pub(crate) fn on_forgotten(&mut self, person: usize, asked: &CallFacts) {
         if matches!(asked.want, UserOp::Join(_) | UserOp::Leave(_) | UserOp::Like(_) | UserOp::Unlike(_)) {
             self.people[person].edges_certain = false;
         }
     }
 
-    /// Whether a name, as it is shown, is this person's: perhaps with the suffix of a contested name.
+    /// Whether a displayed name can be this user's, ignoring the suffix of a contested name.
     fn goes_by(&self, shown: &str, person: usize) -> bool {
         let name = shown.split('~').next();
         let person = &self.people[person];
         name == Some(person.name.as_str()) || name == Some(person.wanted.as_str())
     }
 
-    /// Whether a post may be missing because it is not kept, or deleted.
+    /// Whether a post may be absent because of retention or deletion.
     fn trimmed(&self, post: &RequestId) -> bool {
         let first = self.posts.get(post).and_then(|facts| facts.entries.values().min());
         self.deleted.contains(post) || first.is_some_and(|first| first.hlc < self.trim)
     }
 
-    /// Whether another person goes by the same name, or may.
+    /// Whether another user has, or may have, the same name.
     pub(crate) fn shares_name(&self, person: usize) -> bool {
         let Memory { name, wanted, .. } = &self.people[person];
         name != wanted || self.people.iter().filter(|other| other.name == *name || other.wanted == *name).count() > 1
     }
 
-    /// Whether a person's token holds any entry that carries this post.
+    /// Whether a user's token covers any entry that carries this post.
     fn token_knows(&self, person: usize, post: &ShownPost) -> bool {
         let vector = &self.people[person].token.vector;
         let facts = self.posts.get(&post.id);
         facts.is_some_and(|facts| facts.entries.keys().any(|entry| vector.holds(*entry)))
     }
 
-    /// What holds for posts wherever they are shown.
+    /// Checks that each post's text, author and timestamp match what was written.
     fn check_posts(&self, person: usize, posts: &[ShownPost]) -> Verdict {
         for post in posts {
             let facts = self.posts.get(&post.id);
@@ -350,7 +361,7 @@ impl History {
     }
 }
 
-/// Which post this one answers, as its text says.
+/// The parent of a reply. Simulated users put its request id in the text, after `re:`.
 pub(crate) fn parent_of(text: &str) -> Option<RequestId> {
     text.split_once("re:").and_then(|(_, parent)| parent.parse().ok())
 }

@@ -1,4 +1,4 @@
-//! Pages of one author's posts, each from a cursor of the one before: none is left out, and none comes twice.
+//! Checks pagination through one author's posts: no post is skipped or repeated (P8).
 
 use std::collections::BTreeSet;
 
@@ -7,22 +7,22 @@ use gaggle_engine::service::query::ShownPost;
 
 use super::{CallFacts, Extent, Guarantee, History, PostFacts, Verdict, never};
 
-/// Posts that a page may hold.
+/// The most posts in one page.
 pub(crate) const PAGE_POSTS: usize = 3;
 
-/// How far a reader has come in somebody's posts.
+/// A reader's progress through an author's posts.
 #[derive(Debug)]
 pub(crate) struct Walk {
     pub(crate) of: usize,
     pub(crate) cursor: VersionVector,
-    /// What stands before the cursor.
-    told: BTreeSet<RequestId>,
+    /// The posts before the cursor, which later pages must not repeat.
+    read: BTreeSet<RequestId>,
 }
 
 impl Walk {
-    /// From the beginning.
+    /// Starts at the author's first post.
     pub(crate) fn of(author: usize) -> Self {
-        Self { of: author, cursor: VersionVector::new(), told: BTreeSet::new() }
+        Self { of: author, cursor: VersionVector::new(), read: BTreeSet::new() }
     }
 }
 
@@ -36,21 +36,22 @@ impl History {
         cursor: &VersionVector,
         extent: Extent,
     ) -> Verdict {
-        self.check_lines(person, posts)?;
+        self.check_list(person, posts)?;
         let Some(walk) = self.people[person].walk.as_ref().filter(|walk| walk.of == of) else { return Ok(()) };
         for post in posts {
             let Some(facts) = self.posts.get(&post.id) else { continue };
             never(facts.author != of, Guarantee::Rules, || {
                 format!("person{person} pages through person{of}, and is shown {post:?}")
             })?;
-            // Until the entry is shown that gives a post its place, no cursor can hold it.
-            let twice = walk.told.contains(&post.id) && facts.entries.len() == 1;
+            // A retried post has several entries. It may repeat, because no cursor covers it until the entry that
+            // decides its position is visible.
+            let twice = walk.read.contains(&post.id) && facts.entries.len() == 1;
             never(twice, Guarantee::P8, || {
                 format!("a page of person{person} from {:?} has {post:?} again", walk.cursor)
             })?;
         }
         let at_the_end = extent == Extent::All && posts.len() < PAGE_POSTS;
-        let passed = |id: &RequestId| walk.told.contains(id) || posts.iter().any(|post| post.id == *id);
+        let passed = |id: &RequestId| walk.read.contains(id) || posts.iter().any(|post| post.id == *id);
         let passed_over = |(id, facts): &(&RequestId, &PostFacts)| {
             let known = || facts.entries.keys().any(|entry| asked.token.vector.holds(*entry));
             facts.author == of && !passed(id) && known() && !self.trimmed(id)
@@ -62,19 +63,20 @@ impl History {
             };
             never(true, Guarantee::P8, what)?;
         }
-        self.go_on(person, posts, cursor);
+        self.advance_walk(person, posts, cursor);
         Ok(())
     }
 
-    /// The next page begins behind this one, or behind one of its lines: what is after that comes once more.
-    fn go_on(&mut self, person: usize, posts: &[ShownPost], cursor: &VersionVector) {
+    /// Moves the cursor past the page, or past one of its posts, so that both kinds of cursor are tested. In the second
+    /// case, the next page repeats the rest of this one.
+    fn advance_walk(&mut self, person: usize, posts: &[ShownPost], cursor: &VersionVector) {
         let Some(walk) = &mut self.people[person].walk else { return };
-        let line = walk.told.len() % (posts.len() + 1);
+        let line = walk.read.len() % (posts.len() + 1);
         let (cursor, taken) = match posts.get(line) {
             Some(post) => (&post.cursor, line + 1),
             None => (cursor, posts.len()),
         };
         walk.cursor.clone_from(cursor);
-        walk.told.extend(posts[..taken].iter().map(|post| post.id.clone()));
+        walk.read.extend(posts[..taken].iter().map(|post| post.id.clone()));
     }
 }

@@ -1,4 +1,7 @@
-//! What people are answered: their writes acknowledged, their reads answered, or both refused.
+//! Checks acknowledgements, query results and errors against what each user has written and seen before.
+//!
+//! Most rules are the four session guarantees (P3): read your writes, monotonic reads, monotonic writes, and writes
+//! follow reads. They are relaxed for a call that continues with a reduced token after a `Missing` response.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +20,8 @@ const MONOTONIC_WRITES: Guarantee = Guarantee::P3(Session::MonotonicWrites);
 const WRITES_FOLLOW_READS: Guarantee = Guarantee::P3(Session::WritesFollowReads);
 
 impl History {
-    /// Disks survive all faults but one's loss: what is missing is on a disk that is not in reach, or was lost; and while
-    /// every process runs and hears every other, only what was lost is missing.
+    /// Checks a report that entries of the user's token are missing. Each must still be on some disk, or have been lost
+    /// with the one disk that may fail. In a healthy cluster, only lost entries may be reported.
     pub(crate) fn on_missing(
         &mut self,
         person: usize,
@@ -41,7 +44,7 @@ impl History {
             if let Some(seq) = seqs.find(|seq| !self.is_gone(entry(seq))).filter(|_| self.is_sound(clock)) {
                 let what = || {
                     format!(
-                        "person{person} is told that {}#{seq} is missing, while every host can be had",
+                        "person{person} is told that {}#{seq} is missing, while every host is available",
                         first.origin
                     )
                 };
@@ -51,13 +54,13 @@ impl History {
         Ok(())
     }
 
-    /// A write is acknowledged.
+    /// Checks an acknowledged write's token and timestamp, and records its effect.
     pub(crate) fn on_written(&mut self, person: usize, asked: &CallFacts, written: &Written) -> Verdict {
         let (entry, hlc) = (written.accepted.entry, written.accepted.hlc);
         never(!self.people[person].token.vector.holds(entry), READ_YOUR_WRITES, || {
             format!("person{person}'s token lacks its own acknowledged {entry:?}")
         })?;
-        // A host without what was seen may be behind in time as well.
+        // A host that lacks what the user has seen may also assign an earlier timestamp.
         let whole = asked.reduced.is_none();
         let behind = |promise: Guarantee, what: &str| {
             never(true, promise, || {
@@ -106,7 +109,7 @@ impl History {
         Ok(())
     }
 
-    /// A person is told that asking again changes nothing.
+    /// Checks that the user's history justifies a final error.
     pub(crate) fn on_refused(&mut self, person: usize, asked: &CallFacts, refusal: &Refusal) -> Verdict {
         if asked.want == UserOp::Register && refusal.code == ErrorCode::NameTaken && self.shares_name(person) {
             self.people[person].name = format!("person{person}");
@@ -114,7 +117,7 @@ impl History {
         }
         let me = &mut self.people[person];
         if asked.want == UserOp::Register && refusal.code == ErrorCode::OtherName {
-            // It had got the name that it was refused elsewhere.
+            // One host rejected the user's first choice of name, but another had already granted it.
             let Memory { name, wanted, .. } = me;
             let known = name != wanted;
             name.clone_from(wanted);
@@ -123,10 +126,10 @@ impl History {
             }
         }
         if asked.attempts > 1 {
-            // An earlier attempt may have been taken at a host of which this one knew nothing yet.
+            // Another host may have accepted an earlier attempt that has not replicated here yet.
             me.edges_certain = false;
         }
-        let of_the_service = matches!(
+        let depends_on_state = matches!(
             refusal.code,
             ErrorCode::AlreadyJoined
                 | ErrorCode::NotJoined
@@ -147,7 +150,7 @@ impl History {
                 is_gone(post)
             }
             (UserOp::Like(post), ErrorCode::AlreadyJoined) => me.liked.contains(post) || !me.edges_certain,
-            // Likes leave with their post.
+            // A post's likes are removed with it.
             (UserOp::Unlike(post), ErrorCode::NotJoined) => {
                 !me.liked.contains(post) || !me.edges_certain || is_gone(post)
             }
@@ -165,17 +168,17 @@ impl History {
                 | UserOp::Delete(_),
                 ErrorCode::NeedsUpgrade,
             ) => self.first_version == 0,
-            // Somebody who has not come yet.
+            // The other user may not have registered yet.
             (UserOp::Join(whom) | UserOp::Leave(whom), ErrorCode::UnknownUser) => !me.joined.contains_key(whom),
             _ => false,
         };
-        // Without its whole token, a host may not know this person yet.
-        let expected = expected || (of_the_service && asked.reduced.is_some());
-        let promise = if of_the_service { READ_YOUR_WRITES } else { Guarantee::P8 };
+        // With a reduced token, the host may not know this user yet.
+        let expected = expected || (depends_on_state && asked.reduced.is_some());
+        let promise = if depends_on_state { READ_YOUR_WRITES } else { Guarantee::P8 };
         never(!expected, promise, || format!("person{person} is refused {asked:?}: {refusal:?}"))
     }
 
-    /// A read is answered.
+    /// Checks the result of a query.
     pub(crate) fn on_answer(&mut self, person: usize, asked: &CallFacts, answer: &Answer) -> Verdict {
         match (&asked.want, answer) {
             (UserOp::Timeline, Answer::Posts { posts, cursor, .. }) => {
@@ -202,32 +205,32 @@ impl History {
         cursor: &VersionVector,
         extent: Extent,
     ) -> Verdict {
-        let ids = self.check_lines(person, posts)?;
+        let ids = self.check_list(person, posts)?;
         let me = &self.people[person];
         let back = me.removed.iter().find(|post| ids.contains(post)).filter(|_| asked.reduced.is_none());
         if let (Some(post), true) = (back, me.edges_certain) {
             never(true, READ_YOUR_WRITES, || format!("person{person} is shown {post:?}, which it had deleted"))?;
         }
-        let stranger = posts.iter().find(|post| {
+        let unfollowed = posts.iter().find(|post| {
             let author = self.posts.get(&post.id).map(|facts| facts.author);
             author != Some(person) && author.is_none_or(|author| !me.joined.contains_key(&author))
         });
         if extent == Extent::All {
             self.check_kept(person, asked, &ids, cursor)?;
         }
-        if let (Some(post), true) = (stranger, me.edges_certain) {
-            never(true, Guarantee::Rules, || format!("person{person} is shown {post:?} of somebody not joined"))?;
+        if let (Some(post), true) = (unfollowed, me.edges_certain) {
+            never(true, Guarantee::Rules, || format!("person{person} is shown {post:?} without following its author"))?;
         }
         let orphan = posts.iter().find(|post| self.parent_lost(person, post, |parent| ids.contains(parent)));
         if let (Some(post), Extent::All) = (orphan, extent) {
-            never(true, Guarantee::P4, || format!("person{person} is shown {post:?}, and not what it answers"))?;
+            never(true, Guarantee::P4, || format!("person{person} is shown {post:?}, but not its parent"))?;
         }
         self.remember(person, posts.iter());
         Ok(())
     }
 
-    /// What holds for the lines of a timeline; says which posts they are.
-    pub(super) fn check_lines<'a>(
+    /// Checks that a list's posts are genuine, unique, sorted and covered by the user's token. Returns their ids.
+    pub(super) fn check_list<'a>(
         &self,
         person: usize,
         posts: &'a [ShownPost],
@@ -245,7 +248,7 @@ impl History {
         Ok(ids)
     }
 
-    /// What was seen or written is there still.
+    /// P3: a complete timeline contains every post that the user has seen or written.
     fn check_kept(
         &self,
         person: usize,
@@ -254,7 +257,7 @@ impl History {
         cursor: &VersionVector,
     ) -> Verdict {
         let me = &self.people[person];
-        // Who was joined when is uncertain once something seen could not be had; one's own posts are one's own.
+        // If the user's follows are uncertain, only the user's own posts are required.
         let lost = me.seen.iter().find(|(id, (author, entry))| {
             let certain = me.edges_certain || *author == person;
             let excused = || self.trimmed(id) || self.precedes_join(person, *author, id);
@@ -271,7 +274,7 @@ impl History {
         })
     }
 
-    /// From now on these were seen.
+    /// Records that the user has seen these posts.
     pub(super) fn remember<'a>(&mut self, person: usize, posts: impl Iterator<Item = &'a ShownPost>) {
         let me = &mut self.people[person];
         for post in posts {
@@ -281,15 +284,15 @@ impl History {
         }
     }
 
-    /// A retry of a post was taken at a second host, was seen there, and the first entry turned up later, with a timestamp
-    /// before the person joined its author: a post has its smallest timestamp, so it leaves the timeline.
+    /// Whether a post's earliest entry is older than the follow of its author. A user can see a retry of a post on one
+    /// host before the original entry arrives. The post then takes the earlier timestamp and leaves the timeline.
     fn precedes_join(&self, person: usize, author: usize, id: &RequestId) -> bool {
         let first = self.posts.get(id).and_then(|facts| facts.entries.values().min());
         let joined = self.people[person].joined.get(&author);
         first.zip(joined).is_some_and(|(first, joined)| first.hlc < *joined)
     }
 
-    /// Whether this answers a post that this person must see as well, and is not `shown`.
+    /// Whether `post` replies to a post that belongs in the user's timeline but is not `shown`.
     pub(super) fn parent_lost(&self, person: usize, post: &ShownPost, shown: impl Fn(&RequestId) -> bool) -> bool {
         let me = &self.people[person];
         let facts = self.posts.get(&post.id).filter(|facts| !facts.orphaned);

@@ -1,7 +1,7 @@
-//! What a member does next.
+//! Chooses a member's next call.
 //!
-//! Members know the whole history, also what no host would tell them. So most of their writes have an effect, and they ask
-//! for posts outside their audience by id.
+//! The choice uses the checker's whole history, including posts that no host would show to the member. So most writes
+//! have an effect, and members can request posts by id that they must not get.
 
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::topology::AckLevel;
@@ -24,11 +24,11 @@ use super::{Action, Stream, all_posts_of};
 
 /// The members of a run write no more posts than this, so that one page holds all posts of an author.
 const POSTS_MAX: usize = 150;
-/// A post is not edited more often: each retry may count against its limit.
+/// The most edits of one post. Each retry may count against the service's limit.
 const EDITS_MAX: usize = 4;
-/// The streams of one member.
+/// The most streams that one member has open.
 const STREAMS_MAX: usize = 3;
-/// Of 1,000 requests that version 1 can express, so many come from an old client.
+/// How many of 1,000 requests use version 1, among those that it can express.
 const OLD_CLIENTS: u64 = 250;
 /// The length of a page.
 const PAGE: u32 = 12;
@@ -61,7 +61,7 @@ impl World {
             && let (Some(feed), Some(conn)) = (member.streams.remove(0).open, me.conn)
         {
             self.feeds.remove(&feed);
-            self.tell(conn, |_| Input::FeedClosed { feed });
+            self.send_on_conn(conn, |_| Input::FeedClosed { feed });
         }
     }
 }

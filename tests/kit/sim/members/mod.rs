@@ -1,8 +1,8 @@
-//! Members: the users who write restricted posts, and whose reads the checker for P12 judges
-//! ([`super::history::privacy`]).
+//! Members: the users who write restricted posts, to exercise the checker for P12 ([`super::history::privacy`]).
 //!
-//! They connect, retry and fail over like the other users ([`super::people`]), but follow only each other. So the timelines of
-//! the others stay as the checks for P1 to P8 model them. A run without members is what its seed made before there were any.
+//! They connect, retry and fail over like the other users ([`super::people`]), but follow only each other. So the other
+//! users' timelines stay as the checks for P1 to P8 model them. Members have their own random streams, so they do not
+//! affect a run that has none.
 
 mod commands;
 mod draw;
@@ -27,7 +27,7 @@ use super::{LOOK_EVERY, WHOLE_WITHIN};
 /// One request of a member, in each protocol that it is sent in.
 #[derive(Debug, Clone)]
 pub(crate) struct Action {
-    /// For a process that knows version 2. `None` stands for an old client.
+    /// The request for a process that supports version 2, or `None` to act as an old client.
     v2: Option<RequestBody>,
     /// `None` if version 1 cannot express it.
     v1: Option<RequestBody>,
@@ -38,14 +38,14 @@ pub(crate) struct Action {
 /// A member's stream, across connections.
 #[derive(Debug)]
 struct Stream {
-    /// `None` stands for an old client.
+    /// The version 2 subscription, or `None` to act as an old client.
     v2: Option<StreamKind>,
     v1: Option<LiveList>,
     cursor: VersionVector,
     open: Option<FeedId>,
 }
 
-/// What a member has besides what every user has.
+/// The state that a member has in addition to that of a [`User`].
 #[derive(Debug, Default)]
 pub(crate) struct Member {
     /// The call under way.
@@ -159,7 +159,7 @@ impl World {
             };
             stream.open = Some(feed);
             self.feeds.insert(feed, (conn, person));
-            self.tell(conn, |_| input);
+            self.send_on_conn(conn, |_| input);
         }
     }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gaggle_base::id::{EntryId, RequestId, UserId, VersionVector};
 use gaggle_client::v2::Timestamp;
 
-/// With more writes that a host may or may not have, their subsets are not enumerated.
+/// The most uncertain writes whose subsets are enumerated. A write is uncertain if a host may or may not have it.
 const UNCERTAIN_MAX: usize = 10;
 
 /// A write that changes who may read an author's posts.

@@ -36,7 +36,7 @@ pub(crate) const SECRET_TAG: &str = "secret";
 pub(crate) struct HostState {
     /// The entries that it held.
     pub(crate) sure: VersionVector,
-    /// Those, and the entries of which a snapshot may have brought the rows.
+    /// The entries of `sure`, and those whose rows an unfinished snapshot may have brought.
     pub(crate) possible: VersionVector,
     /// The held entries that readers saw.
     pub(crate) visible: VersionVector,
@@ -45,14 +45,14 @@ pub(crate) struct HostState {
 }
 
 impl HostState {
-    /// During a read up to a high watermark.
+    /// The state during a read up to a high watermark.
     pub(crate) fn at_read(state: &StoreState, high_watermark: &VersionVector) -> Self {
         let mut possible = state.vector.clone();
         possible.merge(&state.unheld);
         Self { sure: state.vector.clone(), possible, visible: high_watermark.common(&state.vector), trim: state.trim }
     }
 
-    /// At any moment of a commit.
+    /// Bounds on the state at any moment of a commit.
     pub(crate) fn at_commit(before: Option<&StoreState>, after: &StoreState) -> Self {
         let mut holding = before.map(|before| Self::at_read(before, &before.vector)).unwrap_or_default();
         holding.possible.merge(&after.vector);
@@ -123,7 +123,7 @@ impl KnownPost {
     }
 }
 
-/// What the checker has judged. A run in which these are 0 proves nothing.
+/// How many cases of each kind the checker has examined. A run in which these are 0 proves nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Tally {
     /// Restricted posts that were committed.
@@ -138,7 +138,7 @@ pub struct Tally {
     pub withheld_from_v1: u64,
     /// Times that a reader had to get another account's restricted post, and did.
     pub required: u64,
-    /// Times that a follow could not be judged, because too many of its writes were in an unfinished snapshot.
+    /// Times that a follow could not be checked, because too many of its writes were in an unfinished snapshot.
     pub unjudged: u64,
     /// Compound requests that were acknowledged.
     pub commands: u64,
@@ -202,7 +202,7 @@ impl Privacy {
         }
     }
 
-    /// A member's write is acknowledged. If it was to change an edge, its entry does.
+    /// Records a member's acknowledged write, and checks that its entry makes the requested change of an edge, if any.
     pub(crate) fn on_written(&mut self, entry: EntryId, edge: Option<Edge>) -> Verdict {
         self.acknowledged.push(entry);
         never(edge.is_some_and(|edge| !self.graph.has(edge, entry)), Guarantee::P12, || {

@@ -27,9 +27,9 @@ pub(crate) struct Reader {
 /// What a reader learns of a post.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Need {
-    /// That it exists. This needs a place in its audience.
+    /// The reader learns that the post exists, which requires being in its audience.
     Existence,
-    /// What it says. For this the author also must not block the reader.
+    /// The reader gets the post's text, which also requires that the author does not block the reader.
     Content,
 }
 
@@ -199,7 +199,7 @@ impl<'a> Check<'a> {
         self.history.posts.iter().filter(move |(id, _)| id.author == author)
     }
 
-    /// How many of these posts the host may have had that everybody may know of.
+    /// Counts those of the posts that are unrestricted and that the host may have held.
     fn count_unrestricted(&self, ids: impl Iterator<Item = &'a PostId>) -> usize {
         let posts = ids.filter_map(|id| self.history.posts.get(id));
         posts.filter(|post| !post.intent.visibility.is_restricted() && post.may_be_at(self.host)).count()
@@ -246,7 +246,8 @@ impl<'a> Check<'a> {
         *if self.reader.scope == Scope::All { withheld } else { withheld_from_v1 } += u64::from(is_withheld);
     }
 
-    /// A whole list of an author's posts holds each one to which every state that the host may have had gives access.
+    /// Checks that a complete list of an author's posts hides nothing. It must contain each post that the reader may
+    /// read in every state that the host may have had.
     fn complete(&mut self, author: UserId, shown: &[PostView]) -> Verdict {
         let (host, reader) = (self.host, self.reader);
         if host.visible.is_empty() {

@@ -1,4 +1,4 @@
-//! P1, P5, P6, P7, and what only the end shows of P2 and P8: what hosts hold, commit, show and do.
+//! Tests of the checks on hosts (P1, P3, P5, P6 and P7), and of the final checks for P2 and P8.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use gaggle_engine::wire::heartbeat::Duty;
 use super::super::end::{ClusterState, Shown};
 use super::*;
 
-/// A post that so many hosts have.
+/// A history with one post that is durable on this many hosts.
 fn posted_on(hosts: usize) -> (Script, CallFacts, Entry) {
     let mut script = Script::new();
     let asked = script.call(0, "a", post("a"));
@@ -31,7 +31,7 @@ fn p1_an_acknowledgement_counts_only_durable_copies() {
 }
 
 #[test]
-fn p1_what_was_acknowledged_is_there_at_the_end() {
+fn p1_acknowledged_writes_survive_to_the_end() {
     let broken_by = |commits: bool| {
         let mut script = Script::new();
         let asked = script.call(0, "a", post("a"));
@@ -47,7 +47,7 @@ fn p1_what_was_acknowledged_is_there_at_the_end() {
 }
 
 #[test]
-fn p1_what_is_missing_was_lost_with_the_one_disk_that_may_be() {
+fn p1_only_a_lost_disk_excuses_an_entry_without_copies() {
     let mut script = Script::new();
     let asked = script.call(0, "a", post("a"));
     let entry = script.entry(0, &asked, 1);
@@ -59,7 +59,7 @@ fn p1_what_is_missing_was_lost_with_the_one_disk_that_may_be() {
 }
 
 #[test]
-fn p1_an_acknowledgement_waits_for_its_copies_while_they_can_be_had() {
+fn p1_a_healthy_cluster_acknowledges_with_enough_copies() {
     let broken_by = |copies: u32, sound: bool| {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
@@ -75,7 +75,7 @@ fn p1_an_acknowledgement_waits_for_its_copies_while_they_can_be_had() {
 }
 
 #[test]
-fn p3_nothing_is_called_missing_that_can_be_had() {
+fn p3_a_healthy_cluster_reports_no_stored_entry_as_missing() {
     let broken_by = |sound: bool| {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
@@ -83,12 +83,12 @@ fn p3_nothing_is_called_missing_that_can_be_had() {
         let asked = script.call(0, "timeline", UserOp::Timeline);
         broken(script.history.on_missing(0, &asked, &[(entry.id, entry.id)], 5_000_000))
     };
-    assert_eq!(broken_by(false), None, "who has it may be away");
+    assert_eq!(broken_by(false), None, "the host that holds it may be down");
     assert_eq!(broken_by(true), Some(Guarantee::P3(Session::MonotonicReads)));
 }
 
 #[test]
-fn p3_nobody_has_seen_what_only_a_dead_host_has() {
+fn p3_users_see_no_entry_before_it_has_a_second_copy() {
     let broken_by = |hosts: usize| {
         let (mut script, asked, entry) = posted_on(hosts);
         assert_eq!(script.acknowledge(0, &asked, &entry), Ok(()));
@@ -118,7 +118,7 @@ fn p3_a_new_primary_stops_waiting_for_copies_if_no_host_confirms_what_it_inherit
     assert_eq!(broken_by(Some(1)), Some(Guarantee::P3(Session::MonotonicReads)));
 }
 
-/// Two posts held everywhere, and what a host shows their author of them.
+/// The guarantee that breaks if the posts "a" and "b" are on all hosts, and their author's final timeline is `ids`.
 fn shows(ids: &[&str]) -> Option<Guarantee> {
     let mut script = Script::new();
     script.write(0, "a", post("a"), 1);
@@ -129,13 +129,14 @@ fn shows(ids: &[&str]) -> Option<Guarantee> {
 }
 
 #[test]
-fn p2_a_host_shows_in_the_end_what_the_entries_say() {
+fn p2_the_final_timeline_contains_each_post_once() {
     assert_eq!(shows(&["a", "b"]), None);
     assert_eq!(shows(&["a", "a", "b"]), Some(Guarantee::P2));
     assert_eq!(shows(&["a"]), Some(Guarantee::P2));
 }
 
-/// User 1 likes an edited post of person 0, and perhaps does something more, and a host shows the post like this.
+/// User 0 edits a post twice, and user 1 likes it and then does `then`. Returns the guarantee that breaks if a host
+/// finally shows the post with this text and number of likes.
 fn shows_edited(text: &str, likes: u32, then: Option<UserOp>) -> Option<Guarantee> {
     let mut script = Script::new();
     script.write(0, "a", post("a"), 1);
@@ -151,7 +152,7 @@ fn shows_edited(text: &str, likes: u32, then: Option<UserOp>) -> Option<Guarante
 }
 
 #[test]
-fn p5_a_post_says_in_the_end_what_its_last_edit_says() {
+fn p5_the_last_edit_wins() {
     assert_eq!(shows_edited("c", 1, None), None);
     assert_eq!(shows_edited("b", 1, None), Some(Guarantee::P5));
     assert_eq!(shows_edited("a", 1, None), Some(Guarantee::P5));
@@ -178,7 +179,7 @@ fn p5_hosts_with_the_same_entries_have_the_same_state() {
 }
 
 #[test]
-fn p5_one_name_of_an_entry_names_one_entry() {
+fn p5_an_entry_id_is_never_reused() {
     let mut script = Script::new();
     let (first, second) = (script.call(0, "a", post("a")), script.call(0, "b", post("b")));
     let (entry, other) = (script.entry(0, &first, 1), script.entry(0, &second, 1));
@@ -189,7 +190,7 @@ fn p5_one_name_of_an_entry_names_one_entry() {
 
 #[test]
 fn p5_hosts_decide_a_contested_name_alike() {
-    // Both want one name; person 0 claimed it first.
+    // Both users claim one name, and user 0 is first.
     let broken_by = |names: [(&str, &str); 2]| {
         let mut script = Script::new();
         script.history.people[1].name = "person0".to_owned();
@@ -208,13 +209,13 @@ fn p5_hosts_decide_a_contested_name_alike() {
 }
 
 #[test]
-fn p6_under_an_epoch_commits_only_who_took_it() {
+fn p6_only_the_owner_of_an_epoch_commits_under_it() {
     let mut script = Script::new();
     let (first, second) = ((0, 1), (1, 1));
     assert_eq!(script.history.on_taken(0, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_commit(0, first, Epoch(1)), Ok(()));
     assert_eq!(broken(script.history.on_commit(0, second, Epoch(1))), Some(Guarantee::P6));
-    // The same process, started anew, is another writer.
+    // After a restart, the same process is a different writer.
     assert_eq!(broken(script.history.on_commit(0, (0, 2), Epoch(1))), Some(Guarantee::P6));
 }
 
@@ -227,7 +228,7 @@ fn p6_a_deposed_primary_never_commits() {
     assert_eq!(script.history.on_taken(0, second, Epoch(2)), Ok(()));
     assert_eq!(script.history.on_commit(0, second, Epoch(2)), Ok(()));
     assert_eq!(broken(script.history.on_commit(0, first, Epoch(1))), Some(Guarantee::P6));
-    // Each host counts its own.
+    // Each host has its own epochs.
     assert_eq!(script.history.on_taken(1, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_commit(1, first, Epoch(1)), Ok(()));
 }
@@ -240,8 +241,8 @@ fn p6_no_epoch_is_taken_twice() {
     assert_eq!(script.history.on_taken(0, (1, 1), Epoch(2)), Ok(()));
 }
 
-/// A moment at which all is well.
-fn well() -> ClusterState {
+/// The state of a healthy cluster.
+fn healthy() -> ClusterState {
     let held = vec![Some((vector(2), Digest(2))); 2];
     let duties = vec![("host 0".to_owned(), Duty::Serve, vec!["W1".parse().unwrap()])];
     ClusterState { down: Vec::new(), duties, unwilling: Vec::new(), waiting: Vec::new(), held }
@@ -254,47 +255,47 @@ fn p7_all_run_and_each_duty_has_one_holder() {
         let holders = holders.iter().map(|id| id.parse().unwrap()).collect();
         vec![("host 0".to_owned(), Duty::Serve, holders)]
     };
-    assert_eq!(history.on_moment(&well()), Ok(()));
+    assert_eq!(history.on_moment(&healthy()), Ok(()));
     for holders in [&[] as &[&str], &["W1", "W2"]] {
-        let moment = ClusterState { duties: group(holders), ..well() };
+        let moment = ClusterState { duties: group(holders), ..healthy() };
         assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7), "{holders:?}");
     }
-    let moment = ClusterState { down: vec![("W1".parse().unwrap(), "Dead".to_owned())], ..well() };
+    let moment = ClusterState { down: vec![("W1".parse().unwrap(), "Dead".to_owned())], ..healthy() };
     assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7));
-    let moment = ClusterState { unwilling: vec![("W1".parse().unwrap(), Duty::Serve)], ..well() };
+    let moment = ClusterState { unwilling: vec![("W1".parse().unwrap(), Duty::Serve)], ..healthy() };
     assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7));
 }
 
 #[test]
 fn p7_every_call_is_answered() {
     let history = Script::new().history;
-    let moment = ClusterState { waiting: vec![call("a")], ..well() };
+    let moment = ClusterState { waiting: vec![call("a")], ..healthy() };
     assert_eq!(broken(history.on_moment(&moment)), Some(Guarantee::P7));
 }
 
-/// User 0 waits for this.
+/// A pending call of user 0.
 fn call(id: &str) -> (usize, RequestId, String) {
     (0, id.parse().unwrap(), "its timeline".to_owned())
 }
 
 #[test]
-fn p7_who_waited_is_answered_though_people_go_on() {
-    let waits = |id: &str| ClusterState { waiting: vec![call(id)], ..well() };
+fn p7_pending_calls_complete_under_load() {
+    let waits = |id: &str| ClusterState { waiting: vec![call(id)], ..healthy() };
     let mark = waits("a").mark();
     assert_eq!(waits("b").fulfils(&mark), Ok(()));
     assert_eq!(broken(waits("a").fulfils(&mark)), Some(Guarantee::P7));
 }
 
 #[test]
-fn p7_what_any_host_held_every_host_comes_to_hold_though_people_go_on() {
+fn p7_entries_reach_every_host_under_load() {
     let moment = |first, second| {
         let held = |seq| Some((vector(seq), Digest(u128::from(seq))));
-        ClusterState { held: vec![held(first), held(second)], ..well() }
+        ClusterState { held: vec![held(first), held(second)], ..healthy() }
     };
     let mark = moment(2, 3).mark();
     assert_eq!(moment(3, 4).fulfils(&mark), Ok(()));
     assert_eq!(broken(moment(2, 4).fulfils(&mark)), Some(Guarantee::P7));
-    let none = ClusterState { held: vec![None, Some((vector(4), Digest(4)))], ..well() };
+    let none = ClusterState { held: vec![None, Some((vector(4), Digest(4)))], ..healthy() };
     assert_eq!(broken(none.fulfils(&mark)), Some(Guarantee::P7));
 }
 
@@ -302,7 +303,7 @@ fn p7_what_any_host_held_every_host_comes_to_hold_though_people_go_on() {
 fn p7_every_host_catches_up_and_p5_to_the_same_state() {
     let history = Script::new().history;
     let second = |second: Option<(VersionVector, Digest)>| {
-        let moment = ClusterState { held: vec![Some((vector(2), Digest(2))), second], ..well() };
+        let moment = ClusterState { held: vec![Some((vector(2), Digest(2))), second], ..healthy() };
         broken(history.on_moment(&moment))
     };
     assert_eq!(second(Some((vector(2), Digest(2)))), None);
@@ -313,13 +314,13 @@ fn p7_every_host_catches_up_and_p5_to_the_same_state() {
 
 #[test]
 fn p8_a_feed_has_no_gap() {
-    let broken_by = |told: &[usize]| {
+    let broken_by = |delivered: &[usize]| {
         let mut script = Script::new();
         script.history.on_feed_begun(0, &[], &vector(0));
         let entries = [script.write(0, "a", post("a"), 1), script.write(0, "b", post("b"), 2)];
-        let posts: Vec<ShownPost> = told.iter().map(|index| script.shown(0, &entries[*index])).collect();
-        assert_eq!(script.tell(0, &posts, 2), Ok(()));
-        broken(script.history.on_moment(&well()))
+        let posts: Vec<ShownPost> = delivered.iter().map(|index| script.shown(0, &entries[*index])).collect();
+        assert_eq!(script.deliver(0, &posts, 2), Ok(()));
+        broken(script.history.on_moment(&healthy()))
     };
     assert_eq!(broken_by(&[0, 1]), None);
     assert_eq!(broken_by(&[1]), Some(Guarantee::P8));

@@ -1,5 +1,5 @@
-//! Histories made by hand: of each promise a bad one, which the judge rejects by its name, and a good neighbour, which
-//! differs in one fact and passes.
+//! Tests of the checker on scripted histories. For each guarantee, the checker must reject a bad history and name that
+//! guarantee, and must accept a history that differs in one fact.
 
 mod cluster;
 mod people;
@@ -20,12 +20,12 @@ use gaggle_engine::wire::client::Written;
 
 use super::{CallFacts, Facts, Guarantee, History, Memory, PAGE_POSTS, Session, UserOp, Verdict, Walk};
 
-/// The promise that a verdict says was broken.
+/// The guarantee that a verdict reports as broken.
 fn broken(verdict: Verdict) -> Option<Guarantee> {
     verdict.err().map(|breach| breach.promise)
 }
 
-/// Two people and two hosts, whose clock ticks with every entry.
+/// A history with two users and two hosts. Its clock advances with every entry.
 struct Script {
     history: History,
     clock: u64,
@@ -47,7 +47,7 @@ impl Script {
         UserId::of(&self.history.people[person].key)
     }
 
-    /// Begins a call, and asks with all that was seen.
+    /// Starts a call, and makes one attempt with the user's full token.
     fn call(&mut self, person: usize, id: &str, want: UserOp) -> CallFacts {
         let mut asked = self.history.on_call(person, id.parse().unwrap(), want);
         let token = self.history.people[person].token.clone();
@@ -55,7 +55,7 @@ impl Script {
         asked
     }
 
-    /// The entry of host 0 with this seq that a call makes, with the next tick of the clock.
+    /// Builds the entry that host 0 creates for a call, with this sequence number and the next timestamp.
     fn entry(&mut self, person: usize, asked: &CallFacts, seq: u64) -> Entry {
         self.clock += 1;
         let followee = |whom: usize| UserId::of(&self.history.people[whom].key);
@@ -107,7 +107,7 @@ impl Script {
         self.history.on_entries(host, entries, self.clock)
     }
 
-    /// Acknowledges an entry to the person who asked for it.
+    /// Acknowledges an entry to the user who requested it.
     fn acknowledge(&mut self, person: usize, asked: &CallFacts, entry: &Entry) -> Verdict {
         let token = SessionToken { vector: vector(entry.id.seq.0), hlc: entry.hlc };
         self.history.people[person].token.merge(&token);
@@ -146,14 +146,14 @@ impl Script {
         }
     }
 
-    /// Answers a timeline from what is held up to this seq.
+    /// Returns a timeline to a user, from a host that holds the entries up to `upto`.
     fn timeline(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
         let asked = self.call(person, "timeline", UserOp::Timeline);
         self.history.people[person].token.vector.merge(&vector(upto));
         self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
     }
 
-    /// Answers the next page of what person 0 has posted, from what is held up to this seq.
+    /// Returns the next page of user 0's posts, from a host that holds the entries up to `upto`.
     fn page(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
         let walk = self.history.people[person].walk.get_or_insert_with(|| Walk::of(0));
         let want = UserOp::Page { of: 0, since: walk.cursor.clone() };
@@ -162,8 +162,8 @@ impl Script {
         self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
     }
 
-    /// Tells a feed something, up to this seq.
-    fn tell(&mut self, person: usize, posts: &[ShownPost], upto: u64) -> Verdict {
+    /// Delivers posts on a user's stream, and moves its cursor to `upto`.
+    fn deliver(&mut self, person: usize, posts: &[ShownPost], upto: u64) -> Verdict {
         let token = SessionToken { vector: vector(upto), hlc: Hlc(self.clock) };
         let items = posts.iter().cloned().map(FeedItem::Post).collect();
         self.history.on_items(person, None, items, &vector(upto), &token)

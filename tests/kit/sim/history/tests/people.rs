@@ -1,4 +1,4 @@
-//! P2, P3, P4 and P8: what one person is answered and told.
+//! Tests of the checks on one user's responses and streams (P2, P3, P4 and P8).
 
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::time::Hlc;
@@ -7,7 +7,7 @@ use gaggle_engine::service::query::ShownPost;
 use super::super::Session;
 use super::*;
 
-/// User 1 has joined person 0, who then posts "a"; a timeline has shown it to person 1.
+/// User 1 follows user 0, who then posts "a". User 1 has seen the post in a timeline.
 fn joined_and_shown() -> (Script, ShownPost) {
     let mut script = Script::new();
     script.write(1, "join", UserOp::Join(0), 1);
@@ -26,7 +26,7 @@ fn p2_a_request_tried_twice_has_one_post() {
 }
 
 #[test]
-fn p3_one_reads_what_one_wrote() {
+fn p3_users_read_their_own_writes() {
     let broken_by = |shown: bool| {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
@@ -38,7 +38,7 @@ fn p3_one_reads_what_one_wrote() {
 }
 
 #[test]
-fn p3_what_one_deleted_does_not_come_back() {
+fn p3_a_deleted_post_does_not_reappear_for_its_author() {
     let broken_by = |deletes: bool| {
         let mut script = Script::new();
         let entry = script.write(0, "a", post("a"), 1);
@@ -67,7 +67,7 @@ fn p3_a_token_holds_what_its_owner_wrote() {
 }
 
 #[test]
-fn p3_whoever_joined_is_not_told_that_it_did_not() {
+fn p3_an_unfollow_sees_the_earlier_follow() {
     let broken_by = |joins: bool| {
         let mut script = Script::new();
         if joins {
@@ -81,12 +81,12 @@ fn p3_whoever_joined_is_not_told_that_it_did_not() {
 }
 
 #[test]
-fn p3_what_was_seen_is_seen_again() {
+fn p3_a_seen_post_stays_in_the_timeline() {
     let (mut good, a) = joined_and_shown();
     assert_eq!(good.timeline(1, vec![a], 2), Ok(()));
     let (mut bad, _) = joined_and_shown();
     assert_eq!(broken(bad.timeline(1, Vec::new(), 2)), Some(Guarantee::P3(Session::MonotonicReads)));
-    // Nobody misses posts of somebody whom it has left.
+    // After an unfollow, the author's posts may disappear.
     let (mut left, _) = joined_and_shown();
     left.write(1, "leave", UserOp::Leave(0), 3);
     assert_eq!(left.timeline(1, Vec::new(), 3), Ok(()));
@@ -106,7 +106,7 @@ fn p3_a_token_holds_what_its_owner_is_shown() {
 }
 
 #[test]
-fn p3_what_one_writes_comes_after_what_one_wrote() {
+fn p3_a_write_is_ordered_after_earlier_writes() {
     let broken_by = |hlc: u64| {
         let mut script = Script::new();
         let first = script.write(0, "a", post("a"), 1);
@@ -132,7 +132,7 @@ fn p3_no_host_holds_the_second_post_without_the_first() {
 }
 
 #[test]
-fn p3_what_one_writes_comes_after_what_one_saw() {
+fn p3_a_write_is_ordered_after_earlier_reads() {
     let broken_by = |hlc: u64| {
         let (mut script, a) = joined_and_shown();
         assert_eq!(a.timestamp.hlc, Hlc(2));
@@ -144,8 +144,8 @@ fn p3_what_one_writes_comes_after_what_one_saw() {
     assert_eq!(broken_by(2), Some(Guarantee::P3(Session::WritesFollowReads)));
 }
 
-/// User 1 has joined person 0, who posts "a", and answers it with "b"; both are held everywhere.
-fn answered() -> (Script, ShownPost, ShownPost) {
+/// User 1 follows user 0, who posts "a" and replies to it with "b". Both hosts hold both posts.
+fn post_and_reply() -> (Script, ShownPost, ShownPost) {
     let mut script = Script::new();
     script.write(1, "join", UserOp::Join(0), 1);
     let a = script.write(0, "a", post("a"), 2);
@@ -155,25 +155,25 @@ fn answered() -> (Script, ShownPost, ShownPost) {
 }
 
 #[test]
-fn p4_a_timeline_shows_what_an_answer_answers() {
-    let (mut good, a, b) = answered();
+fn p4_a_timeline_with_a_reply_contains_its_parent() {
+    let (mut good, a, b) = post_and_reply();
     assert_eq!(good.timeline(1, vec![a, b], 3), Ok(()));
-    let (mut bad, _, b) = answered();
+    let (mut bad, _, b) = post_and_reply();
     assert_eq!(broken(bad.timeline(1, vec![b], 3)), Some(Guarantee::P4));
 }
 
 #[test]
-fn p4_a_feed_tells_first_what_an_answer_answers() {
-    let (mut good, a, b) = answered();
+fn p4_a_stream_delivers_the_parent_before_the_reply() {
+    let (mut good, a, b) = post_and_reply();
     good.history.on_feed_begun(1, &[], &vector(1));
-    assert_eq!(good.tell(1, &[a, b], 3), Ok(()));
-    let (mut bad, a, b) = answered();
+    assert_eq!(good.deliver(1, &[a, b], 3), Ok(()));
+    let (mut bad, a, b) = post_and_reply();
     bad.history.on_feed_begun(1, &[], &vector(1));
-    assert_eq!(broken(bad.tell(1, &[b, a], 3)), Some(Guarantee::P4));
+    assert_eq!(broken(bad.deliver(1, &[b, a], 3)), Some(Guarantee::P4));
 }
 
 #[test]
-fn p4_a_host_holds_what_an_answer_answers() {
+fn p4_a_host_with_a_reply_holds_its_parent() {
     let mut script = Script::new();
     let a = script.write(0, "a", post("a"), 1);
     let asked = script.call(1, "b", post("b re:a"));
@@ -185,34 +185,34 @@ fn p4_a_host_holds_what_an_answer_answers() {
 }
 
 #[test]
-fn p8_a_feed_tells_each_post_once() {
-    let (mut good, a, b) = answered();
+fn p8_a_stream_delivers_each_post_once() {
+    let (mut good, a, b) = post_and_reply();
     good.history.on_feed_begun(1, &[], &vector(1));
-    assert_eq!(good.tell(1, &[a], 2), Ok(()));
-    assert_eq!(good.tell(1, &[b], 3), Ok(()));
-    let (mut bad, a, b) = answered();
+    assert_eq!(good.deliver(1, &[a], 2), Ok(()));
+    assert_eq!(good.deliver(1, &[b], 3), Ok(()));
+    let (mut bad, a, b) = post_and_reply();
     bad.history.on_feed_begun(1, &[], &vector(1));
-    assert_eq!(bad.tell(1, std::slice::from_ref(&a), 2), Ok(()));
-    assert_eq!(broken(bad.tell(1, &[a, b], 3)), Some(Guarantee::P8));
+    assert_eq!(bad.deliver(1, std::slice::from_ref(&a), 2), Ok(()));
+    assert_eq!(broken(bad.deliver(1, &[a, b], 3)), Some(Guarantee::P8));
 }
 
 #[test]
-fn p8_what_a_timeline_showed_no_feed_tells_again() {
-    let (mut bad, a, _) = answered();
+fn p8_a_stream_does_not_repeat_the_initial_timeline() {
+    let (mut bad, a, _) = post_and_reply();
     bad.history.on_feed_begun(1, std::slice::from_ref(&a), &vector(2));
-    assert_eq!(broken(bad.tell(1, &[a], 2)), Some(Guarantee::P8));
+    assert_eq!(broken(bad.deliver(1, &[a], 2)), Some(Guarantee::P8));
 }
 
 #[test]
-fn p8_a_feed_never_goes_back() {
-    let (mut bad, a, b) = answered();
+fn p8_a_stream_cursor_never_moves_back() {
+    let (mut bad, a, b) = post_and_reply();
     bad.history.on_feed_begun(1, &[], &vector(1));
-    assert_eq!(bad.tell(1, &[a, b], 3), Ok(()));
-    assert_eq!(broken(bad.tell(1, &[], 2)), Some(Guarantee::P8));
+    assert_eq!(bad.deliver(1, &[a, b], 3), Ok(()));
+    assert_eq!(broken(bad.deliver(1, &[], 2)), Some(Guarantee::P8));
 }
 
 #[test]
-fn p8_nobody_is_shown_an_error_that_is_not_its_own() {
+fn p8_users_get_only_errors_that_their_requests_justify() {
     let broken_by = |code: ErrorCode| {
         let mut script = Script::new();
         script.write(1, "join", UserOp::Join(0), 1);
@@ -225,7 +225,7 @@ fn p8_nobody_is_shown_an_error_that_is_not_its_own() {
     }
 }
 
-/// User 0 has posted so many times.
+/// A history in which user 0 has written `count` posts.
 fn posted(count: u64) -> (Script, Vec<ShownPost>) {
     let mut script = Script::new();
     let posts = (1..=count).map(|seq| {
@@ -240,7 +240,7 @@ fn posted(count: u64) -> (Script, Vec<ShownPost>) {
 fn p8_pages_leave_no_post_out() {
     let broken_by = |last: &[usize]| {
         let (mut script, posts) = posted(4);
-        // Read up to its first line, and the next one up to its second.
+        // The reader continues after the first post of this page, and after the second post of the next.
         assert_eq!(script.page(1, posts[..PAGE_POSTS].to_vec(), 4), Ok(()));
         assert_eq!(script.page(1, posts[1..].to_vec(), 4), Ok(()));
         assert_eq!(script.history.people[1].walk.as_ref().unwrap().cursor, vector(3));
@@ -251,9 +251,9 @@ fn p8_pages_leave_no_post_out() {
 }
 
 #[test]
-fn p8_no_page_tells_what_an_earlier_one_told() {
+fn p8_a_page_does_not_repeat_earlier_posts() {
     let (mut script, posts) = posted(2);
     assert_eq!(script.page(1, posts.clone(), 2), Ok(()));
-    // It was read up to its first line.
+    // The cursor has passed the first post, so that post must not appear again.
     assert_eq!(broken(script.page(1, posts, 2)), Some(Guarantee::P8));
 }
