@@ -1,9 +1,10 @@
-//! The commands, a file each: arguments, help, an example, and `run`, which names the way in which the command runs
-//! ([`runner`](crate::runner)).
+//! The commands. Each has a file with its arguments, help, example and `run` method, which picks one of the ways to run
+//! a command in [`runner`](crate::runner).
 //!
-//! A new command is a file here, and its line in [`GROUPS`]. If people use it in a session, too, it has a line in [`interactive::in_session`]. [`users::join`] is a
-//! short one to begin with. [`posting::switches`] has several that differ only in what they switch. One that writes takes
-//! [`RequestOptions`](crate::options::RequestOptions): a session repeats it after an outage, and with one id it is done once.
+//! To add a command, write its file and list it in [`GROUPS`]. To offer it at the prompt and in CHAT, also list it in
+//! [`interactive::in_session`]. [`users::join`] is a short example, and [`posting::switches`] defines several similar
+//! toggles. A command that writes takes [`RequestOptions`](crate::options::RequestOptions), whose request id makes it
+//! safe to retry after an outage.
 
 mod account;
 mod cluster;
@@ -238,7 +239,7 @@ pub(crate) fn overview() -> String {
     GROUPS.iter().map(section).collect()
 }
 
-/// A command by its name.
+/// A command's name, and the functions that define and run it.
 pub(crate) struct Entry {
     name: &'static str,
     add_arguments: fn(Command) -> Command,
@@ -263,7 +264,7 @@ impl Entry {
         }
     }
 
-    /// What clap parses.
+    /// The command's definition for clap.
     pub(crate) fn command(&self) -> Command {
         (self.add_arguments)(Command::new(self.name))
     }
@@ -291,7 +292,7 @@ mod tests {
     use gaggle_client::ClientError;
 
     #[test]
-    fn nobody_is_told_to_use_a_flag_that_the_command_does_not_have() {
+    fn hints_suggest_the_id_flag_only_for_commands_that_have_it() {
         for (name, takes_id) in [("like", true), ("post", true), ("profile", false), ("device", false)] {
             let entry = all().find(|entry| entry.name == name).unwrap();
             let unknown = ClientError::OutcomeUnknown { id: "a".parse().unwrap(), why: "no answer".into() };

@@ -1,4 +1,5 @@
-//! `login`: the profile is complete only when the cluster has accepted the name.
+//! `login`: registers an account or adds this machine to one. The profile is saved only after the cluster has accepted
+//! the login.
 
 use std::io::{IsTerminal, stdin};
 use std::str::FromStr;
@@ -38,7 +39,7 @@ pub(crate) struct Login {
     invite: Option<String>,
 }
 
-/// A name as it is shown: with a suffix, such as `ann~3f2a`, if somebody else has it, too.
+/// A user name as it is displayed. It has a suffix, as in `ann~3f2a`, if another account registered the name first.
 #[derive(Debug, Clone)]
 struct ShownName {
     shown: String,
@@ -106,7 +107,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
     let name = &arguments.name.registered;
     let profile_name = &context.profile_name(name)?;
     let existing = match context.profiles.find(profile_name) {
-        // Its key is what counts; the rest is written anew.
+        // A damaged `profile.toml` is recreated. Only the key cannot be replaced.
         Err(failure) if failure.kind == Kind::Usage => {
             context.output.notice("profile-broken", &format!("{}; recreating the file", failure.message));
             None
@@ -122,12 +123,12 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
         None => context.profiles.begin(profile_name, describe(&target, name))?,
     };
     let device = arguments.device(&target)?;
-    // Only now: another login may have made it while this one asked for a password.
+    // Check only now, because another login may have created the key while this one prompted for a password.
     let key_existed = profile.key_path().exists();
     let (mut session, mut logged_in) = log_in(context, &target, &profile, arguments, &device).await?;
     let is_revoked = logged_in.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::NotRegistered));
     if !device.is_empty() && is_revoked {
-        // A revoked key is of no use any more: a new one becomes the device.
+        // A revoked key cannot be added again, so retry with a new one.
         session.close().await;
         profile.discard_key()?;
         (session, logged_in) = log_in(context, &target, &profile, arguments, &device).await?;
@@ -135,8 +136,8 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
     let account = match logged_in {
         Ok(account) => account,
         Err(failure) => {
-            // A new key is of no use if somebody else has the name, or the code is wrong. After any other failure it stays:
-            // the name may be registered for it already, and then only this key is accepted.
+            // Discard a new key if the name is taken or the credentials are wrong. Keep it after any other failure,
+            // because the name may already be registered to it, and no other key would then be accepted.
             let is_taken = matches!(
                 failure.kind,
                 Kind::Refused(ErrorCode::NameTaken | ErrorCode::WrongCode | ErrorCode::UnknownUser)
@@ -172,7 +173,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Calls a new device like this machine, so that people can tell theirs apart. Without that, the login is as good.
+/// Names a new device after this machine, so that users can recognise it. A failure does not affect the login.
 async fn name_device(session: &Session, key: UserId) {
     let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     if let Ok(name) = format!("gaggle on {}", machine.trim()).parse() {

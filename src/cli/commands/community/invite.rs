@@ -1,4 +1,4 @@
-//! `invite`.
+//! `invite`: creates and revokes invites, and the login codes that recover an account.
 
 use std::time::Duration;
 
@@ -77,7 +77,7 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
     ended.print(session.output(), json!({"ended": text}), &format!("revoked {text}{except}"))
 }
 
-/// Who has this name. People who are suspended have no profile.
+/// Resolves a name to an account's id. It reads the relationship, because a suspended account has no profile.
 async fn find(session: &Session, name: &str) -> Result<UserId, Failure> {
     let found = session.client().relationships(vec![name.to_owned()]).await?;
     let unknown = || Failure::new(Kind::Refused(ErrorCode::UnknownUser), format!("unknown user {name}"));
@@ -94,7 +94,7 @@ async fn invite_back(
     let (person, code) = (find(session, name).await?, new_code(4)?);
     let profile = session.client().profile(Some(name.to_owned())).await;
     let name = profile.as_ref().map_or(name.trim_start_matches('@'), |profile| &profile.name);
-    // Somebody else may be logged in, and know the password.
+    // Revoke all credentials first, because an attacker may be logged in and know the password.
     let ops = vec![
         Operation::lockout(person).map_err(invalid)?,
         Operation::invite_back(person, &code, until).map_err(invalid)?,

@@ -78,7 +78,8 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         Action::Create { file, host } => {
             let topology = context.topology()?;
             let place = local_host_place(&topology, host)?;
-            // A file of a lagging host may be all that can be saved, and it replaces no other backup.
+            // Only warn about a lagging host: its data may be all that can be saved, and the file replaces no other
+            // backup.
             if let Err(error) = interruptible(wait_for_writes(context, place.host)).await?.check(place.host) {
                 context.output.notice("behind", &format!("{}, so the backup lacks them", error.message));
             }
@@ -108,7 +109,7 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
     context.output.print(work.to_json(&contents), &work.to_text(&contents))
 }
 
-/// What to do with which file.
+/// An operation on a single backup file.
 #[derive(Debug, Clone)]
 enum Work {
     Create(HostPlace, PathBuf),
@@ -149,7 +150,7 @@ impl Work {
         let made = seconds_text(head.made);
         let (bytes, digest) = (bytes_text(*bytes), head.digest.to_string());
         let BackupHead { host, entries, cluster, .. } = head;
-        // Anybody may have written the file.
+        // The file is untrusted, so its text must not reach the terminal unescaped.
         let cluster = escape(cluster);
         let media = if contents.files > 0 { format!("{} media files, ", contents.files) } else { String::new() };
         let what = format!(

@@ -1,5 +1,8 @@
-//! `chat`. On a terminal it opens CHAT ([`prompt`]). Elsewhere it posts each line of its input, prints the timeline live, and ends with
-//! the input. If a person types these lines, those with a slash are commands, as in CHAT: somebody may read by ear, or in an editor.
+//! `chat`. On an interactive terminal it opens CHAT ([`prompt`]). Otherwise it posts each line of its input, prints the
+//! timeline live, and exits when the input ends.
+//!
+//! If the input is typed, a line that starts with a slash is still a command. This plain mode serves users of screen
+//! readers and of shells inside editors.
 
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, stdin};
@@ -24,7 +27,7 @@ use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_client::v2::{Operation, StreamEvent, StreamKind, Timeline};
 
-/// After the end of the input, how long the feed may take to show the last own posts.
+/// How long to wait, after the input ends, for the feed to show the user's last posts.
 const LAST_POSTS_WAIT: Duration = Duration::from_secs(3);
 
 /// Show your timeline live and post each line that you type
@@ -45,16 +48,16 @@ impl CliCommand for Chat {
     }
 }
 
-/// The posts of this command.
+/// The state of the plain, line-based chat.
 struct Lines {
     output: Output,
     writes: JoinSet<Result<(), (RequestId, Failure)>>,
-    /// Those that the feed has not shown yet.
+    /// The user's posts that the feed has not shown yet.
     unseen: BTreeSet<RequestId>,
     first_failure: Option<Kind>,
-    has_told_unprinted: bool,
-    /// The line before, if it was held back.
-    asked: Option<String>,
+    has_reported_output_error: bool,
+    /// The previous line, if it awaits confirmation.
+    unconfirmed: Option<String>,
 }
 
 impl Lines {
@@ -64,8 +67,8 @@ impl Lines {
             writes: JoinSet::new(),
             unseen: BTreeSet::new(),
             first_failure: None,
-            has_told_unprinted: false,
-            asked: None,
+            has_reported_output_error: false,
+            unconfirmed: None,
         }
     }
 
@@ -73,8 +76,8 @@ impl Lines {
         let page = session.timeline(Timeline::Home, limits::TIMELINE_POSTS, None).await?;
         self.unless_input_waits(session.show(&page.posts))?;
         if !stdin().is_terminal() && !self.output.is_json() {
-            let told = "input is not a terminal, so every line is posted, even /quit (with ssh, use -t)";
-            self.output.notice("no-terminal", told);
+            let message = "input is not a terminal, so every line is posted, even /quit (with ssh, use -t)";
+            self.output.notice("no-terminal", message);
         }
         let mut feed = session.client().subscribe(StreamKind::Home, page.cursor).await;
         let (mut lines, mut is_input_open) = (input::lines(), true);
@@ -100,9 +103,9 @@ impl Lines {
         self.first_failure.map_or(Ok(()), |kind| Err(Failure::status(kind)))
     }
 
-    /// Posts a line, or does what it says. Returns whether there is more to read.
+    /// Posts a line or runs it as a command. Returns `false` if the user quit.
     async fn take(&mut self, session: &Session, mut line: Line) -> Result<bool, Failure> {
-        let asked = self.asked.take();
+        let unconfirmed = self.unconfirmed.take();
         if stdin().is_terminal()
             && let Ok(text) = &mut line.text
         {
@@ -112,12 +115,12 @@ impl Lines {
                     self.output.failure(&not_a_post());
                     return Ok(true);
                 }
-                Said::Post(post) if needs_confirmation(post) && asked.as_deref() != Some(post) => {
+                Said::Post(post) if needs_confirmation(post) && unconfirmed.as_deref() != Some(post) => {
                     self.output.notice(
                         "not-posted",
                         "not posted: commands start with /; enter the same line again to post it",
                     );
-                    self.asked = Some(post.to_owned());
+                    self.unconfirmed = Some(post.to_owned());
                     return Ok(true);
                 }
                 Said::Post(post) => *text = post.to_owned(),
@@ -138,7 +141,7 @@ impl Lines {
                 })?;
             }
             _ => {
-                // `last` means the post before.
+                // Finish the pending posts first, so that `last` means the latest of them.
                 while let Some(joined) = self.writes.join_next().await {
                     self.on_answer(joined);
                 }
@@ -190,13 +193,13 @@ impl Lines {
         self.unless_input_waits(print_aside(move || output.text_line(&line)).await)
     }
 
-    /// Lines that come from a program are all posted, also if nobody reads any more.
+    /// Ignores output errors if the input is piped, so that all its lines are posted even after the output has closed.
     fn unless_input_waits(&mut self, printed: Result<(), Failure>) -> Result<(), Failure> {
         if stdin().is_terminal() {
             return printed;
         }
         if let Err(failure) = read_or_not(printed)
-            && !std::mem::replace(&mut self.has_told_unprinted, true)
+            && !std::mem::replace(&mut self.has_reported_output_error, true)
         {
             self.output.notice("not-printed", &failure.message);
         }

@@ -1,4 +1,4 @@
-//! The commands that are also commands of the prompt and, behind a slash, of CHAT.
+//! Parses and describes the commands that are available at the prompt and, with a leading slash, in CHAT.
 
 use std::pin::Pin;
 
@@ -19,7 +19,7 @@ use crate::runner::UserCommand;
 use crate::session::Session;
 use gaggle_base::id::RequestId;
 
-/// All of them, in the order of HELP.
+/// The available commands, in the order of HELP.
 const ALL: &[Entry] = &[
     entry::<list::List>("list"),
     entry::<join::Join>("join"),
@@ -73,7 +73,7 @@ const fn entry<V: UserCommand + 'static>(name: &'static str) -> Entry {
     Entry { name, add_arguments: V::augment_args, run }
 }
 
-/// A command that was understood. It may run several times: with one id it has its effect once.
+/// A parsed command. It is safe to run repeatedly, because a write keeps its request id.
 #[derive(Clone)]
 pub(crate) struct Parsed {
     entry: &'static Entry,
@@ -86,7 +86,8 @@ impl Parsed {
         self.entry.name
     }
 
-    /// Whether it only shows something: it takes no request id, or it lacks the subcommand or text that would make it a write.
+    /// Whether the command only reads: it takes no request id, or lacks the subcommand or text that would make it a
+    /// write.
     pub(crate) fn is_question(&self) -> bool {
         let command = self.entry.command();
         let lacks_subcommand = command.has_subcommands() && self.matches.subcommand().is_none();
@@ -99,8 +100,8 @@ impl Parsed {
     }
 }
 
-/// Says what to write instead of a command that is no command.
-fn no_command(prefix: &str, verb: &str) -> Failure {
+/// The error for an unknown command, with a hint that suits the mode.
+fn unknown_command(prefix: &str, verb: &str) -> Failure {
     let hint = match prefix {
         "" => "type help for a list, or run `gaggle --help` in a shell for all commands".to_owned(),
         _ => format!("type {prefix}help for a list, or // to start a post with a slash"),
@@ -108,12 +109,12 @@ fn no_command(prefix: &str, verb: &str) -> Failure {
     Failure::usage(format!("unknown command {prefix}{}", escape(verb))).hint(hint)
 }
 
-/// Reads a line such as `reply 7hd4mc I agree`; the prefix is what people write before it. A text reaches to the end of the
-/// line.
+/// Parses a line such as `reply 7hd4mc I agree`. A text argument extends to the end of the line. `prefix` is what users
+/// type before a command, and is used only in messages.
 pub(crate) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, Failure> {
     let (verb, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
     let named = |entry: &&Entry| entry.command().get_name_and_visible_aliases().contains(&verb.to_lowercase().as_str());
-    let entry = ALL.iter().find(named).ok_or_else(|| no_command(prefix, verb))?;
+    let entry = ALL.iter().find(named).ok_or_else(|| unknown_command(prefix, verb))?;
     let command = entry.command();
     let options = format!("{prefix}help {} lists its options", entry.name);
     let arguments = split(rest);
@@ -123,7 +124,7 @@ pub(crate) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
         return Err(Failure::usage("--help is not available here").hint(options));
     }
     let mut words = vec![entry.name];
-    // A write that is repeated needs the same id.
+    // Fix the request id now, so that retries of the write reuse it.
     if is_write(&command) {
         words.extend(["--id", id.as_str()]);
     }
@@ -143,7 +144,7 @@ pub(crate) fn parse(prefix: &str, line: &str, id: &RequestId) -> Result<Parsed, 
             if after.trim_start().starts_with("--") {
                 return Err(Failure::usage("options cannot follow the text, which runs to the end of the line"));
             }
-            // As in a shell, from which people copy it.
+            // Strip the quotes as a shell would, because users copy commands from there.
             if after.is_empty() {
                 words.pop();
                 words.push(text);
@@ -192,7 +193,7 @@ fn up_to_text<'a>(command: &Command, line: &'a str) -> Vec<&'a str> {
     [options, positionals].concat()
 }
 
-/// What stands between the quotes with which a text begins, and what comes after them.
+/// If `text` starts with a quoted string, returns that string's contents and the rest of the text.
 fn quoted(text: &str) -> Option<(&str, &str)> {
     let quoted = ['"', '\''].into_iter().find_map(|quote| text.strip_prefix(quote)?.split_once(quote));
     quoted.filter(|(_, after)| after.is_empty() || after.starts_with(char::is_whitespace))
@@ -203,8 +204,8 @@ pub(crate) fn is_write(command: &Command) -> bool {
     command.get_arguments().any(|argument| argument.get_id() == "id")
 }
 
-/// The words of a line; quotes keep several together, also in `--about="two words"`. To a shell, `it's` and `#tag` would begin a text
-/// and a comment.
+/// Splits a line into words. Quotes group words, as in `--about="two words"`. Shell rules would not do, because `it's`
+/// would open a string and `#tag` a comment.
 fn split(line: &str) -> Vec<String> {
     let (mut words, mut rest) = (Vec::new(), line.trim_start());
     while !rest.is_empty() {
@@ -218,7 +219,7 @@ fn split(line: &str) -> Vec<String> {
     words
 }
 
-/// What HELP tells, and Tab completes.
+/// Describes each command, for HELP and Tab completion.
 pub(crate) fn help() -> Vec<CommandHelp> {
     let help = |entry: &Entry| {
         let command = entry.command();
@@ -350,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn names_have_any_case_and_aliases() {
+    fn command_names_ignore_case_and_have_aliases() {
         assert_eq!(parsed("LIST").unwrap().name(), "list");
         assert_eq!(parsed("Follow ann~3f2a").unwrap().name(), "join");
         assert_eq!(parsed("unfollow ann").unwrap().name(), "leave");
@@ -360,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_says_what_to_write() {
+    fn parse_errors_suggest_the_correct_usage() {
         let text = |line: &str| parsed(line).map(|_| ()).unwrap_err().to_text();
         assert_eq!(
             text("dance"),
@@ -374,7 +375,7 @@ mod tests {
         assert_eq!(text("reply 7hd4mc"), "gaggle: missing: <TEXT>; usage: reply POST TEXT");
         assert!(text("list all").ends_with("; usage: list"), "{}", text("list all"));
         for line in ["post", "reply last", "edit last"].map(|verb| format!("{verb} --warning film he dies")) {
-            assert!(text(&line).contains("option --warning is not available"), "and nobody reads the end");
+            assert!(text(&line).contains("option --warning is not available"), "the spoiler is not posted");
         }
         assert!(text("reply last he dies --warning=film").contains("option --warning is not available"));
         assert!(text("post 'Dune' is great --as bob").contains("option --as is not available"));

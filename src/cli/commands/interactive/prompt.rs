@@ -1,4 +1,5 @@
-//! The prompt and CHAT on a terminal: does what [`Chat`] decides, with the session and the terminal.
+//! The event loop of the prompt and CHAT. It passes terminal and session events to [`Chat`], and performs the effects
+//! that it returns.
 
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -33,11 +34,11 @@ use gaggle_base::limits;
 use gaggle_client::v2::{Operation, PostView, Stream, StreamEvent, StreamKind, Timeline, TimelinePage};
 use gaggle_client::{ClientError, ListPart, Notices, ReadOnes, Timestamp};
 
-/// Posts that arrive are drawn together, so often. Keys are drawn at once.
+/// How long incoming posts are batched before a redraw. Key presses are drawn at once.
 const DRAW_EVERY: Duration = Duration::from_millis(16);
-/// If no process answers, ask again after this time.
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
-/// At the end, how long to wait for the last posts without a word.
+/// The pause before a retry when no process responds.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// How long to wait for pending requests at exit before printing that they are still pending.
 const SILENT_WAIT: Duration = Duration::from_secs(1);
 
 /// `gaggle` without a command.
@@ -92,10 +93,10 @@ fn eprint_help(context: &Context) {
     let _ = write!(std::io::stderr().lock(), "{}", (context.command_line)().render_help());
 }
 
-/// Runs the prompt, or CHAT, until the person leaves.
+/// Runs the prompt or CHAT until the user quits.
 pub(crate) fn run(context: &Context, place: Place, bell: Bell) -> Result<(), Failure> {
     as_person_quietly(context, async |session| {
-        // From before the question on, so that no change of the server is missed.
+        // Subscribe before the first query, so that no failover is missed.
         let notices = session.client().notices();
         let account = session.who_am_i().await?;
         let history_path = context.profile()?.history_path();
@@ -145,17 +146,17 @@ fn terminal_failure(error: &std::io::Error) -> Failure {
     Failure::failed(format!("terminal error: {error}"))
 }
 
-/// Waits for what is still on its way, and tells what was refused. `left` is what was typed there.
+/// Waits at exit for the pending requests, and reports those that fail. `left` has the typed line of each.
 async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left: BTreeMap<RequestId, String>) {
     let output = session.output();
-    // Says whether all was stored.
+    // Returns whether every request succeeded.
     let mut wait = async |left: &mut BTreeMap<RequestId, String>| {
         let mut is_stored = true;
         while let Some(answer) = answers.join_next().await {
             let Ok((id, answer)) = answer else { continue };
             let typed = left.remove(&id).unwrap_or_default();
             match answer {
-                // If it cannot be said, nobody reads.
+                // An output error can be ignored, since there is nowhere to report it.
                 Ok(printed) => drop(output.raw(&notices(&printed))),
                 Err(failure) => {
                     output.failure(&failure);
@@ -176,21 +177,21 @@ async fn last_answers(session: &Session, mut answers: JoinSet<Answer>, mut left:
     }
 }
 
-/// The answer to a post or a command, with what it printed.
+/// The result of a post or a command, with its captured output.
 type Answer = (RequestId, Result<String, Failure>);
 
-/// What was read beside the keys.
+/// The result of a background read.
 enum Read {
     People(Vec<String>),
     Timeline(Box<Opened>),
 }
 
-/// What CHAT begins with.
+/// The data that is loaded when CHAT starts.
 struct Opened {
     page: TimelinePage,
-    /// The timeline with the notifications.
+    /// The stream of the home timeline and notifications.
     feed: Stream,
-    /// What to do about an empty timeline, and what else is new.
+    /// Hints about an empty timeline, unread posts and new notifications.
     advice: Vec<String>,
 }
 
@@ -200,18 +201,20 @@ struct Prompt<'a> {
     chat: Chat,
     history_path: PathBuf,
     notices: Notices,
-    /// In CHAT, the timeline with the notifications.
+    /// The stream of the home timeline and notifications, while in CHAT.
     feed: Option<Stream>,
-    /// CHAT, while its timeline is read.
+    /// Aborts the initial read of the timeline if the user leaves CHAT first.
     opening: Option<AbortHandle>,
     reads: JoinSet<Result<Read, Failure>>,
     answers: JoinSet<Answer>,
-    /// Posts and commands go one after the other: `last` may mean the post before, and what waits for a server keeps its order.
+    /// Serialises posts and commands, so that `last` means the preceding post and requests keep their order during an
+    /// outage.
     turn: Arc<Mutex<()>>,
-    /// What is printed at the next drawing, and the posts in it.
+    /// The text to print at the next redraw. `shown` has the posts in it.
     printed: Vec<String>,
     shown: Vec<PostView>,
-    /// Notifications that CHAT has shown; whether nobody has typed since; and when they count as read.
+    /// The notifications that CHAT has shown. `is_unseen` is set until the next key press, which schedules marking them
+    /// as read for `read_at`.
     notified: Vec<Timestamp>,
     is_unseen: bool,
     read_at: Option<Instant>,
@@ -275,7 +278,7 @@ impl Prompt<'_> {
     }
 
     fn handle_events(&mut self, events: Vec<Event>) -> Vec<Effect> {
-        // Notifications count as read only after a key: the person may have been away.
+        // Notifications count as read only after a key press, because the user may have been away.
         if events.iter().any(|event| matches!(event, Event::Key(_) | Event::Paste(_)))
             && std::mem::take(&mut self.is_unseen)
         {
@@ -301,7 +304,7 @@ impl Prompt<'_> {
                 self.chat.set_people(people);
                 Vec::new()
             }
-            // The person has left CHAT already.
+            // The user has already left CHAT.
             Read::Timeline(..) if self.chat.place() == Place::Prompt => Vec::new(),
             Read::Timeline(opened) => {
                 let Opened { page, feed, advice } = *opened;
@@ -340,19 +343,19 @@ impl Prompt<'_> {
         effects
     }
 
-    /// Marks notifications as read, so that they are not new on the page or another device.
+    /// Marks the shown notifications as read, so that the web UI and other devices do not show them as new.
     fn mark_notified(&mut self) -> Vec<Effect> {
         let excess = self.notified.len().saturating_sub(to_usize(limits::ANSWER_NOTIFICATIONS_MAX));
         self.notified.drain(..excess);
         let (session, shown) = (self.session.clone(), self.notified.clone());
         self.read_at = None;
-        // If this fails, they are marked with the next one. An earlier attempt is of no use any more.
+        // Replacing the set aborts any earlier attempt. If this attempt fails, the next one covers these too.
         self.marking = JoinSet::new();
         self.marking.spawn(async move { mark_shown(&session, &shown).await });
         Vec::new()
     }
 
-    /// Does what was decided. Returns how the person left.
+    /// Performs an effect. Returns `Some` if the user quit.
     fn perform(&mut self, effect: Effect) -> Result<Option<Left>, Failure> {
         let session = self.session.clone();
         match effect {
@@ -404,26 +407,26 @@ impl Prompt<'_> {
             };
             let _turn = turn.lock().await;
             let (answer, printed) = captured(prefix, until_answered(|| command.run(&session))).await;
-            let told = |()| match (place, command.name()) {
-                // Posts that were asked for stand among those that arrive: the command above them tells why.
+            let to_print = |()| match (place, command.name()) {
+                // Echo the command, to set its results apart from the live posts around them.
                 (Place::Chat, _) if command.is_question() => format!("{typed}\n{printed}"),
                 // The stream shows the post.
                 (Place::Chat, "post" | "reply" | "quote" | "edit" | "dm") => notices(&printed),
                 (Place::Chat | Place::Prompt, _) => printed,
             };
-            (id, answer.map(told))
+            (id, answer.map(to_print))
         });
     }
 }
 
-/// Asks again and again while no process answers. With one id, a write has its effect once.
+/// Retries a request until a process responds. A write must keep its request id, so that it takes effect once.
 async fn until_answered<T, F: Future<Output = Result<T, Failure>>>(ask: impl Fn() -> F) -> Result<T, Failure> {
     let mut may_be_stored = false;
     loop {
         match ask().await {
             Err(Failure { kind: Kind::OutcomeUnknown, .. }) => may_be_stored = true,
             Err(Failure { kind: Kind::Unreachable, .. }) => {}
-            // Who has no room has not looked whether an earlier attempt was stored.
+            // These rejections come before the check for duplicates, so an earlier attempt may still be stored.
             Err(Failure {
                 kind: Kind::Refused(ErrorCode::DiskFull | ErrorCode::OverBudget | ErrorCode::Busy),
                 message,
@@ -436,7 +439,7 @@ async fn until_answered<T, F: Future<Output = Result<T, Failure>>>(ask: impl Fn(
             }
             result => return result,
         }
-        sleep(ASK_AGAIN_AFTER).await;
+        sleep(RETRY_PAUSE).await;
     }
 }
 
@@ -483,7 +486,7 @@ mod tests {
 
     use super::*;
 
-    /// What comes of asking, if these failures come first and then an answer.
+    /// The result of a request whose attempts fail in these ways before one succeeds.
     async fn after(failures: &[Kind]) -> Result<(), Kind> {
         let failures = RefCell::new(failures.iter());
         let ask = || async { failures.borrow_mut().next().map_or(Ok(()), |kind| Err(Failure::status(*kind))) };
@@ -491,7 +494,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn want_of_room_does_not_say_what_became_of_an_earlier_attempt() {
+    async fn a_capacity_error_leaves_an_earlier_attempts_outcome_unknown() {
         assert_eq!(after(&[Kind::OutcomeUnknown, Kind::Unreachable]).await, Ok(()));
         for refused in [ErrorCode::DiskFull, ErrorCode::OverBudget, ErrorCode::Busy].map(Kind::Refused) {
             assert_eq!(after(&[Kind::Unreachable, refused]).await, Err(refused));

@@ -1,4 +1,4 @@
-//! `status`.
+//! `status`: prints the state of the cluster, once or continuously.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -15,9 +15,9 @@ use crate::session::{Credentials, Session};
 use crate::status::{LEGEND, health_json, health_text};
 use gaggle_client::{ClusterHealth, ClusterStatus};
 
-/// How often `--watch` asks.
+/// The pause between two refreshes of `--watch`.
 const WATCH_EVERY: Duration = Duration::from_millis(500);
-/// After this, `--watch` says that nobody answers. The client goes on trying for much longer.
+/// How long `--watch` waits before it shows that no process responds. The client keeps retrying for much longer.
 const SILENT_WAIT: Duration = Duration::from_secs(2);
 
 /// Show the state of all hosts and processes
@@ -34,7 +34,7 @@ impl CliCommand for Status {
         on_one_thread(interruptible(async {
             let target = context.target()?;
             let session = Session::open(context, &target, Credentials::None).await?;
-            // Other machines may do with fewer keys.
+            // Check the local files only on a machine of the cluster, because other machines need not have every key.
             let file = target.file.as_ref().filter(|_| target.operator().is_ok());
             if self.watch { watch(context, &session, file).await } else { show(context, &session, file).await }
         }))
@@ -57,7 +57,7 @@ async fn show(context: &Context, session: &Session, file: Option<&TopologyFile>)
     if status.alarms.is_empty() { Ok(()) } else { Err(Failure::status(Kind::Degraded)) }
 }
 
-/// Goes on while the cluster cannot be reached: this is what somebody who watches wants to see, and see end.
+/// Refreshes the status until interrupted. Errors do not end it, so that the user can watch an outage and the recovery.
 async fn watch(context: &Context, session: &Session, file: Option<&TopologyFile>) -> Result<(), Failure> {
     let output = context.output;
     let screen = Screen::of(output);

@@ -1,4 +1,4 @@
-//! `delete`.
+//! `delete`: deletes one of the user's posts, with guards against deleting the wrong one.
 
 use clap::Args;
 use serde_json::json;
@@ -35,20 +35,20 @@ impl UserCommand for Delete {
         if output.is_json() {
             return session.write(id, Operation::delete(post), None).await?.print_post(output, "deleted");
         }
-        // Whoever did not mean this one can post it again. A retry finds nothing.
+        // Print the text, so that a post that was deleted by mistake can be posted again. A retry finds no text.
         let text = text_of(session, &post).await.map(|text| format!(": {}", escape_lines(&text))).unwrap_or_default();
         let answer = session.write(id, Operation::delete(post), None).await?;
         let deleted = &answer.written.accepted.name;
         answer.print(output, json!({"id": deleted}), &(told_deleted(deleted) + &text))?;
         if self.post == "last" {
-            // It is deleted. After a failure, people would ask again, and delete the next one.
-            let _ = tell_last(session).await;
+            // Ignore errors, because the post is gone. A failure would invite a retry, which would delete the next one.
+            let _ = print_last(session).await;
         }
         Ok(())
     }
 }
 
-/// Refuses the link of a boost: whoever wants to be rid of that would lose the post.
+/// Rejects the URL of a boost, because a user who meant to remove the boost would lose the post itself.
 async fn refuse_boost(session: &Session, text: &str) -> Result<(), Failure> {
     let Some(made) = posts::clock_of_link(text) else { return Ok(()) };
     let found = session.timeline(Timeline::At(made), 1, None).await?.posts.pop();
@@ -59,8 +59,8 @@ async fn refuse_boost(session: &Session, text: &str) -> Result<(), Failure> {
     Err(Failure::usage(message).hint(hint))
 }
 
-/// Says which post is the last one now: whoever repeats the command deletes that one, too.
-async fn tell_last(session: &Session) -> Result<(), Failure> {
+/// Prints which post `last` means now, since repeating the command would delete that one too.
+async fn print_last(session: &Session) -> Result<(), Failure> {
     let Ok(post) = session.find_post("last").await else { return Ok(()) };
     let Some(text) = text_of(session, &post).await else { return Ok(()) };
     let text = format!("your last post is now {}: {}", short_id(post.request.as_str()), escape_lines(&text));

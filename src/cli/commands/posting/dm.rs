@@ -58,7 +58,7 @@ fn recipients(list: &str) -> Result<Vec<String>, Failure> {
 }
 
 async fn send(session: &Session, id: RequestId, to: Vec<String>, text: &str) -> Result<(), Failure> {
-    // The cluster delivers a direct message to every user that it mentions, which surprises those who write about somebody.
+    // A direct message reaches every user that it mentions, which would surprise an author who only writes about them.
     for name in other_mentions(&session.local_text(text), &to) {
         if session.may_reach(name).await? {
             return Err(Failure::usage(format!("not sent: @{name} is mentioned, and would receive the message too"))

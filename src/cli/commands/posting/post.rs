@@ -1,7 +1,8 @@
 //! `post`: one post, or each line of standard input.
 //!
-//! Lines go out as they come, up to [`WAITING_MAX`] at once, in their order on one connection; answers are printed in
-//! the order of the lines. A line that is refused does not stop the others. Any other failure does: those after it would come first.
+//! Lines are pipelined in order on one connection, with up to [`WAITING_MAX`] in flight, and their results are printed
+//! in the same order. An invalid or rejected line does not stop the batch. Any other failure does, because later lines
+//! would otherwise be posted before that line's retry.
 
 use std::collections::VecDeque;
 use std::io::{IsTerminal, stdin};
@@ -32,7 +33,7 @@ use gaggle_client::text::{Syntax, remote_mentions};
 use gaggle_client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
 use gaggle_client::{ErrorCode, PostId, Presentation};
 
-/// Posts that wait for their answers at once: enough to share syncs, and below what one connection may have waiting.
+/// The most posts in flight. It is high enough that they share syncs, and below a connection's limit of requests.
 pub(crate) const WAITING_MAX: usize = 256;
 const _: () = assert!(WAITING_MAX < limits::CLIENT_REQUESTS_MAX);
 
@@ -174,7 +175,7 @@ impl CliCommand for Post {
         }
         if self.text == "-" {
             return as_person(context, async |session| self.post_lines(context.output, session).await)
-                .map_err(of_batch);
+                .map_err(with_batch_hint);
         }
         as_person(context, async |session| {
             let op = self.operation(&self.text)?;
@@ -208,7 +209,7 @@ pub(crate) fn print(output: Output, done: &str, id: &RequestId, answer: &Acknowl
     )
 }
 
-/// A line of standard input, on its way.
+/// A line of standard input whose write is in flight.
 struct Sent {
     number: u64,
     id: RequestId,
@@ -294,10 +295,10 @@ impl Post {
                 result = self.first_answer(session, &mut waiting), if !waiting.is_empty() => {
                     waiting.pop_front();
                     match result {
-                        // If nobody reads the answers any more, the rest is posted all the same.
+                        // If the output is closed, the remaining lines are still posted.
                         Ok((id, answer)) => read_or_not(print_aside(move || print(output, "posted", &id, &answer)).await)?,
                         Err(failure) => {
-                            let failure = of_batch(failure);
+                            let failure = with_batch_hint(failure);
                             output.failure(&failure);
                             first_failure.get_or_insert(failure.kind);
                             if is_input_open && !matches!(failure.kind, Kind::Refused(_) | Kind::Usage) {
@@ -355,8 +356,8 @@ impl Post {
     }
 }
 
-/// Says how to go on. Whoever asked again for one line would post the whole input under its id.
-fn of_batch(mut failure: Failure) -> Failure {
+/// Replaces a line's retry hint with one for the batch. A retry with the line's id would post the whole input again.
+fn with_batch_hint(mut failure: Failure) -> Failure {
     let Some(id) = failure.id.as_ref().filter(|_| matches!(failure.kind, Kind::OutcomeUnknown | Kind::Interrupted))
     else {
         return failure;
@@ -389,10 +390,10 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_told_to_post_all_lines_under_the_id_of_one() {
-        for (id, told) in [("b/500", "--id b:"), ("01a29a80", "gaggle timeline")] {
+    fn the_retry_hint_of_a_batch_never_suggests_the_id_of_one_line() {
+        for (id, expected) in [("b/500", "--id b:"), ("01a29a80", "gaggle timeline")] {
             let failure = Failure { id: Some(id.to_owned()), ..Failure::interrupted() };
-            assert!(of_batch(failure).hint.unwrap().contains(told), "{id}");
+            assert!(with_batch_hint(failure).hint.unwrap().contains(expected), "{id}");
         }
     }
 }

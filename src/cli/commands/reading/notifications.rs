@@ -1,4 +1,4 @@
-//! `notifications`: what others did, up to the marker that is the same on all of a person's devices.
+//! `notifications`: prints notifications, and advances the read marker that all of a user's devices share.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use gaggle_base::limits;
 use gaggle_client::v2::{Action, Notification, StreamEvent, StreamKind};
 use gaggle_client::{ReadOnes, Timestamp, VersionVector};
 
-/// How long after it was shown a notification counts as read: those that come meanwhile are marked together.
+/// The delay before a shown notification is marked as read, so that one write covers all that arrive meanwhile.
 pub(crate) const READ_AFTER: Duration = Duration::from_secs(1);
 
 /// Show unread notifications, oldest first, and mark them as read
@@ -76,7 +76,7 @@ async fn unread(session: &Session, read: ReadOnes) -> Result<(Vec<Notification>,
     Ok((found, cursor))
 }
 
-/// Prints notifications as they come, and tells which is the newest.
+/// Prints notifications as they arrive, and publishes the newest timestamp in `shown`.
 async fn follow(
     output: Output,
     session: &Session,
@@ -94,7 +94,8 @@ async fn follow(
     Ok(())
 }
 
-/// Marks what is shown as read. If that fails, it is marked with the next one: whoever may not write can still read along.
+/// Keeps marking the shown notifications as read. A failure is only a warning, so a user who cannot write can still
+/// read, and the next attempt covers the earlier notifications.
 async fn keep_marking(session: &Session, mut shown: watch::Receiver<Option<Timestamp>>) {
     loop {
         let newest = *shown.borrow_and_update();
@@ -110,7 +111,7 @@ async fn keep_marking(session: &Session, mut shown: watch::Receiver<Option<Times
     }
 }
 
-/// Marks what CHAT has shown as read, unless there are others: the marker would take those along.
+/// Marks the notifications that CHAT has shown as read, unless other unread ones exist that the marker would cover too.
 pub(crate) async fn mark_shown(session: &Session, shown: &[Timestamp]) -> Result<(), Failure> {
     let (unread, _) = session.client().notifications(ReadOnes::LeftOut, None).await?;
     let are_all = unread.len() < to_usize(limits::ANSWER_NOTIFICATIONS_MAX);
