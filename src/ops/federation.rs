@@ -11,12 +11,12 @@ use gaggle_client::v2::federation_model::{DomainRule, FederationSite, Outgoing, 
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
 use gaggle_federation::domain_list::{self, DomainBlock};
 
-/// The characters of a comment. Two such comments and a domain fit in a record.
+/// The most characters in a rule's comment. Two such comments and a domain fit in a record.
 pub const COMMENT_CHARS_MAX: usize = 400;
 /// The rules of a block list that one command writes, with one entry in the audit log.
 const BATCH: usize = limits::COMMAND_ITEMS_MAX / 2;
 
-/// What an operator is told when federation is turned on.
+/// The notice that an operator sees when turning federation on.
 pub fn disclosure(url: &str) -> String {
     format!(
         "federation is on: other servers will see the users' profiles and the posts written from now on, even if \
@@ -59,7 +59,7 @@ pub struct Status {
 }
 
 impl Status {
-    /// Reads it as an operator.
+    /// Reads the state. `client` must have an operator's key.
     pub async fn read(layers: &Layers, client: &Client) -> Result<Self, Error> {
         let settings = layers.resolve("").map_err(SettingError::from)?.settings;
         let pinned_url = pinned_url(client).await?;
@@ -121,7 +121,7 @@ pub struct Imported {
 }
 
 impl Rules {
-    /// Reads them as an operator.
+    /// Reads the rules. `client` must have an operator's key.
     pub async fn read(layers: &Layers, client: &Client) -> Result<Self, Error> {
         let rules = client.values_if_supported::<DomainRule>().await?.into_iter();
         let by_domain = rules.map(|rule| (rule.domain.clone(), rule)).collect();

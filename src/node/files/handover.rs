@@ -1,11 +1,12 @@
-//! Hands over the writes of a machine that can reach other hosts but hears none, such as a clone at another address.
+//! Rescues the writes of a machine that can connect to other hosts but gets no connections from them, such as a clone
+//! at another address.
 //!
-//! Replication needs a connection each way, whereas the file protocol responds on the caller's. Nothing is acknowledged:
-//! each pass looks up what a peer has stored, and sends the rest again.
+//! Replication needs a connection in each direction, whereas the file protocol responds on the caller's connection. So
+//! a primary that receives nothing from any peer tries every two seconds to *hand over* its writes through the file
+//! protocol. It sends the entries that a peer lacks. Where the original machine has used the same sequence numbers for
+//! other entries, it sends the rows instead. An event is recorded once the peer has them all.
 //!
-//! A primary that hears no peer tries every two seconds to *hand over* its writes on a connection of its own. It sends
-//! the entries that a peer lacks, and the rows of those whose sequence numbers the original has used too. An event says
-//! when that peer has them all.
+//! The peer does not acknowledge storing them. Each pass looks up what it has stored, and sends the rest again.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -77,8 +78,8 @@ impl FileServer {
         Ok(false)
     }
 
-    /// Sends the requests, oldest first, whose sequence numbers up to `end` belong to other entries at the peer. A machine
-    /// that was cloned with its memory has those.
+    /// Sends the rows of the writes up to `end` whose sequence numbers belong to other entries at the peer, oldest
+    /// first. Such a fork occurs when a running machine is cloned with its memory.
     async fn send_forked(
         &self,
         peer: &Peer,

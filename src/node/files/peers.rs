@@ -1,7 +1,7 @@
 //! The client of the file protocol: pushes files to other hosts, fetches them, and asks for consent to delete them.
 //!
-//! Each operation connects anew and takes the hosts in the order in which they respond, so it needs no view of the cluster
-//! and never waits for a dead host while a live one will do.
+//! Each operation opens new connections and uses the hosts in the order in which they respond. It therefore needs no
+//! view of the cluster, and never waits for a dead host while a live one will do.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -87,7 +87,7 @@ impl Peer {
     }
 }
 
-/// Hosts to exchange files with, and a process's key to show to them.
+/// The hosts to exchange files with, and the process key with which to authenticate to them.
 pub struct Peers {
     hosts: Vec<HostSpec>,
     /// The folder of public keys.
@@ -95,14 +95,14 @@ pub struct Peers {
     /// The file of the private key.
     key: PathBuf,
     identity: OnceLock<Identity>,
-    /// It runs on the runtime that first uses it.
+    /// The endpoint is bound on first use, and runs on that caller's runtime.
     endpoint: OnceCell<ClientEndpoint>,
     /// In the demo, its folder and this host.
     demo: Option<(DemoFolder, HostId)>,
 }
 
 impl Peers {
-    /// Opens nothing yet.
+    /// Creates the client. The key and the socket are opened on first use.
     pub fn new(hosts: Vec<HostSpec>, certs: PathBuf, key: PathBuf) -> Self {
         Self { hosts, certs, key, identity: OnceLock::new(), endpoint: OnceCell::new(), demo: None }
     }

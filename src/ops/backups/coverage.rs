@@ -1,7 +1,7 @@
 //! Finds out whether a host has the writes of the other hosts, before it is backed up.
 //!
-//! Under load every host lags a little, and no fixed lag tells that from a host that is still empty. So the host must
-//! receive everything that the others had at the first status. Later writes belong to the next backup.
+//! Under load every host lags a little, and no fixed threshold distinguishes that from a host that is still empty. So
+//! the host must receive everything that the others had at the first status. Later writes belong to the next backup.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

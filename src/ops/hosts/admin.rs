@@ -18,8 +18,8 @@ use gaggle_engine::hosts::{Grant, Member, Membership, Removal, Roster};
 
 /// How long a removal waits for the other hosts to serve and to catch up.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(10);
-/// How long a removal waits for the leaving host to store it.
-const TELL_WAIT: Duration = Duration::from_secs(5);
+/// How long to wait for the leaving host to store its own removal.
+const NOTIFY_WAIT: Duration = Duration::from_secs(5);
 /// The pause between attempts, while the cluster catches up or agrees on its version.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The characters of a member's id that are shown, and that identify it.
@@ -44,7 +44,7 @@ pub struct Hosts<'a> {
     grants: Vec<(UserId, Grant)>,
 }
 
-/// The beginning of a member's id, which tells machines with the same name apart.
+/// A prefix of a member's id, which distinguishes machines with the same name.
 pub fn short_id(member: &Member) -> String {
     member.id().to_string().chars().take(SHORT_ID_CHARS).collect()
 }
@@ -156,7 +156,7 @@ impl<'a> Hosts<'a> {
         for id in ids {
             // The tokens come first, because the leaving host may be the one that serves this client.
             if let Some(leaving) = checked.filter(|leaving| leaving.id() == id)
-                && let Err(error) = self.tell(leaving).await
+                && let Err(error) = self.notify_removal(leaving).await
             {
                 tracing::debug!(%error, "cannot tell the host of its removal");
             }
@@ -169,12 +169,12 @@ impl<'a> Hosts<'a> {
 
     /// Writes a member's removal at that member itself. The others revoke its keys as soon as they learn of it, so
     /// replication might never deliver it, and the host would keep serving alone.
-    async fn tell(&self, leaving: &Member) -> Result<(), ClientError> {
+    async fn notify_removal(&self, leaving: &Member) -> Result<(), ClientError> {
         let is_serving = |host: &HostStatus| host.name == leaving.name && host.up && host.serving.is_some();
         let Some((_, identity)) = self.file.identities().pop() else { return Ok(()) };
         if self.client.status().await?.hosts.iter().any(is_serving) {
             let options = ClientOptions::from_topology(&self.file.path)?.identity(identity);
-            let client = Client::connect(options.via(leaving.name).timeout(TELL_WAIT)).await?;
+            let client = Client::connect(options.via(leaving.name).timeout(NOTIFY_WAIT)).await?;
             client.put_record(leaving.id(), &Removal { id: leaving.id() }).await?;
         }
         Ok(())

@@ -62,7 +62,8 @@ async fn read_peers(file: &TopologyFile, found: watch::Sender<Roster>) {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {
     Cluster,
-    /// The other hosts neither answer a removed host nor direct anybody to it, so only its own store tells it.
+    /// This host's own store. A removed host can read its removal only there, because the other hosts neither respond
+    /// to it nor route clients to it.
     OwnHost,
 }
 
@@ -125,7 +126,7 @@ impl Agent {
         if self.applied.as_ref().is_some_and(|(roster, layers)| *roster == self.roster && layers.is_current()) {
             return Ok(());
         }
-        // `gaggle host set-address` writes there.
+        // Merge the local file too, because `gaggle host set-address` writes to it.
         self.roster.merge(&self.files.roster());
         let Some(own) = self.roster.owner_of(&key) else { return Ok(()) };
         let previous = self.applied.as_ref().map_or("", |(_, layers)| layers.text());

@@ -38,7 +38,7 @@ const SITE_KEYS: [&str; 5] = ["url", "cert", "key", "behind_proxy", "floating_ad
 const SCRATCH: &str = ".restore-";
 /// The setting with the URL of the media bucket.
 const MEDIA_BUCKET: &str = "media.s3";
-/// What a practice restore tells the operator.
+/// The notice that the operator sees after a practice restore.
 const DRILL_NOTICE: &str =
     "this is a practice restore: it sends no e-mail, push messages or alerts, does not federate, and makes no backups";
 
@@ -62,7 +62,7 @@ impl Changes {
         Ok(Self { site: site.map(Configuration::new).transpose()?, floating_address, host, is_drill: false })
     }
 
-    /// The same for a practice restore.
+    /// Marks the restore as a practice restore.
     #[must_use]
     pub fn for_drill(self) -> Self {
         Self { is_drill: true, ..self }
@@ -74,12 +74,12 @@ impl Changes {
 pub struct Restored {
     pub file: TopologyFile,
     pub id: BackupId,
-    /// What is missing, or is not where it was.
+    /// Warnings for the operator, such as media files that are missing or have moved.
     pub warnings: Vec<String>,
 }
 
-/// What tells a cluster from others with its name, including those restored from it: the id of its first process's key.
-/// For an enrolled machine, that stays when the first host is removed.
+/// The id of the key of the cluster's first process. It distinguishes the cluster from others with the same name,
+/// including those restored from it. On an enrolled machine, it stays the same after the first host is removed.
 pub fn founder(file: &TopologyFile) -> Result<UserId, Error> {
     let (keys, roster) = (file.public_keys(), Files::of(file).roster());
     let mut keys = file.topology.processes().filter_map(|process| keys.get(&process.id));
@@ -106,7 +106,7 @@ impl NewMachine {
                 return Err(not_empty(&folder));
             }
             self.unpack(&fetched, changes, scratch.path(), cancel).inspect_err(|_| {
-                // None of these had content. The first error is the one to report.
+                // These paths were empty before the restore. Ignore cleanup errors, to report the original one.
                 let _ = (fs::remove_file(&self.path), fs::remove_dir_all(&folder), fs::remove_dir_all(&certs));
             })
         });
@@ -290,7 +290,7 @@ fn configuration<'a>(
     for (name, text) in inventory.files.iter().filter(|(name, _)| !name.contains('/')) {
         let Some((section, key)) = name.split_once('.') else { continue };
         let Some(value) = table.get_mut(section).and_then(|section| section.get_mut(key)) else { continue };
-        // A certificate that the operator has put back is also renewed there.
+        // Keep the path of a certificate that the operator has put back, because renewals will be installed there.
         let is_present = |path: &str| section == "web" && path.starts_with('/') && Path::new(path).exists();
         if name == "acme.ca" {
             (*value, acme_ca) = (ACME_CA.into(), Some(text.clone()));
@@ -310,7 +310,7 @@ fn configuration<'a>(
     Ok((Configuration { settings: format!("{table}\n"), acme_ca }, secrets))
 }
 
-/// The parser's error would quote the text, which may hold secrets.
+/// Parses TOML. The parser's error is discarded, because it would quote text that may hold secrets.
 fn parse(text: &str) -> Result<Table, Error> {
     text.parse().map_err(|_| Error::failed("the backup's topology file is invalid"))
 }

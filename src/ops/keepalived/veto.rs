@@ -1,8 +1,15 @@
 //! Decides when keepalived must stay away from the floating address.
 //!
-//! VRRP takes silence for the holder's death, but a firewall causes the same silence. So a machine that hears no
-//! advertisements probes for the address, and vetoes its own takeover while another machine claims it. While
-//! advertisements arrive there is no veto, and every veto ends once the claims do, so a last survivor takes over.
+//! VRRP assumes that the address's holder is dead when its advertisements stop, but a firewall can stop them too. So a
+//! machine that receives no advertisements probes for the address, and vetoes its own takeover while another machine
+//! claims it.
+//!
+//! The veto is either active or inactive. A standby activates it on any claim. A holder activates it, and so gives up
+//! the address, after lasting claims by a rival or lasting probes with a higher priority. Timeouts depend on [`Rank`],
+//! so that the best machine gives up last and takes over first.
+//!
+//! There is never a veto while advertisements arrive, and every veto expires once its cause ends, so the last surviving
+//! machine takes over.
 //!
 //! Time is counted in ticks. A process that was starved has sent no probes, and must not conclude that nobody responded.
 
@@ -34,9 +41,9 @@ pub(super) struct Rank {
 pub(super) enum Heard {
     /// A VRRP advertisement that passed the firewall.
     Advertisement,
-    /// It has the address.
+    /// The sender holds the address.
     Claim,
-    /// It hears no advertisements, and asks who has the address.
+    /// The sender asks which machine holds the address.
     Probe(Rank),
 }
 
@@ -78,7 +85,7 @@ impl Series {
     }
 }
 
-/// One machine's decision.
+/// The state machine that decides one machine's veto.
 #[derive(Debug, Default)]
 pub(super) struct Veto {
     now: u64,
@@ -95,12 +102,13 @@ impl Veto {
         self.renewed.is_some()
     }
 
-    /// Takes the packets that have arrived since the last tick.
+    /// Advances by one tick, given the packets received since the last one. Returns a packet to broadcast, if one is
+    /// due.
     pub(super) fn tick(&mut self, role: Role, own: Rank, heard: &[Heard]) -> Option<Broadcast> {
         self.now += 1;
         heard.iter().for_each(|packet| self.on_packet(own, *packet));
         if role == Role::Standby {
-            // A new holder must not give up because of what it heard before.
+            // A new holder must not give up the address because of packets that it received as a standby.
             (self.claims, self.higher_priority) = Default::default();
         }
         let now = self.now;
@@ -145,7 +153,7 @@ mod tests {
     use super::Role::{Holder, Standby};
     use super::*;
 
-    /// A machine that hears no VRRP. Its keepalived takes over after 9 ticks without a veto.
+    /// A machine that receives no VRRP advertisements. Its keepalived takes over after 9 ticks without a veto.
     struct Machine {
         role: Role,
         rank: Rank,

@@ -137,7 +137,7 @@ impl Connector {
         Ok(Self { config: shared_config(&parameters)?, parameters, servers, timeout })
     }
 
-    /// What the operator should know if anybody on the network could pose as the server.
+    /// A warning for the operator if the `sslmode` lets an attacker on the network impersonate the server.
     pub(super) fn warning(&self) -> Option<&'static str> {
         let is_open = |server: &Server| match server.mode {
             Mode::Allow | Mode::Prefer => true,

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use gaggle_base::limits;
 use gaggle_engine::service::rows::RowsVersion;
 
-/// A commit: the rows before and after it, and its record.
+/// A commit: the version of the rows before and after it, and the record of its changes.
 #[derive(Debug)]
 struct Step {
     from: RowsVersion,
@@ -16,12 +16,12 @@ struct Step {
 
 #[derive(Debug, Default)]
 struct Steps {
-    /// Each begins where the one before it ends.
+    /// Consecutive commits, oldest first. Each starts at the version where the previous one ends.
     all: VecDeque<Step>,
     bytes: usize,
 }
 
-/// The writer adds to it, and readers look into it.
+/// A bounded list of recent commits, shared between the writer and the readers.
 #[derive(Debug, Default)]
 pub(super) struct History(Mutex<Steps>);
 
@@ -34,7 +34,7 @@ impl History {
     pub(super) fn push(&self, from: RowsVersion, to: RowsVersion, record: &[u8]) {
         let mut steps = self.steps();
         if steps.all.back().is_some_and(|last| last.to != from) {
-            // Another process has written.
+            // Another process has committed in between, so the chain is broken.
             *steps = Steps::default();
         }
         steps.bytes += record.len();
@@ -46,12 +46,12 @@ impl History {
         }
     }
 
-    /// The last commit has failed: another one may lead to the same version.
+    /// Forgets all commits. This follows a failed commit, because a different one may produce the same version.
     pub(super) fn clear(&self) {
         *self.steps() = Steps::default();
     }
 
-    /// The records of all commits between two versions, if they are here.
+    /// The records of all commits between two versions, or `None` if any of them is missing.
     pub(super) fn between(&self, from: RowsVersion, to: RowsVersion) -> Option<Vec<Arc<[u8]>>> {
         if from == to {
             return Some(Vec::new());
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_told_across_the_commit_of_another_process() {
+    fn a_commit_by_another_process_breaks_the_history() {
         let history = History::default();
         history.push(at(0), at(1), b"a");
         history.push(at(1), at(2), b"b");
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_commits_make_room() {
+    fn the_oldest_commits_are_evicted() {
         let history = History::default();
         history.push(at(0), at(1), b"a");
         history.push(at(1), at(2), &vec![0; limits::HISTORY_BYTES_MAX]);

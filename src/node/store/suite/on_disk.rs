@@ -1,4 +1,4 @@
-//! Tests of the store on disk: reopening, a full map or disk, damage, folders of others, and killed processes.
+//! Tests of the store on disk: reopening, a full map or disk, damage, another host's folder, and killed processes.
 //!
 //! To have a process to kill, the test binary starts itself.
 
@@ -45,7 +45,7 @@ fn a_reader_does_not_see_a_concurrent_commit() {
             })
         });
         inside.recv().unwrap();
-        // The uncommitted batch is neither visible nor in the way.
+        // The uncommitted batch is not visible, and does not block readers.
         assert_eq!(store.all(Table::Log), [(b"a".to_vec(), b"1".to_vec())]);
         let mut writer = Some(writer);
         store
@@ -100,11 +100,11 @@ fn a_full_map_refuses_batches_until_there_is_space() {
     assert!(matches!(outcome, Err(StoreError::Full(_))), "{outcome:?}");
     assert_eq!(store.all(Table::Log).len(), 1);
     drop(store);
-    // Space again: a larger map.
+    // Reopening with a larger map provides space.
     let store =
         LmdbStore::open_with(folder.path(), &identity(), Options { map: 2 * MAP_BYTES, ..Options::default() }).unwrap();
     store.put(Table::Posts, &[(&count.to_be_bytes(), &value)]).unwrap();
-    // Space again without reopening: deleted rows.
+    // Deleting rows provides space without reopening.
     store
         .change(&mut |rows| {
             (0..count).for_each(|at| rows.delete(Table::Posts, &at.to_be_bytes()));
@@ -116,9 +116,9 @@ fn a_full_map_refuses_batches_until_there_is_space() {
     store.put(Table::Posts, &[(b"again", &value)]).unwrap();
 }
 
-/// Without an epoch no process serves, and then nobody can read.
+/// A process must take an epoch before it can serve even reads.
 #[test]
-fn a_full_store_has_room_for_successors() {
+fn a_full_store_still_grants_new_epochs() {
     let folder = tempfile::tempdir().unwrap();
     let store = lmdb(folder.path());
     let mut keys = 0u32..;
@@ -148,7 +148,7 @@ fn a_damaged_row_fails_the_transaction_and_is_noted_for_all_processes() {
     assert!(reason.starts_with("damaged row in Users at 62: "), "{reason}");
     assert!(LmdbStore::is_damaged(folder.path()));
     store.put(Table::Log, &[(b"a", b"1")]).unwrap();
-    // A row too short for a checksum. The error counts more than the fence, which it may have caused.
+    // This row is too short for a checksum. Damage takes precedence over a fence error, which it may have caused.
     let outcome = store.change(&mut |rows| {
         assert_eq!(rows.get(Table::Posts, b"s"), None);
         Err(Fenced { newest: Epoch::ZERO })
@@ -156,7 +156,7 @@ fn a_damaged_row_fails_the_transaction_and_is_noted_for_all_processes() {
     assert!(matches!(outcome, Err(StoreError::Damaged(_))), "{outcome:?}");
 }
 
-/// Each process that was asked for it ended.
+/// Reading a zeroed page must return an error instead of crashing the process.
 #[test]
 fn an_emptied_page_is_damage_too() {
     let folder = tempfile::tempdir().unwrap();
@@ -173,7 +173,7 @@ fn an_emptied_page_is_damage_too() {
     assert!(matches!(outcome, Err(StoreError::Damaged(_))) && LmdbStore::is_damaged(folder.path()), "{outcome:?}");
 }
 
-/// As after a disk has dropped a write: each row has a good checksum.
+/// Simulates a write that the disk dropped, after which every remaining row still has a valid checksum.
 #[test]
 fn rows_that_do_not_match_the_digest_are_damage() {
     let folder = tempfile::tempdir().unwrap();
@@ -209,9 +209,9 @@ fn a_gap_in_the_log_is_damage_and_fails_a_backup() {
     assert!(matches!(store.verify(), Err(StoreError::Damaged(_))));
 }
 
-/// The index for searches reads all posts. Each process that tried it ended.
+/// Building the search index reads every post, and a damaged one must not crash the process.
 #[test]
-fn a_host_with_a_damaged_post_goes_on_without_an_index() {
+fn a_damaged_post_rejects_indexing_without_failing_the_commit() {
     let folder = tempfile::tempdir().unwrap();
     let store = lmdb(folder.path());
     let mark = WriterMark { process: "W1".parse().unwrap(), pid: 1, version: 7 };
@@ -222,9 +222,9 @@ fn a_host_with_a_damaged_post_goes_on_without_an_index() {
     assert!(matches!(commit(Write::Index).outcomes[..], [(WriteId(1), WriteOutcome::Refused(_))]));
 }
 
-/// Each cut of the log failed, and with it what people wrote.
+/// Otherwise every truncation would fail, along with the users' writes in the same transaction.
 #[test]
-fn a_damaged_entry_goes_with_the_others_when_the_log_is_cut() {
+fn truncating_the_log_removes_a_damaged_entry() {
     let folder = tempfile::tempdir().unwrap();
     let store = lmdb(folder.path());
     let epoch = store.take_epoch(&writer("W1", 1)).unwrap().epoch;
@@ -236,9 +236,9 @@ fn a_damaged_entry_goes_with_the_others_when_the_log_is_cut() {
     assert_eq!((cut.store_state.cut, store.all(Table::Log)), (held, vec![]));
 }
 
-/// A like of a damaged post, made elsewhere, came again and again. Each time all posts of that moment failed.
+/// A replicated write that needs a damaged row is resent indefinitely. It must not fail the posts in its transaction.
 #[test]
-fn what_needs_a_damaged_row_is_refused_and_people_go_on_posting() {
+fn only_writes_that_need_a_damaged_row_are_rejected() {
     let trim = || Write::Trim(RetentionLimits { since: Hlc::at(Wall(3_000_000)), posts: None, rows_min: 1 });
     let other = MemoryStore::new();
     let epoch = other.take_epoch(&writer("W2", 2)).unwrap().epoch;
@@ -322,9 +322,9 @@ fn a_store_without_its_tables_is_refused() {
     assert!(LmdbStore::exists(folder.path()), "or `doctor` would say that there is no data yet");
 }
 
-/// Root may be who reads, and the host's processes could not use a file of root's.
+/// The reader may be root, and the host's processes could not use a lock file that root owns.
 #[test]
-fn who_only_reads_makes_no_lock_file() {
+fn a_reader_creates_no_lock_file() {
     let folder = tempfile::tempdir().unwrap();
     lmdb(folder.path()).put(Table::Posts, &[(b"a", b"1")]).unwrap();
     let lock = folder.path().join("store/lock.mdb");
@@ -407,7 +407,7 @@ fn read_nested(store: &LmdbStore, count: usize) {
     }
 }
 
-/// Tells a child process which folder to use.
+/// The environment variable that names a child process's folder.
 pub(super) const CHILD_FOLDER: &str = "GAGGLE_SUITE_FOLDER";
 /// What a child prints before each number that it reports.
 pub(super) const CHILD_MARK: &str = "suite-child ";
@@ -493,9 +493,9 @@ fn a_killed_writer_leaves_whole_batches_and_releases_the_lock() {
         let (mut child, mut out) = start_child("on_disk::child_that_commits", folder.path(), 20 + round);
         child.kill().unwrap();
         child.wait().unwrap();
-        let mut told = 20 + round;
+        let mut acknowledged = 20 + round;
         while let Some(number) = reported(&mut out) {
-            told = number;
+            acknowledged = number;
         }
         store.clear_dead_readers();
         let mut count = None;
@@ -506,7 +506,7 @@ fn a_killed_writer_leaves_whole_batches_and_releases_the_lock() {
             })
             .unwrap();
         let count = count.unwrap();
-        assert!(count >= told, "told {told}, stored {count}");
+        assert!(count >= acknowledged, "acknowledged {acknowledged}, stored {count}");
         store
             .read(&mut |rows| {
                 let row = rows.get(Table::Users, &(count % 64).to_be_bytes());
