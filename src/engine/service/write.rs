@@ -41,7 +41,10 @@ use gaggle_protocol::model::requests::query::Scope;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WriteId(pub u64);
 
-/// One thing to commit.
+/// One item of a store transaction: a client's request, data from another host, or a maintenance step.
+///
+/// A write never leaves its process. The primary queues writes, and [`commit`] applies them together and returns a
+/// [`WriteOutcome`] for each.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Write {
     /// A version 1 request of a client.

@@ -33,7 +33,10 @@ use crate::model::users::personal::FilterSettings;
 use gaggle_base::error::Refusal;
 use gaggle_base::time::{Hlc, Wall};
 
-/// A request that takes effect whole or not at all. Since cluster version 9.
+/// A request that the primary expands into [`Operation`]s, which take effect together or not at all.
+///
+/// Unlike an operation, a command can return the post or profile that it has changed. The type is opaque, so that new
+/// commands can be added. It needs cluster version 9.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(transparent)]
 pub struct Command(

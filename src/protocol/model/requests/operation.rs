@@ -14,7 +14,10 @@ use gaggle_base::id::{PostText, UserName};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
 
-/// A write request. Names may carry the suffix of a contested name (`ann~3f2a`), or be `~` and an account id.
+/// One change that a client requests, such as a post or a like. Admission checks it and turns it into a log entry.
+///
+/// A client sends an operation on its own, or sends a [`Command`](super::command::Command) from which the primary
+/// derives several. Names may carry the suffix of a contested name (`ann~3f2a`), or be `~` and an account id.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]

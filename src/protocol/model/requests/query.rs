@@ -19,15 +19,17 @@ use gaggle_base::id::{Hashtag, UserId, VersionVector, spelling};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 
-/// Which posts a reader can handle.
+/// Which posts a client can handle. Private and direct posts are called *restricted*, and the scope decides whether the
+/// client gets them. It never gives a reader access to more posts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(index_only)]
 #[non_exhaustive]
 pub enum Scope {
-    /// Only public and unlisted posts. This is the scope of version 1 clients, which would show any post as public.
+    /// The narrower scope: only unrestricted posts, which are the public and unlisted ones. Version 1 clients have this
+    /// scope, because they would show any post as public.
     #[n(0)]
     Unrestricted,
-    /// Every post that the reader may read.
+    /// The wider scope: every post that the reader may read, including restricted ones.
     #[n(1)]
     All,
 }

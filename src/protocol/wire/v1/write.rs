@@ -87,7 +87,10 @@ pub struct Set<P = UserId> {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Never {}
 
-/// A write request.
+/// One change that a client requests in protocol version 1.
+///
+/// The primary converts it to an [`Operation`](crate::model::requests::operation::Operation). New programs should send
+/// those, because this type cannot express restricted posts, attachments or polls.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WriteOp {
     /// Registers a name, or confirms it.
