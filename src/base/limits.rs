@@ -1,7 +1,9 @@
-//! The maxima and intervals that others depend on or that people notice. Each says its unit, why it has this value, and what happens at it.
+//! The limits and intervals that other code depends on or that users notice. Each states its unit, the reason for its
+//! value, and what happens when it is reached.
 //!
-//! At a limit the caller gets a typed refusal ([`crate::error::ErrorCode`]), a connection is closed, or, where only
-//! this process can exceed it, an assertion fails. The compiler checks how limits depend on each other, at the end.
+//! At a limit, the caller gets a typed error ([`crate::error::ErrorCode`]) or a connection is closed. If only this
+//! process can exceed the limit, an assertion fails. The assertions at the end of this file check the relations between
+//! limits at compile time.
 
 mod acts;
 mod archives;
@@ -13,6 +15,7 @@ mod dates;
 mod evidence;
 mod federation;
 mod profiles;
+mod queues;
 mod reads;
 mod repair;
 mod versions;
@@ -29,6 +32,7 @@ pub use dates::*;
 pub use evidence::*;
 pub use federation::*;
 pub use profiles::*;
+pub use queues::*;
 pub use reads::*;
 pub use repair::*;
 pub use versions::*;
@@ -53,7 +57,7 @@ pub const LIST_FILE_ROWS_MAX: usize = 20_000;
 
 // The cluster.
 
-/// Hashtags and mentions of a post by which it is found. Each is a row.
+/// Hashtags and mentions under which one post is indexed. Each costs a row.
 pub const POST_TOPICS_MAX: usize = 32;
 /// Recipients of a private or direct post. Each is up to two index rows. More is rejected.
 pub const POST_RECIPIENTS_MAX: usize = 32;
@@ -65,26 +69,26 @@ pub const DESCRIPTION_CHARS_MAX: usize = 1_000;
 pub const POST_BYTES_MAX: usize = ENTRY_BYTES_MAX - 512 - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX;
 /// Bytes of the value of a typed record. More is rejected.
 pub const RECORD_BYTES_MAX: usize = 4 << 10;
-/// Characters of a hashtag. What is longer is text: a key of the store has room for 511 bytes.
+/// Characters of a hashtag. A longer one is plain text, because a key in the store has at most 511 bytes.
 pub const HASHTAG_CHARS_MAX: usize = 100;
 /// Edits of one post. All are kept as long as the post.
 pub const POST_EDITS_MAX: usize = 20;
 /// The accounts that one user follows, mutes or blocks, and the followed hashtags. A timeline read may load them all. One
 /// more is rejected.
 pub const SUBJECTS_MAX: usize = 5_000;
-/// Posts of one thread: as many as one answer has.
+/// Posts of one thread: as many as fit in one response.
 pub const THREAD_POSTS_MAX: usize = ANSWER_POSTS_MAX as usize;
-/// Answers of one person in a thread. Two who talk for long may fill it.
+/// Replies by one account in a thread. A long exchange between two accounts may fill the thread.
 pub const THREAD_AUTHOR_POSTS_MAX: usize = THREAD_POSTS_MAX / 2;
-/// Answers to one post that a thread looks at: half of them the newest, half the oldest.
+/// Replies to one post that a read of a thread scans: half of them the newest, half the oldest.
 pub const THREAD_REPLIES_MAX: usize = 2_000;
-/// Answers beyond their authors' shares that a thread passes over: at most so many, and then two for each post.
+/// Replies that a read of a thread skips because their authors exceed their share. After that, it skips two per post.
 pub const THREAD_PASSED_MAX: usize = 4 * ANSWER_EFFECTS_MAX;
 /// The highest count of likes, posts or followers that a server before wire version 10 reports. Later ones count exactly.
 pub const COUNT_MAX: u32 = 10_000;
-/// Words of a search: each is looked for in each post.
+/// Words in a search. Each is matched against every candidate post.
 pub const SEARCH_WORDS_MAX: usize = 32;
-/// Posts and boosts that one answer looks at: a reader may have hidden most of them.
+/// Posts and boosts that one query scans. This is far more than a page, because the reader may have hidden most.
 pub const ANSWER_EFFECTS_MAX: usize = 10_000;
 /// Lists of one account.
 pub const LISTS_MAX: usize = 50;
@@ -100,23 +104,23 @@ pub const TITLE_CHARS_MAX: usize = 100;
 pub const NOTE_CHARS_MAX: usize = 1_000;
 /// Hashtags that one profile features.
 pub const FEATURED_TAGS_MAX: usize = 10;
-/// Profiles in one answer.
+/// Profiles in one response.
 pub const ANSWER_PEOPLE_MAX: usize = 100;
-/// Notifications in one answer.
+/// Notifications in one response.
 pub const ANSWER_NOTIFICATIONS_MAX: u32 = 100;
-/// Hosts of a topology. A heartbeat carries news of one host at a time, so with more it would spread too slowly. The
-/// topology file is refused.
+/// Hosts in a topology. A heartbeat carries the state of one host at a time, so with more hosts changes would spread
+/// too slowly. A larger topology is rejected.
 pub const HOSTS_MAX: usize = 16;
-/// Processes of a host. Each watches all others, so the cost grows with the square. The topology file is refused.
+/// Processes on a host. Each monitors all others, so the cost is quadratic. A larger topology is rejected.
 pub const HOST_PROCESSES_MAX: usize = 16;
 
 // Posts, timelines and lists.
 
-/// Characters of the name that is shown beside somebody's own, and of what one says about oneself. More is refused.
+/// Characters of a display name. More is rejected.
 pub const DISPLAY_NAME_CHARS_MAX: usize = 50;
-/// See [`DISPLAY_NAME_CHARS_MAX`].
+/// Characters of a bio. More is rejected.
 pub const ABOUT_CHARS_MAX: usize = 1_000;
-/// Characters of a post with its warning, as `gaggle_client::text::length()` counts them. More is refused.
+/// Characters of a post with its warning, as `gaggle_client::text::length()` counts them. More is rejected.
 pub const POST_CHARS_MAX: usize = 1_000;
 /// Characters that a link counts, whatever its size. Mastodon's apps assume this value.
 pub const LINK_CHARS: usize = 23;
@@ -134,50 +138,50 @@ pub const POLL_SECONDS_MAX: u32 = 2_629_746;
 pub const TAG_SPELLINGS_MAX: usize = 32;
 /// Posts that CHAT and `timeline` show by default.
 pub const TIMELINE_POSTS: u32 = 20;
-/// Posts of one `timeline` call. The client library collects them from several answers.
+/// Posts of one `timeline` call. The client library collects them from several responses.
 pub const TIMELINE_POSTS_MAX: u32 = 100_000;
-/// Posts in one answer. The client asks again for more.
+/// Posts in one response. The client sends another query for more.
 pub const ANSWER_POSTS_MAX: u32 = 500;
-/// Bytes of posts in one answer, so that the frame stays far below its limit. The client asks again for
-/// more.
+/// Bytes of posts in one response, which keeps its frame far below the limit. The client sends another query for more.
 pub const ANSWER_BYTES_MAX: usize = 1 << 20;
-/// A boost is left out of a timeline in which the post itself, or an earlier boost of it, stands less than this before.
+/// A timeline omits a boost if it has the post itself, or another boost of it, less than this much earlier.
 pub const BOOST_APART: Duration = DAY;
-/// Names in one answer to LIST. The client asks again for more.
+/// Names in one response to LIST. The client sends another query for more.
 pub const ANSWER_NAMES_MAX: u32 = 10_000;
-/// Log entries that one read for live feeds covers. The next read goes on from there.
+/// Log entries that one step of the streams covers. The next step continues from there.
 pub const FEED_ENTRIES_MAX: usize = 1_024;
-/// Such a read stops once it has looked at so many rows: all others wait for it.
+/// Rows after which a step of the streams stops, because other reads wait for it.
 pub const FEED_LOOKS_MAX: usize = 50_000;
-/// Such a read stops after this many bytes. A stalled stream holds two frames of this size.
+/// Bytes after which a step of the streams stops. A stalled stream holds two frames of this size.
 pub const FEED_BYTES_MAX: usize = 64 << 10;
-/// Lines in one answer to an export. The client asks again for more.
+/// Lines in one page of an export. The client sends another query for more.
 pub const EXPORT_LINES_MAX: usize = 1_000;
-/// Rows that one answer to an export looks at, whether they are new or not.
+/// Rows that one page of an export scans, whether or not they are new.
 pub const EXPORT_ROWS_MAX: usize = 50_000;
-/// Posts that a live feed shows at once when a join arrives after the posts it covers, as happens after a partition.
-/// Older ones appear only in the timeline, also those beyond [`FEED_BYTES_MAX`] of text.
+/// Posts that a stream delivers when a follow arrives after the posts that it covers, as happens after a partition.
+/// Older posts, and those beyond [`FEED_BYTES_MAX`] of text, appear only in the timeline.
 pub const FEED_LATE_POSTS_MAX: usize = 500;
-/// Once one read for live feeds has so many items for all of them together, in some 800 bytes each, the next read goes on. The last entry
-/// may add its posts for each feed, and as many boosts again; if it takes back more, the others stay on the screens.
+/// Events, of about 800 bytes each, after which a step of all streams stops. Its last entry may still add its posts to
+/// each stream, and retract up to this many boosts. Further boosts stay on users' screens.
 pub const FEEDS_ITEMS_MAX: usize = 200_000;
-/// Posts and boosts of a suspended person that every live feed takes back: as many as a list of the page holds. With thousands of feeds
-/// they are fewer, by [`FEEDS_ITEMS_MAX`].
+/// Posts and boosts of a suspended account that each stream retracts: as many as a list in the web UI holds. With
+/// thousands of streams, [`FEEDS_ITEMS_MAX`] lowers the number.
 pub const FEED_SUSPENDED_POSTS_MAX: usize = 400;
-/// But so many for each feed: what is on most screens.
+/// The lower bound for that number, however many streams there are. It covers what most screens show.
 pub const FEED_SUSPENDED_POSTS_MIN: usize = 40;
 
 // Frames and messages.
 
 /// Bytes of one frame on a stream, without its length prefix. For a longer one the connection is closed.
 pub const FRAME_BYTES_MAX: usize = 4 << 20;
-/// Bytes of one frame from a client: room for a post, a session token and a cursor. For a longer one the connection is
-/// closed.
+/// Bytes of one frame from a client: enough for a post, a session token and a cursor. A longer frame closes the
+/// connection.
 pub const CLIENT_FRAME_BYTES_MAX: usize = 96 << 10;
 /// Bytes of a request without its token. With a token, it fits into the 32 KiB that earlier releases accept. The client
 /// library rejects more, because the server would close a connection that many users may share.
 pub const CLIENT_BODY_BYTES_MAX: usize = (32 << 10) - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
-/// The same in a cluster with more than [`TOKEN_ORIGINS_MAX`] origins, whose cursors are longer. An export's has two vectors.
+/// Replaces [`CLIENT_BODY_BYTES_MAX`] in a cluster with more than [`TOKEN_ORIGINS_MAX`] origins, whose cursors are
+/// longer. The cursor of an export has two vectors.
 pub const LONG_BODY_BYTES_MAX: usize = CLIENT_FRAME_BYTES_MAX - CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
 /// Origins that a session token or cursor may have in any cluster, and that one entry may depend on. A waiting request
 /// keeps its token in memory, so a longer one is rejected unless the cluster has nearly as many.
@@ -190,109 +194,30 @@ pub const ORIGINS_ALARM: usize = TOKEN_ORIGINS_MAX / 8;
 const ORIGIN_BYTES_MAX: usize = 17 + 5 + 10;
 /// Bytes of one heartbeat: what the smallest QUIC datagram can carry on any path. Optional parts are left out to fit.
 pub const HEARTBEAT_BYTES_MAX: usize = 1_000;
-/// Bytes of one encoded entry: a post of 1,000 four-byte characters, its ids, and the vector of what came before. A longer one is no valid
-/// entry.
+/// Bytes of one encoded entry: a post of 1,000 four-byte characters, its ids and its dependencies. A longer entry is
+/// invalid.
 pub const ENTRY_BYTES_MAX: usize = 14 << 10;
 
 /// Bytes by which the disk of each host grows with an entry, besides what its author wrote: keys, indexes and the log.
 pub const ENTRY_COST: u64 = 512;
-/// A host with less room than this on its disk takes no posts from people: what is left is for deleting, for trimming and, down
-/// to half of it, for what other hosts have taken. It takes posts again once there is twice as much.
+/// A host with less free disk space rejects new posts until it has twice as much. The reserve is for deletes and trims,
+/// and its first half also for entries from other hosts.
 pub const DISK_RESERVE: u64 = 64 << 20;
-
-// Queues.
-
-/// Client connections of one process. One more is refused during its handshake.
-pub const CLIENTS_MAX: usize = 8_192;
-/// Of these, connections from one address, so that no stranger takes all places. One more is refused.
-pub const ADDRESS_CLIENTS_MAX: usize = CLIENTS_MAX / 8;
-/// Passwords and codes that clients of one address may show in [`CODES_PERIOD`]: most are guesses if there are more.
-pub const CODES_MAX: u64 = 300;
-/// Until all of them may be shown again.
-pub const CODES_PERIOD: Duration = Duration::from_secs(300);
-/// Days for which an invite may hold.
-pub const INVITE_DAYS_MAX: u64 = 365;
-/// Accounts that may register with one invite.
-pub const INVITE_USES_MAX: u32 = 1_000;
-/// Sign-ups that await approval.
-pub const SIGN_UPS_MAX: usize = 500;
-/// Characters in the reason for a sign-up.
-pub const REASON_CHARS_MAX: usize = 420;
-/// Two-factor codes that one host accepts for one account in an hour.
-pub const SECOND_FACTORS_PER_HOUR: u64 = 20;
-/// Handshakes at a time. Above this, clients must prove their address first (QUIC Retry).
-pub const HANDSHAKES_MAX: usize = 64;
-/// Bidirectional streams of a connection. A hundred cost 38 kB of memory for each connection, 4,096 cost 370 kB. The
-/// other side waits before it opens one more.
-pub const STREAMS_MAX: u32 = 100;
-/// Unanswered requests on one client connection. One more is refused with `Busy`.
-pub const CLIENT_REQUESTS_MAX: usize = 1_024;
-/// Writes of one person that wait for the store, but for imports; and requests that wait for a session token. One more is refused with
-/// `Busy`. Here and below, all devices of a person count together, and so do all keys without a name from one address. Each key that a
-/// door names counts alone.
-pub const PERSON_REQUESTS_MAX: usize = CLIENT_REQUESTS_MAX;
-/// Reads of one person that wait for an answer. One more is refused with `Busy`.
-pub const PERSON_READS_MAX: usize = 256;
-/// The same of searches and others that may take long.
-pub const PERSON_LONG_READS_MAX: usize = 8;
-/// So many reads of one person wait among the short ones of others. Further ones wait with the long ones.
-pub const PERSON_SHORT_READS_MAX: usize = 16;
-/// Live feeds on one client connection. One more is refused with `Busy`.
-pub const CLIENT_FEEDS_MAX: usize = 16;
-/// Live feeds of a front door, which is one connection for all its people; and its WebSockets. Strangers get none once half are taken.
-pub const DOOR_FEEDS_MAX: usize = 4_096;
-/// Live feeds of one person, on whatever connections. One more is refused with `Busy`.
-pub const PERSON_FEEDS_MAX: usize = 64;
-/// Live feeds of a primary. One more is refused with `Busy`.
-pub const FEEDS_MAX: usize = 8_192;
-/// Once there are so many, only who has a name gets another one, because anybody can have many keys.
-pub const NAMELESS_FEEDS_MAX: usize = FEEDS_MAX / 2;
-/// Responses queued for one client. If one more is due, the client reads too slowly, and its connection is closed.
-pub const CLIENT_FRAMES_WAITING_MAX: usize = 4_096;
-/// Bytes of answers that wait for all clients of a process but operators. If there are more, the person or address that has most loses
-/// a connection.
-pub const ANSWERS_WAITING_BYTES_MAX: usize = 64 << 20;
-/// Bytes on their way to a person who has not acknowledged them: 2.5 MB/s at a tenth of a second there and back.
-pub const PERSON_BYTES_SENT_MAX: u64 = 256 << 10;
-/// Frames queued for one peer. If one more is due, the connection is closed and opened anew.
-pub const PEER_FRAMES_WAITING_MAX: usize = 1_024;
-
-/// The connections to the floating address that a gateway reports, so that the next holder can reset them. The whole list
-/// is sent at each change. Further connections wait for their clients' timeouts.
-pub const FLOATING_CLIENTS_MAX: usize = 2_000;
-/// Inputs queued for the driver. The sender of one more waits.
-pub const INPUTS_WAITING_MAX: usize = 4_096;
-/// Of these, requests from one client connection, so that a busy client delays others by no more than this. Its next
-/// request waits.
-pub const CLIENT_INPUTS_WAITING_MAX: usize = 32;
-/// Writes that wait for the store or for acknowledgements, in one process. One more is refused with `Busy`.
-pub const WRITES_WAITING_MAX: usize = 65_536;
-/// Rows that one commit looks at for refused requests of one person. Then it refuses with `Busy` those of them that need more than `QUICK_ADMISSION_ROWS`.
-pub const REFUSED_ROWS_MAX: usize = 50_000;
-/// Enough for a post, a like or a login.
-pub const QUICK_ADMISSION_ROWS: usize = 100;
-/// Reads that wait for the thread that does them. One more is refused with `Busy`.
-pub const READS_WAITING_MAX: usize = 65_536;
-/// Requests that wait until the host has caught up with their session token. One more is refused with `Busy`.
-pub const TOKEN_WAITS_MAX: usize = 16_384;
-/// Bytes of each UDP socket buffer. The kernel may grant less, which costs only throughput.
-pub const SOCKET_BUFFER_BYTES: usize = 4 << 20;
 
 // Replication.
 
 /// Bytes of entries in one batch message: enough to share a sync, and still quick to apply.
 pub const BATCH_BYTES_MAX: usize = 512 << 10;
-/// The same, and those of a part of a snapshot, while the line is thin or not yet known.
+/// Bytes of a batch message or a snapshot part while the network link is slow, or its speed is not yet known.
 pub const BATCH_BYTES_MIN: usize = 16 << 10;
-/// Bytes of new entries that a primary hands to its relay. It reads more than that in the log.
+/// Bytes of new entries that a primary passes directly to its relay. The relay reads larger commits from the log.
 pub const MADE_BYTES_MAX: usize = 64 << 10;
 /// Batch messages that one host has not acknowledged yet. The sender waits. Those that forward other hosts' entries may
 /// be as many again.
 pub const BATCHES_IN_FLIGHT_MAX: usize = 8;
 /// Parts of a batch message. A part has consecutive entries of one origin, and is one write at the receiver.
 pub const BATCH_PARTS_MAX: usize = 256;
-/// Parts from one sender that wait at the receiver for entries that they depend on. For one more the stream is opened
-/// anew.
+/// Parts from one sender that wait at the receiver for their dependencies. One more makes the stream reopen.
 pub const BATCH_PARTS_WAITING_MAX: usize = 2 * BATCHES_IN_FLIGHT_MAX * BATCH_PARTS_MAX;
 /// Bytes of rows in one part of a snapshot. The driver reads them itself, which takes half a millisecond.
 pub const SNAPSHOT_BYTES_MAX: usize = 128 << 10;
@@ -301,7 +226,7 @@ pub const SNAPSHOT_BYTES_MAX: usize = 128 << 10;
 /// syncs.
 pub const SNAPSHOT_PARTS_IN_FLIGHT_MAX: usize = 16;
 /// Bytes of the key at which a snapshot resumes. Our longest keys, a user and a request id, are shorter, so a peer that
-/// sends a longer one is refused.
+/// sends a longer one is rejected.
 pub const SNAPSHOT_KEY_BYTES_MAX: usize = 128;
 /// Consecutive entries of one origin that share a digest. Comparing digests is cheap, and shows where two logs differ.
 pub const LOG_BLOCK_ENTRIES: u64 = 1_024;
@@ -315,24 +240,26 @@ pub const LOG_DIGESTS_MAX: usize = 1_024;
 /// Differences between two logs that a host remembers and reports. More would tell an operator nothing new.
 pub const LOG_DIFFERENCES_MAX: usize = 16;
 
-// The store. What one transaction does is bounded, because everybody else waits for its lock.
+// The store. The work of one transaction is bounded, because all other writes wait for its lock.
 
-/// Bytes of a store, unless `[store] max_size` says otherwise. When it is full, writes are refused with `DiskFull`.
+/// Bytes of a store, unless `[store] max_size` says otherwise. When it is full, writes are rejected with `DiskFull`.
 pub const STORE_BYTES_MAX: usize = 1 << 38;
-/// Bytes of the journal, in which commits wait for their way into the tables. All that is in it is read again when a process
-/// takes over, and a commit that finds it full takes longer.
+/// Bytes of the journal, which holds commits until they are written to the tables. A process that takes over replays
+/// all of it, and a commit that finds it full takes longer.
 pub const JOURNAL_BYTES: usize = 128 << 10;
 /// A table with more rows is packed. Up to here its size does not matter, and plain rows are faster.
 pub const PLAIN_ROWS: u64 = 2_048;
 /// A starting host shrinks its store's file only if that frees so many bytes.
 pub const SHRINK_BYTES_MIN: u64 = 64 << 20;
-/// Bytes of a primary's last commits that are kept for its cache. If more is written between two timelines, the cache begins anew.
+/// Bytes of recent commits that a primary keeps to invalidate its cache. If more is written between two reads of
+/// timelines, the cache is cleared.
 pub const HISTORY_BYTES_MAX: usize = 1 << 20;
 /// Bytes of rendered posts in one cache, some 20,000. Between queries, a thread also keeps to its share of all caches.
 pub const CACHE_BYTES_MAX: usize = 32 << 20;
 /// Writes in one commit. The rest wait for the next one.
 pub const COMMIT_WRITES_MAX: usize = 4_096;
-/// Bytes of other hosts' entries in one commit, unless a single message has more: a host that catches up goes on answering in between.
+/// Bytes of other hosts' entries in one commit, unless a single message has more. A host that is catching up can then
+/// serve requests between commits.
 pub const COMMIT_BYTES_MAX: usize = 256 << 10;
 /// Entries of one origin that one commit removes from the log: a few milliseconds.
 pub const CUT_ENTRIES_MAX: u64 = 8_192;
@@ -349,24 +276,25 @@ pub const STALE_READER_GROWTH_MAX: u64 = 16 << 20;
 
 // Heartbeats and failure detection.
 
-/// Between the relays of different hosts, so that a dead host is noticed within 200 ms.
+/// The heartbeat interval between the relays of different hosts, so that a dead host is noticed within 200 ms.
 pub const RELAY_HEARTBEAT: Duration = Duration::from_millis(40);
-/// Between the processes of one host, and from the director to other masters. The kernel reports the deaths of siblings, and every
-/// process directs clients, so these may be rare. A host that serves nobody sends none more often, also as a relay.
+/// The heartbeat interval within a host, and from the director to other masters. It can be long, because the kernel
+/// reports the deaths of siblings and every process can direct clients. The relay of an idle host uses it too.
 pub const HEARTBEAT: Duration = Duration::from_millis(250);
-/// The same from a host that serves nobody, except between relays: most of what an idle cluster does is to send heartbeats.
+/// Replaces [`HEARTBEAT`] on a host without clients, except between relays. Heartbeats are most of an idle cluster's
+/// work.
 pub const QUIET_HEARTBEAT: Duration = Duration::from_millis(500);
 /// How often the state of the other processes of the host is read from `/proc`, to notice a SIGSTOP.
 pub const PROC_POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// The same on a host that serves nobody.
+/// Replaces [`PROC_POLL_INTERVAL`] on a host without clients.
 pub const QUIET_PROC_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A process of the host that is neither dead nor stopped is not suspected before its heartbeat is this late.
 pub const SIBLING_TIMEOUT: Duration = Duration::from_secs(1);
 /// Another host is not suspected before its heartbeat is this late: gaps of 150 ms are normal under full load.
 pub const HOST_TIMEOUT_MIN: Duration = Duration::from_millis(110);
-/// Whose heartbeat is this late is always suspected.
+/// A peer whose heartbeat is this late is always suspected.
 pub const SILENCE_MAX: Duration = Duration::from_secs(4);
-/// How long a late heartbeat allows others to be later. Then half of that counts.
+/// How long a late heartbeat raises the failure detector's tolerance. After that, its effect is halved.
 pub const SILENCE_MEMORY: Duration = Duration::from_secs(60);
 
 // Elections and restarts.
@@ -375,15 +303,15 @@ pub const SILENCE_MEMORY: Duration = Duration::from_secs(60);
 pub const ELECTION_WAIT: Duration = Duration::from_millis(300);
 /// A duty that has moved without a death stays where it is for at least this long.
 pub const DUTY_HOLD: Duration = Duration::from_secs(2);
-/// How long clients are not told that a host has no primary. An election usually needs a tenth of this, and they would
-/// change hosts for nothing.
+/// How long clients are not notified that a host has no primary. An election usually takes a tenth of this, so they
+/// would change hosts needlessly.
 pub const FAILOVER_GRACE: Duration = Duration::from_millis(40);
-/// After all processes of a host were down, its first primary waits this long for other hosts to connect: a handshake within a continent takes
-/// less, and a host that is alone should not keep its people waiting.
+/// After all processes of a host were down, its first primary waits this long for other hosts to connect. A handshake
+/// within a continent takes less, and a host that is alone should not keep its users waiting.
 pub const RECOVERY_CONNECT_WAIT: Duration = Duration::from_millis(250);
-/// It waits this long for those that have connected to say what they hold.
+/// How long that first primary waits for the connected hosts to report their version vectors.
 pub const RECOVERY_WAIT: Duration = Duration::from_millis(1_000);
-/// Before a step that tidies the store up is tried again, if a damaged row was in its way.
+/// The pause before a maintenance step is retried after it has met a damaged row.
 pub const TIDY_PAUSE: Duration = Duration::from_secs(60);
 /// A process that holds the store's write lock for longer than this is killed, even if it runs or waits for the disk.
 pub const LOCK_HOLDER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -396,27 +324,27 @@ pub const RESTART_BACKOFF_RESET: Duration = Duration::from_secs(10);
 
 // Requests and replication.
 
-/// How long a write waits for other hosts to acknowledge it. Then the answer says how many did.
+/// How long a write waits for other hosts to acknowledge it. The response then reports how many did.
 pub const ACK_WAIT: Duration = Duration::from_millis(500);
-/// How long a request waits for the host to catch up with its session token. Then it is refused with `Behind`.
+/// How long a request waits for the host to catch up with its session token. Then it is rejected with `Behind`.
 pub const TOKEN_WAIT: Duration = Duration::from_millis(300);
-/// A relay hears this much later of entries that others have sent to the host that it sends to.
+/// How long a receiver delays reporting to one relay the entries that it got from other senders.
 pub const HELD_DELAY: Duration = Duration::from_millis(25);
 /// A host forwards another host's entries to a receiver that has lacked them for this long, or longer if it is far away.
 pub const FORWARD_AFTER: Duration = Duration::from_millis(200);
 /// A snapshot that its receiver does not take is offered again after this.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(1);
-/// A receiver that gets no further part for this long takes the next snapshot that it is offered, from whatever host. Over a thin link, a
-/// part may take a second.
+/// A receiver that gets no further part for this long accepts the next offer of a snapshot, from any host. On a slow
+/// link, one part may take a second.
 pub const SNAPSHOT_SILENCE: Duration = Duration::from_secs(2);
-/// A receiver that acknowledges no part of a snapshot for this long is gone.
+/// The sender gives up on a receiver that acknowledges no part of a snapshot for this long.
 pub const SNAPSHOT_ACK_SILENCE: Duration = Duration::from_secs(5);
-/// A receiver that has said nothing for this long while entries are on their way is asked what it holds.
+/// If a receiver is silent for this long while entries are in flight, the sender requests its version vector.
 pub const REPLICATION_TIMEOUT: Duration = Duration::from_secs(1);
-/// If a receiver answers but acknowledges none of the entries in flight for this long, the stream is opened anew, with
-/// a warning. The wait doubles each time, because the receiver may lack entries of a host that it cannot reach.
+/// If a receiver responds but acknowledges none of the entries in flight for this long, the stream is reopened with a
+/// warning. The wait doubles each time, because the receiver may lack entries of a host that it cannot reach.
 pub const REPLICATION_STALL: Duration = Duration::from_secs(10);
-/// The longest such wait.
+/// The upper bound for the doubling of [`REPLICATION_STALL`].
 pub const REPLICATION_STALL_MAX: Duration = Duration::from_secs(640);
 
 // Connections.
@@ -425,11 +353,11 @@ pub const REPLICATION_STALL_MAX: Duration = Duration::from_secs(640);
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest time to open a stream, or to write to a peer. Then the connection is closed.
 pub const STREAM_TIMEOUT: Duration = Duration::from_secs(2);
-/// A live feed ends if its client takes longer for one frame. Only the next one would show that its key was revoked.
+/// A stream ends if its client takes longer to read one frame, because a revoked key is noticed only at the next frame.
 pub const FEED_FRAME_TIMEOUT: Duration = Duration::from_secs(60);
 /// A connection between processes ends after this silence. Heartbeats keep it open.
 pub const PEER_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
-/// A relay has no heartbeats for the primaries of other hosts, but says something to each so often.
+/// How often a relay sends something to each primary of another host. No heartbeats keep those connections open.
 pub const LINK_USE: Duration = Duration::from_millis(1_500);
 /// A client's connection ends after this silence. The client sends keep-alives three times as often.
 pub const CLIENT_IDLE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -437,7 +365,7 @@ pub const CLIENT_IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 pub const DIRECTOR_STAGGER: Duration = Duration::from_millis(30);
 /// A client with an open request tries another server after this silence, or later if the server is far away.
 pub const SERVER_TIMEOUT: Duration = Duration::from_millis(300);
-/// The longest such silence, however far away the server is: people would notice more.
+/// The upper bound for [`SERVER_TIMEOUT`], however far away the server is. Users would notice a longer pause.
 pub const SERVER_TIMEOUT_MAX: Duration = Duration::from_secs(1);
 
 // Retention.
@@ -453,12 +381,12 @@ pub const TRIM_INTERVAL_COUNT: Duration = Duration::from_secs(1);
 pub const TRIM_PAUSE: Duration = Duration::from_millis(100);
 /// Old posts are removed only while no host's clock differs by more than this, because they cannot be restored.
 pub const TRIM_SKEW_MAX: Duration = Duration::from_secs(60);
-/// Posts are removed by age only after the machine's clock has run for so long, or for that age, and nobody set it: all machines of a
-/// cluster may have the same wrong time.
+/// Posts are removed by age only after the machine's clock has run without being set for this long, or for the age
+/// limit. Comparing clocks is not enough, because all machines may have the same wrong time.
 pub const TRIM_CLOCK_STEADY: Duration = DAY;
-/// How long a code for a further device holds at most.
+/// The longest time for which a device code is valid.
 pub const DEVICE_CODE_MAX: Duration = Duration::from_secs(3_600);
-/// How long request ids are remembered, by the time of their entries. An older request is refused.
+/// How long request ids are remembered, by the time of their entries. An older request is rejected.
 pub const REQUEST_MEMORY: Duration = DAY.saturating_mul(7);
 /// A post's request id is forgotten this much later than that, so that differing clocks cannot let a request in twice.
 pub const REQUEST_MEMORY_MARGIN: Duration = DAY;
@@ -467,34 +395,35 @@ pub const REQUEST_MEMORY_MARGIN: Duration = DAY;
 
 /// A host that lacks more entries than this raises an alarm in `status`. Under load a second's worth is normal.
 pub const LAG_ALARM: u64 = 20_000;
-/// A new cluster has fewer entries than this, and no host of it counts as empty.
+/// A cluster with fewer entries counts as new, so none of its hosts is treated as having lost its data.
 pub const FEW_ENTRIES: u64 = 1_000;
-/// A host that has not got what others hold for this long raises an alarm, however little it is.
+/// A host that has lacked entries of other hosts for this long raises an alarm, however few they are.
 pub const MISSING_PATIENCE: Duration = Duration::from_secs(5);
 /// Clocks that differ by more than this raise an alarm.
 pub const CLOCK_SKEW_MAX: Duration = Duration::from_millis(500);
-/// A clock that most hosts contradict by more than this is not believed: its posts would date all later ones. What a host hears
-/// of another one's clock may be some seconds old.
+/// A clock that differs from most hosts by more than this is not trusted, because its timestamps would push all later
+/// ones ahead. The margin is wide, because a reading of another host's clock may be several seconds old.
 pub const CLOCK_ERROR_MAX: Duration = Duration::from_secs(60);
-/// While no two other clocks are known, one that is further ahead of the newest entry is not believed. If it is wrong, all hosts date their
-/// posts so until the real time has caught up. If it is right, because the whole cluster was off for longer, posts get the old time until
-/// another host is heard.
+/// While fewer than two other clocks are known, a clock that is further ahead of the newest entry is not trusted.
+/// Trusting a wrong clock would push the timestamps of all hosts ahead until real time catches up. If the clock is
+/// right, because the whole cluster was off for longer, posts get the old time until another host is reachable.
 pub const CLOCK_LEAP_MAX: Duration = DAY.saturating_mul(14);
-/// Heartbeats between hosts are counted for this long at least: that is about sixty of them.
+/// The shortest window over which the loss of heartbeats between hosts is measured. It holds about sixty of them.
 pub const HEARING_WINDOW: Duration = Duration::from_millis(2_500);
-/// A host that is silent for longer is reported as such. By then all others have noticed if it is down: else the link is cut.
+/// A host that is silent for longer is reported. If it were down, all other hosts would have noticed by then, so a
+/// silence that only some report means a broken network link.
 pub const SILENCE_TOLD: Duration = Duration::from_secs(10);
-/// If more heartbeats of a hundred are lost than this in two windows, that raises an alarm.
+/// The percentage of lost heartbeats that raises an alarm if it is exceeded in two windows.
 pub const LOSS_PERCENT: u8 = 5;
 /// If most commits take longer than this, the disk raises an alarm. A hard disk needs some 15 ms for a sync.
 pub const COMMIT_SLOW: Duration = Duration::from_millis(100);
-/// A commit that has not ended after this is told of before it does.
+/// A commit that has run for this long is reported while it is still running.
 pub const COMMIT_HANGS: Duration = Duration::from_secs(3);
-/// A host whose commit has not ended after this sends its clients to others. Only dying disks take so long, and very busy ones.
+/// A host whose commit has run for this long redirects its clients. Only failing or overloaded disks take that long.
 pub const COMMIT_PATIENCE: Duration = Duration::from_secs(2);
-/// How long a commit says something of the disk.
+/// How long the duration of a commit counts towards the measured speed of the disk.
 pub const COMMIT_MEMORY: Duration = Duration::from_secs(60);
-/// A disk of this size with less free space raises an alarm: there is time to react.
+/// The free space below which a disk of this size raises an alarm, while there is still time to react.
 pub fn disk_low_bytes(size: u64) -> u64 {
     (size / 10).min(2 << 30)
 }
@@ -502,7 +431,7 @@ pub fn disk_low_bytes(size: u64) -> u64 {
 pub const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
 /// The custom emoji of a site, which one response lists. More are rejected.
 pub const EMOJI_MAX: usize = 1_000;
-/// A record that holds a post or a version vector.
+/// Bytes of a record that holds a post or a version vector.
 pub const LARGE_RECORD_BYTES_MAX: usize = POST_BYTES_MAX;
 /// Bytes of one part of a remote post or profile, which is such a record.
 pub const REMOTE_PART_BYTES: usize = LARGE_RECORD_BYTES_MAX - 16;
@@ -547,18 +476,18 @@ pub const BUCKET_WAIT: Duration = Duration::from_secs(15);
 pub const fn bucket_transfer_time(bytes: u64) -> Duration {
     Duration::from_micros(bytes.saturating_mul(4))
 }
-/// A disk with less free space than this, and than a hundredth of its size, is full.
+/// A disk counts as full if its free space is below both this and a hundredth of its size.
 pub const DISK_FULL_BYTES: u64 = 1 << 20;
-/// After a write that found no room, a disk counts as full for this long: the next small one may find some.
+/// How long a disk counts as full after a write has failed for lack of space, even if smaller writes succeed.
 pub const DISK_FULL_MEMORY: Duration = Duration::from_secs(5);
-/// How often the free space is looked at.
+/// How often the free disk space is checked.
 pub const DISK_LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// Two hosts whose state differed count as different for so long, unless they are seen to be alike. That can be seen only while they
-/// hold the same entries.
+/// How long two hosts count as diverged after their digests differed, unless the digests match earlier. Digests can be
+/// compared only while both hosts hold the same entries.
 pub const STATE_DIFFERENCE_MEMORY: Duration = Duration::from_secs(600);
-/// How often a host reports what is not urgent, and so not in its heartbeats.
+/// How often a host sends its report, which has the state that is not urgent enough for heartbeats.
 pub const REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long such a report counts. After that the host's processes may be others.
+/// How long a host's report is valid. After that, its processes may have been replaced.
 pub const REPORT_MEMORY: Duration = Duration::from_secs(5);
 /// A read transaction that lasts longer than this is logged, because it keeps freed pages from being used again.
 pub const READ_TRANSACTION_MAX: Duration = Duration::from_secs(1);

@@ -2,7 +2,7 @@
 //!
 //! [`Instant`] counts microseconds, because std's cannot be built from a number and the simulator's clock starts at
 //! zero. [`Hlc`] is the hybrid logical clock of Kulkarni et al. (2014): wall-clock microseconds in the upper 52 bits
-//! and a counter in the lower 12. Timestamps never decrease, and stay close to the time that people see.
+//! and a counter in the lower 12. Timestamps never decrease, and stay close to the time that users see.
 
 use std::fmt;
 use std::time::Duration;
@@ -104,7 +104,7 @@ fn bounded_micros(time: Duration) -> u64 {
 pub struct Wall(pub u64);
 
 impl Wall {
-    /// So many microseconds earlier.
+    /// Subtracts a number of microseconds, which may be negative.
     #[must_use]
     pub const fn less(self, micros: i64) -> Self {
         Self(self.0.saturating_add_signed(micros.saturating_neg()))
@@ -114,54 +114,55 @@ impl Wall {
 /// All clocks. The runtime reads them once for each input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Now {
-    /// For timeouts. It leaves out the time in which the process did not run.
+    /// The clock for timeouts. It excludes the time in which the process did not run.
     pub mono: Instant,
-    /// Since the machine started. It leaves nothing out, and nobody sets it: so it tells whether the wall clock was set.
+    /// The time since the machine started. It never pauses and cannot be set, so it reveals jumps of the wall clock.
     pub boot: Instant,
-    /// For timestamps.
+    /// The clock for timestamps.
     pub wall: Wall,
 }
 
 impl Now {
-    /// How long it is until a whole multiple of this interval on the machine's clock. What all processes of a host do then costs each of them
-    /// one wake-up.
+    /// The time until the wall clock reaches the next multiple of `interval`. If all processes of a host align their
+    /// periodic work in this way, each wakes up only once per interval.
     pub fn until_beat(&self, interval: Duration) -> Duration {
         let interval = micros(interval).max(1);
         Duration::from_micros(interval - self.wall.0 % interval)
     }
 
-    /// By how many microseconds a clock is ahead of the one that nobody sets.
+    /// The offset of a wall time from [`Self::boot`], in microseconds.
     pub fn ahead(self, clock: Wall) -> i64 {
         let micros = |micros| i64::try_from(micros).unwrap_or(i64::MAX);
         micros(clock.0) - micros(self.boot.as_micros())
     }
 }
 
-/// What most hosts allow this machine's clock to be, in microseconds ahead of the clock that nobody sets.
+/// The range in which most hosts expect this machine's wall clock, as offsets from [`Now::boot`] in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClockBounds {
-    /// Not earlier than this.
+    /// The lowest expected offset.
     pub low: i64,
-    /// Not later than this.
+    /// The highest expected offset.
     pub high: i64,
-    /// A clock that is further off is not believed.
+    /// How far a clock may be outside the range and still be trusted.
     pub tolerance: Duration,
 }
 
 impl Default for ClockBounds {
-    /// Every clock is believed.
+    /// Bounds that trust every clock.
     fn default() -> Self {
         Self { low: i64::MIN, high: i64::MAX, tolerance: limits::CLOCK_ERROR_MAX }
     }
 }
 
 impl ClockBounds {
-    /// The machine's time or, if that is wrong, the nearest that is allowed.
+    /// The machine's wall time if it is trusted, and otherwise the nearest time within the bounds.
     pub fn wall(self, now: Now) -> Wall {
         now.wall.less(self.error(now))
     }
 
-    /// By how much the machine's clock is ahead; 0 as long as it is believed.
+    /// The microseconds by which the machine's clock is ahead of the bounds: negative if behind, and 0 if it is
+    /// trusted.
     pub fn error(self, now: Now) -> i64 {
         let own = now.ahead(now.wall);
         let error = own.saturating_sub(own.clamp(self.low, self.high));
@@ -185,14 +186,14 @@ impl Hlc {
         Self(wall.0 << COUNTER_BITS)
     }
 
-    /// The clock of a new entry: above this one, and not below the wall clock. At the largest number it stays there,
-    /// because a bad clock in a message must not crash the process.
+    /// The timestamp for a new entry: above this one, and not below the wall clock. It saturates, because a bad
+    /// timestamp in a message must not crash the process.
     #[must_use]
     pub fn tick(self, wall: Wall) -> Self {
         Self(self.0.saturating_add(1)).max(Self::at(wall))
     }
 
-    /// The time to show to people.
+    /// The time to show to users.
     pub const fn wall(self) -> Wall {
         Wall(self.0 >> COUNTER_BITS)
     }

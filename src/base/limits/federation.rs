@@ -24,7 +24,7 @@ pub const FEDERATION_ACCOUNTS_SCANNED: usize = 1_000;
 pub const REMOTE_POSTS_SCANNED: usize = 256;
 /// An activity whose id arrives again within this time is a retry. That covers Mastodon's first five.
 pub const ACTIVITY_RETRY_WINDOW: Duration = Duration::from_secs(600);
-/// How often one account's activity with one id counts anew within the retention. A further one is rejected.
+/// How often one account may reuse an id for a new activity within the retention. A further one is rejected.
 pub const ACTIVITY_REPEATS_MAX: usize = 32;
 /// How many activities with different ids may turn on a like, boost, follow or block that stays on, within the retention.
 /// Finding out since when it is on reads them all, so a further one does not write it again.

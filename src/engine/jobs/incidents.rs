@@ -1,7 +1,10 @@
 //! Decides when an alarm opens an incident, and when that is repeated or resolved.
 //!
-//! Every gateway times the alarms, and one of them writes the incidents. What has been said is in the replicated records, so
-//! a successor neither repeats a message nor starts its wait again.
+//! Every gateway times the alarms, and one of them writes the incidents. The replicated records show which messages
+//! were sent, so a successor neither repeats a message nor starts its wait again.
+//!
+//! An incident is `Opened` once its alarm has lasted for the configured time. It gets a `Reminder` each day, and is
+//! `Resolved` once the alarm has been absent for a while. Faults that are already over are reported as a `Notice`.
 //!
 //! The writer is the first gateway in the topology that reaches a primary. Its entry causes one job per recipient,
 //! which does nothing if the record was overwritten.
@@ -86,7 +89,7 @@ impl IncidentTracker {
     pub fn decide(&mut self, stored: &BTreeMap<String, Incident>) -> Vec<Incident> {
         let Observation { now, wall, ref hosts_down, .. } = self.latest;
         let open = || stored.values().filter(|incident| incident.stage.is_open());
-        // The alarms of a host vanish with it, which solves nothing.
+        // The alarms of a host disappear when it goes down, but that does not resolve them.
         let is_unknown = |incident: &Incident| incident.host.is_some_and(|host| hosts_down.contains(&host));
         let gone = open().filter(|incident| !self.present.contains_key(&incident.key) && !is_unknown(incident));
         track(&mut self.absent, gone.map(|incident| incident.key.clone()), now);
@@ -107,7 +110,8 @@ impl IncidentTracker {
         writes
     }
 
-    /// A date in the future counts too, so that a clock that was ahead does not silence an incident.
+    /// Whether an incident was last updated at least `age` ago. A date that far in the future counts too, so that a
+    /// clock that was ahead does not silence an incident.
     fn is_older(&self, incident: &Incident, age: Duration) -> bool {
         self.latest.wall.0.abs_diff(incident.updated.0) >= micros(age)
     }
@@ -179,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn an_incident_has_one_message_a_daily_reminder_and_an_end_whoever_leads() {
+    fn an_incident_has_one_message_a_daily_reminder_and_an_end_across_changes_of_writer() {
         let sent = messages(|minute| disk(minute, &[(7, 3_002), (3_100, 3_112)]));
         assert_eq!(sent[..4], [(12, Opened), (1_452, Reminder), (2_892, Reminder), (3_003, Resolved)]);
         assert_eq!(sent[4..], [(3_105, Opened), (3_113, Resolved)]);

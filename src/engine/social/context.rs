@@ -1,4 +1,4 @@
-//! What the admission of a write may look at.
+//! The inputs to the admission of a write: the rows, the caller, and the rules of the site.
 
 use crate::replica::rows::Rows;
 use crate::social::tables::view::View;
@@ -27,7 +27,7 @@ pub struct AdmissionRules {
 }
 
 impl AdmissionRules {
-    /// The rules for an import: whoever had an account in the other cluster may have it here.
+    /// The rules for an import. Registration is open, because the other cluster has already admitted each account.
     pub(crate) fn of_import() -> Self {
         Self { registration: Registration::Open, source: Source::Import, ..Self::default() }
     }
@@ -48,7 +48,7 @@ pub enum Source {
 /// What a write means if it changes nothing on this host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Intent {
-    /// The caller is told so, as the command line reports it.
+    /// The write is rejected as redundant, so that the command line can report that.
     #[default]
     Change,
     /// It is stored: it is an [act](gaggle_protocol::model::requests::act), and another host may hold the opposite.

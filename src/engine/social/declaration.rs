@@ -147,7 +147,8 @@ pub(crate) fn only_primary(_: Context<'_>, _: &Record) -> Result<(), Refusal> {
     Err(bad_request("only the cluster writes these records"))
 }
 
-/// The rule for repeats by which whoever is kept out now stays out, whatever the other side of a partition did before.
+/// The [repeat rule](Declaration::repeats) for records such as blocks. A host that is cut off stores a repeat, so that
+/// it overrides an earlier undo on the other side of the partition. An import stores it too.
 pub(crate) fn keeps_out(cx: Context<'_>, record: &Record) -> Option<bool> {
     (record.value == Value::On).then(|| cx.is_import() || cx.rules.is_cut_off)
 }

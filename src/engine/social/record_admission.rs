@@ -135,7 +135,8 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
     if repeats::is_stored(cx, cx.user, record) || (cx.is_remote() && record.collection.has(Flag::SetByActivities)) {
         return true;
     }
-    // Older gateways take "nothing to do" as done, and so does whoever clears a text. A cut-off host may lack a write.
+    // A host that is cut off may lack the write that this one undoes. It stores the undo if the caller would treat
+    // "nothing to do" as success, as older gateways and clients that clear a text do.
     let may_undo = record.value == Value::Off
         && cx.rules.is_cut_off
         && (cx.rules.source == Source::Door || record.key == RecordKey::Own);
@@ -143,8 +144,8 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
     (record.collection.declaration().repeats)(cx, record).unwrap_or(cx.is_import() || may_undo)
 }
 
-/// What an earlier entry with this subject may hold, if it was this request. A name may mean another account by now, so
-/// the account that the earlier entry names comes first, if the name still fits it.
+/// The records that an earlier attempt of this request may have stored under `subject`, used to recognise a retry. A
+/// name may have moved to another account since, so the stored account comes first if the name still fits it.
 pub(crate) fn earlier(cx: Context<'_>, request: &Record<String>, subject: &[u8]) -> Vec<Record> {
     if request.presents_code() {
         return vec![devices::added(cx)];

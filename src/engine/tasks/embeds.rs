@@ -58,8 +58,9 @@ fn is_remote(view: View<'_>, post: &PostId) -> bool {
     activity_id::parse(&post.request).is_some() && names::is_remote(view.rows, post.author)
 }
 
-/// Relays and threads bring many posts that nobody here reads, and a job would outlast them. So a remote poll ends only
-/// for its local voters, and a link waits for its preview until somebody opens the post, unless that is meant for a user.
+/// The jobs for a remote post. Relays and threads bring many posts that no local user reads, and a job would outlast
+/// them. So a poll ends only for its local voters. A link gets its preview now only if the author is followed or the
+/// post mentions a local user, and otherwise when a user opens the post.
 fn of_remote(view: View<'_>, entry: &Entry, post: &PostId) -> Vec<Job> {
     let rows = view.rows;
     let is_wanted = records::has_owner(rows, Collection::Follow, &RecordKey::Account(post.author))

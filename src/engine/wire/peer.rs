@@ -18,111 +18,116 @@ use gaggle_protocol::model::tagged;
 /// The first frame in each direction of a connection between processes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerHello {
-    /// What the sender understands.
+    /// The wire versions that the sender understands.
     pub versions: Versions,
-    /// The cluster's name; another cluster's process is refused.
+    /// The cluster's name. A process of another cluster is rejected.
     pub cluster: String,
-    /// Drawn at random when the sender started.
+    /// A random number that identifies this start of the sender.
     pub boot_id: u64,
 }
 
 /// Which of a link's two streams a message travels on, so that bulk never delays an election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lane {
-    /// Small and urgent.
+    /// The stream for small, urgent messages.
     Control,
-    /// Entries and snapshots.
+    /// The stream for entries, snapshots and repairs.
     Bulk,
 }
 
 /// One message between processes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeerMessage {
-    /// The sender suspects the leader and stands for the duty (bully).
+    /// Starts a bully election: the sender suspects the holder of a duty, and is a candidate for it.
     Election {
-        /// Which duty.
+        /// The duty to be filled.
         duty: Duty,
     },
-    /// A better placed process lives and takes over.
+    /// The response to `Election`: the sender outranks the candidate, and takes over the election.
     Alive {
-        /// Which duty.
+        /// The duty to be filled.
         duty: Duty,
     },
-    /// The sender has the duty.
+    /// Announces that the sender holds a duty.
     Coordinator {
-        /// Which duty.
+        /// The duty that the sender holds.
         duty: Duty,
-        /// Its epoch, for `Serve`.
+        /// The sender's epoch, if the duty is `Serve`.
         epoch: Epoch,
     },
     /// The sender gives up its duties and leaves; it is not to be restarted.
     Goodbye,
     /// The sender keeps running, but gives up its duties and takes none (`drain`).
     Drained,
-    /// An operator's command, passed on inside the host: drain yourself.
+    /// Asks the receiver to drain. A sibling forwards this command from an operator.
     Drain,
-    /// The state of a host has changed: from a relay to other relays of its own host, to its siblings of another one.
+    /// The state of a host has changed. A relay sends its own host's state to other relays, and that of other hosts to
+    /// its siblings.
     HostChanged(HostView),
-    /// Primary to its relay: this is committed; send it.
+    /// A primary notifies its relay of committed entries, which the relay then replicates.
     Committed {
-        /// What is committed.
+        /// The version vector after the commit.
         vector: VersionVector,
-        /// The last entries of it, if the host has just made them. The relay reads all others in the log.
+        /// The newest entries, if this host has just created them. The relay reads all others from the log.
         made: Option<EntryBatch>,
     },
-    /// Relay to its primary: this host holds this much, durably.
+    /// A relay reports to its primary which entries another host holds durably.
     ReplicaProgress {
-        /// Which host.
+        /// The other host.
         host: HostId,
-        /// What it holds.
+        /// That host's version vector.
         vector: VersionVector,
     },
-    /// Relay to another host's primary.
+    /// A message of a replication stream, from a relay to another host's primary.
     FromSender {
-        /// Drawn by the relay; all messages of the stream carry it.
+        /// The id of the stream, which the relay chooses at random.
         stream: u64,
-        /// What it says.
+        /// The message.
         message: SenderMessage,
     },
-    /// Primary to another host's relay.
+    /// A message of a replication stream, from a primary back to another host's relay.
     FromReceiver {
-        /// As in `FromSender`.
+        /// The id of the stream, as in `FromSender`.
         stream: u64,
-        /// What it says.
+        /// The message.
         message: ReceiverMessage,
     },
-    /// The first primary after its whole host was down, to any process of another host: what does your host hold?
+    /// Requests the version vector of the receiver's host. The first primary after its whole host was down sends this
+    /// to any process of another host.
     VectorRequest,
-    /// The answer.
+    /// The response to `VectorRequest`.
     VectorResponse {
-        /// What the asked host holds durably.
+        /// The entries that the sender's host holds durably.
         vector: VersionVector,
     },
-    /// Primary to sibling, of their host; relay to another host's relay, of its host; relay to sibling, of another host.
+    /// A host's report. Its primary sends it to the siblings, its relay to the other relays, and those to their
+    /// siblings.
     Report(HostReport),
-    /// Relay to its primary, for the report: how it hears other hosts.
+    /// A relay gives its primary the heartbeat loss and clock offset of each other host, for the host's report.
     Heard(Vec<HeardHost>),
-    /// Process to its relay, about itself; relay to other relays, about its host; relay to siblings, about all processes.
+    /// Reports about processes. Each process sends its own to its relay. A relay sends those of its host to other
+    /// relays, and all that it knows to its siblings.
     ProcessReports(#[serde(with = "tagged::lenient")] Vec<ProcessReport>),
     /// A step of a repair between replicas.
     Repair(#[serde(with = "tagged::lenient")] RepairMessage),
 }
 
-/// What the sending end of a replication stream says.
+/// A message from the sending end of a replication stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SenderMessage {
-    /// Where do you stand?
+    /// Opens the stream, and requests the receiver's version vector.
     Open,
-    /// Entries.
+    /// Entries for the receiver to commit.
     Batch {
         /// The sender's clock.
         hlc: Hlc,
         /// The entries, in causal order.
         batches: Vec<EntryBatch>,
     },
-    /// The log no longer has what the receiver lacks; the tables can be had. With an empty `cut` it is a ping: the receiver answers `Held`.
+    /// Offers a snapshot, because the log no longer has the entries that the receiver lacks. With an empty `cut` it is
+    /// a ping, to which the receiver responds with `Held`.
     SnapshotOffer {
-        /// The log holds each origin from after this place on.
+        /// The position up to which each origin's log is truncated.
         cut: VersionVector,
     },
     /// A part of the tables; the next parts follow without a request.
@@ -131,21 +136,22 @@ pub enum SenderMessage {
     Digests(Vec<LogDigest>),
 }
 
-/// What the receiving end of a replication stream says.
+/// A message from the receiving end of a replication stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReceiverMessage {
-    /// What is held durably: the answer to `Open`. Sent at once after this relay's batches, and after `HELD_DELAY` for other changes.
+    /// The entries that the receiver holds durably. It is sent in response to `Open`, at once after this relay's
+    /// batches, and after `HELD_DELAY` for other changes.
     Held(VersionVector),
-    /// This process does not serve, or has lost its place in the stream: open a new one.
+    /// The receiver is not the primary, or has lost its position in the stream. The sender must open a new stream.
     Closed,
-    /// Send the tables from this key on; an empty key is the first.
+    /// Requests a snapshot from this key on. An empty key means the beginning.
     SnapshotRequest(Vec<u8>),
     /// The oldest part of the snapshot that was not acknowledged is durable.
     SnapshotPartHeld,
 }
 
 impl PeerMessage {
-    /// The first version that knows this form.
+    /// The wire version that introduced this message.
     pub fn since(&self) -> u16 {
         match self {
             Self::Election { .. }

@@ -218,7 +218,7 @@ collections! {
         SignUp = 80,
         /// The secret of two-factor authentication.
         Totp = 81,
-        /// The address for password resets. It lets somebody in, so it is not exported.
+        /// The address for password resets. It grants access to the account, so it is not exported.
         EmailAddress = 82,
     }
     since limits::VERSION_9 => {

@@ -1,10 +1,11 @@
-//! What crosses between processes, and between processes and clients: messages, frames, versions.
+//! The messages, frames and versions that processes exchange with each other and with clients.
 //!
-//! A frame is a four-byte big-endian length and postcard bytes ([`frame`]). Entries cross as their canonical bytes
-//! and are never encoded again here. A released message never changes: a new form is a new variant at the end of its enum,
-//! sent only to peers whose `Hello` says that they know its version. Each message between processes names the version since
-//! which its form exists (`since`). The sender asks for that before it sends, and the receiver ends a connection that breaks
-//! the rule. Golden bytes guard the forms that `golden.rs` lists.
+//! A frame is a four-byte big-endian length followed by postcard bytes ([`frame`]). Entries are sent as their canonical
+//! bytes, and are never encoded again here.
+//!
+//! A released message never changes. A new message is a new variant at the end of its enum, and is sent only to peers
+//! whose `Hello` includes its version. Each message between processes states that version (`since`). The sender checks
+//! it, and the receiver closes a connection that breaks the rule. The engine's `wire/golden` tests pin the bytes.
 
 pub mod client;
 mod downgrade;
@@ -36,9 +37,9 @@ pub const ALPN_FILES: &[u8] = b"gaggle-files/1";
 /// The range of versions that one side understands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Versions {
-    /// The oldest.
+    /// The oldest version in the range.
     pub oldest: u16,
-    /// The newest.
+    /// The newest version in the range.
     pub newest: u16,
 }
 
@@ -46,12 +47,12 @@ impl Versions {
     /// What this build understands.
     pub const OURS: Self = Self { oldest: VERSION_OLDEST, newest: VERSION };
 
-    /// What an older build understands, or this one while it is told to write nothing newer.
+    /// The versions of an older build, or of this build while it is capped at `newest`.
     pub fn upto(newest: u16) -> Self {
         Self { newest: newest.min(VERSION), ..Self::OURS }
     }
 
-    /// Whether a form that exists since this version is understood.
+    /// Whether this side understands a message that was introduced in version `since`.
     pub fn knows(self, since: u16) -> bool {
         since <= self.newest
     }

@@ -4,7 +4,7 @@ use super::*;
 
 const SMALL: &str = "cluster = \"c\"\n[[host]]\nname = \"a\"\n[[host.process]]\nid = \"A1\"\nrole = \"worker\"\naddr = \"127.0.0.1:7001\"\n";
 
-fn refusal(text: &str) -> String {
+fn error_of(text: &str) -> String {
     Topology::parse(text, "t.toml").unwrap_err().to_string()
 }
 
@@ -13,11 +13,11 @@ fn process(id: &str, port: u16) -> String {
 }
 
 #[test]
-fn addresses_that_do_not_reach_each_other_are_refused() {
+fn addresses_that_do_not_reach_each_other_are_rejected() {
     let second = |addr: &str| format!("{SMALL}{}", process("A2", 7002).replace("127.0.0.1:7002", addr));
-    assert!(refusal(&second("[::1]:7002")).contains("[::1]:7002 cannot reach 127.0.0.1:7001 on line 7"));
-    assert!(refusal(&second("[fe80::1]:7002")).contains("[fe80::1%2]:7002"));
-    assert!(refusal(&second("10.0.0.256:7002")).contains("an address must be IP:PORT or NAME:PORT"));
+    assert!(error_of(&second("[::1]:7002")).contains("[::1]:7002 cannot reach 127.0.0.1:7001 on line 7"));
+    assert!(error_of(&second("[fe80::1]:7002")).contains("[fe80::1%2]:7002"));
+    assert!(error_of(&second("10.0.0.256:7002")).contains("an address must be IP:PORT or NAME:PORT"));
     assert!(Topology::parse(&second("[::ffff:127.0.0.1]:7002"), "t.toml").is_ok());
 }
 
@@ -59,56 +59,56 @@ fn the_files_of_this_repository_are_valid() {
 }
 
 #[test]
-fn unknown_keys_are_refused_with_their_line() {
-    assert!(refusal(&format!("colour = 1\n{SMALL}")).starts_with("t.toml:1: unknown field `colour`"));
-    assert!(refusal(&format!("{SMALL}weight = 3\n")).starts_with("t.toml:8: unknown field `weight`"));
-    assert!(refusal(&SMALL.replace("name = \"a\"", "name = \"a\"\nrack = 1")).starts_with("t.toml:4: "));
-    assert!(refusal(&format!("{SMALL}[log]\nsize = 3\n")).starts_with("t.toml:9: unknown field `size`"));
+fn unknown_keys_are_rejected_with_their_line() {
+    assert!(error_of(&format!("colour = 1\n{SMALL}")).starts_with("t.toml:1: unknown field `colour`"));
+    assert!(error_of(&format!("{SMALL}weight = 3\n")).starts_with("t.toml:8: unknown field `weight`"));
+    assert!(error_of(&SMALL.replace("name = \"a\"", "name = \"a\"\nrack = 1")).starts_with("t.toml:4: "));
+    assert!(error_of(&format!("{SMALL}[log]\nsize = 3\n")).starts_with("t.toml:9: unknown field `size`"));
 }
 
 #[test]
-fn duplicates_are_refused_with_both_lines() {
+fn duplicates_are_rejected_with_both_lines() {
     assert_eq!(
-        refusal(&format!("{SMALL}{}", process("A1", 7002))),
+        error_of(&format!("{SMALL}{}", process("A1", 7002))),
         "t.toml:9: process A1 is already defined on line 5"
     );
     assert_eq!(
-        refusal(&format!("{SMALL}{}", process("A2", 7001))),
+        error_of(&format!("{SMALL}{}", process("A2", 7001))),
         "t.toml:11: address 127.0.0.1:7001 is already used on line 7"
     );
     assert_eq!(
-        refusal(&format!("{SMALL}[[host]]\nname = \"a\"\n{}", process("A2", 7002))),
+        error_of(&format!("{SMALL}[[host]]\nname = \"a\"\n{}", process("A2", 7002))),
         "t.toml:9: host a is already defined on line 3"
     );
 }
 
 #[test]
-fn a_host_without_a_process_is_refused() {
-    assert!(refusal(&format!("{SMALL}[[host]]\nname = \"b\"\n")).starts_with("t.toml:9: host b has no process"));
-    assert!(refusal("cluster = \"c\"\n").starts_with("t.toml:1: there is no host"));
+fn a_host_without_a_process_is_rejected() {
+    assert!(error_of(&format!("{SMALL}[[host]]\nname = \"b\"\n")).starts_with("t.toml:9: host b has no process"));
+    assert!(error_of("cluster = \"c\"\n").starts_with("t.toml:1: there is no host"));
 }
 
 #[test]
-fn too_many_are_refused() {
+fn too_many_hosts_or_processes_are_rejected() {
     let many: String = (0..16).map(|n| process(&format!("B{n}"), 8000 + n)).collect();
-    assert_eq!(refusal(&format!("{SMALL}{many}")), "t.toml:69: host a has more than 16 processes");
+    assert_eq!(error_of(&format!("{SMALL}{many}")), "t.toml:69: host a has more than 16 processes");
     let hosts: String =
         (0..16).map(|n| format!("[[host]]\nname = \"h{n}\"\n{}", process(&format!("B{n}"), 8000 + n))).collect();
-    assert_eq!(refusal(&format!("{SMALL}{hosts}")), "t.toml:99: a cluster has at most 16 hosts");
+    assert_eq!(error_of(&format!("{SMALL}{hosts}")), "t.toml:99: a cluster has at most 16 hosts");
 }
 
 #[test]
-fn bad_names_roles_and_addresses_are_refused() {
-    assert!(refusal(&SMALL.replace("\"A1\"", "\"A 1\"")).starts_with("t.toml:5: a process id must be"));
-    assert!(refusal(&SMALL.replace("\"a\"", "\"\"")).starts_with("t.toml:3: a host name must be"));
-    assert!(refusal(&SMALL.replace("\"c\"", "\"a/b\"")).starts_with("t.toml:1: a cluster name must be"));
-    assert!(refusal(&SMALL.replace("worker", "king")).starts_with("t.toml:6: unknown variant `king`"));
-    assert!(refusal(&SMALL.replace("127.0.0.1:7001", "here")).starts_with("t.toml:7: an address must be"));
-    assert!(refusal(&SMALL.replace("127.0.0.1:7001", "0.0.0.0:7001")).starts_with("t.toml:7: other processes cannot"));
-    assert!(refusal(&SMALL.replace(":7001", ":0")).starts_with("t.toml:7: other processes cannot"));
-    assert!(refusal(&format!("ack = \"some\"\n{SMALL}")).starts_with("t.toml:1: unknown variant `some`"));
-    assert!(refusal(&format!("{SMALL}[log]\nkept = 9\nmax = 3\n")).starts_with("t.toml:10: [log] max is 3"));
-    assert!(refusal("cluster = \n").starts_with("t.toml:1: "));
+fn bad_names_roles_and_addresses_are_rejected() {
+    assert!(error_of(&SMALL.replace("\"A1\"", "\"A 1\"")).starts_with("t.toml:5: a process id must be"));
+    assert!(error_of(&SMALL.replace("\"a\"", "\"\"")).starts_with("t.toml:3: a host name must be"));
+    assert!(error_of(&SMALL.replace("\"c\"", "\"a/b\"")).starts_with("t.toml:1: a cluster name must be"));
+    assert!(error_of(&SMALL.replace("worker", "king")).starts_with("t.toml:6: unknown variant `king`"));
+    assert!(error_of(&SMALL.replace("127.0.0.1:7001", "here")).starts_with("t.toml:7: an address must be"));
+    assert!(error_of(&SMALL.replace("127.0.0.1:7001", "0.0.0.0:7001")).starts_with("t.toml:7: other processes cannot"));
+    assert!(error_of(&SMALL.replace(":7001", ":0")).starts_with("t.toml:7: other processes cannot"));
+    assert!(error_of(&format!("ack = \"some\"\n{SMALL}")).starts_with("t.toml:1: unknown variant `some`"));
+    assert!(error_of(&format!("{SMALL}[log]\nkept = 9\nmax = 3\n")).starts_with("t.toml:10: [log] max is 3"));
+    assert!(error_of("cluster = \n").starts_with("t.toml:1: "));
 }
 
 #[test]
@@ -119,37 +119,37 @@ fn posts_are_limited_by_age_and_count() {
     assert_eq!(posts("max_age = \"90d\"\n"), PostsKept { max_age: days(90), max_count: None });
     assert_eq!(posts("max_age = \"48h\"\nmax_count = 7\n"), PostsKept { max_age: days(2), max_count: Some(7) });
     for wrong in ["", "d", "0h", "90", "9m", "+1d", "1.5d", "99999999999d", "1é"] {
-        let text = refusal(&format!("{SMALL}[posts]\nmax_age = \"{wrong}\"\n"));
+        let text = error_of(&format!("{SMALL}[posts]\nmax_age = \"{wrong}\"\n"));
         assert!(text.starts_with("t.toml:9: max_age must be whole days or hours"), "{text}");
     }
-    assert!(refusal(&format!("{SMALL}[posts]\nmax_count = 0\n")).starts_with("t.toml:9: max_count must be"));
+    assert!(error_of(&format!("{SMALL}[posts]\nmax_count = 0\n")).starts_with("t.toml:9: max_count must be"));
     for budget in ["megabytes_per_day", "registrations_per_hour"] {
-        assert!(refusal(&format!("{SMALL}[people]\n{budget} = 0\n")).starts_with("t.toml:9: "), "{budget}");
+        assert!(error_of(&format!("{SMALL}[people]\n{budget} = 0\n")).starts_with("t.toml:9: "), "{budget}");
     }
-    assert!(refusal(&format!("{SMALL}[posts]\nage = 3\n")).starts_with("t.toml:9: unknown field `age`"));
+    assert!(error_of(&format!("{SMALL}[posts]\nage = 3\n")).starts_with("t.toml:9: unknown field `age`"));
 }
 
 #[test]
-fn browsers_are_served_in_the_clear_on_this_machine_only() {
+fn plain_http_needs_loopback_or_a_proxy() {
     let web = |addr: &str, web: &str| format!("{SMALL}http = \"{addr}\"\n[web]\n{web}");
     let topology = Topology::parse(&web("127.0.0.1:6080", "url = \"https://G.example:443\"\n"), "t.toml").unwrap();
     assert_eq!(topology.hosts[0].processes[0].http, Some("127.0.0.1:6080".parse().unwrap()));
     assert_eq!(topology.web.url.as_deref(), Some("https://g.example"));
-    assert!(refusal(&web("0.0.0.0:6080", "")).starts_with("t.toml:8: 0.0.0.0:6080 can be reached from other"));
+    assert!(error_of(&web("0.0.0.0:6080", "")).starts_with("t.toml:8: 0.0.0.0:6080 can be reached from other"));
     for safe in ["behind_proxy = true\n", "cert = \"a.pem\"\nkey = \"b.pem\"\n"] {
         assert!(Topology::parse(&web("0.0.0.0:6080", safe), "t.toml").is_ok());
     }
-    assert!(refusal(&web("here", "")).starts_with("t.toml:8: http must be"));
+    assert!(error_of(&web("here", "")).starts_with("t.toml:8: http must be"));
     let metrics = |addr: &str| format!("{SMALL}http = \"127.0.0.1:6080\"\nmetrics = \"{addr}\"\n");
     let topology = Topology::parse(&metrics("127.0.0.1:6090"), "t.toml").unwrap();
     assert_eq!(topology.hosts[0].processes[0].metrics, Some("127.0.0.1:6090".parse().unwrap()));
-    assert!(refusal(&metrics("127.0.0.1:6080")).contains("already used on line 8"));
-    assert!(refusal(&web("127.0.0.1:1", "cert = \"a\"\n")).starts_with("t.toml:10: cert and key"));
-    assert!(refusal(&web("127.0.0.1:1", "url = \"g.example\"\n")).starts_with("t.toml:10: url must be"));
+    assert!(error_of(&metrics("127.0.0.1:6080")).contains("already used on line 8"));
+    assert!(error_of(&web("127.0.0.1:1", "cert = \"a\"\n")).starts_with("t.toml:10: cert and key"));
+    assert!(error_of(&web("127.0.0.1:1", "url = \"g.example\"\n")).starts_with("t.toml:10: url must be"));
 }
 
 #[test]
-fn a_cluster_that_others_reach_takes_and_shows_nothing_without_being_told() {
+fn a_reachable_cluster_is_private_and_needs_invites_by_default() {
     let rules = |text: &str| {
         let topology = Topology::parse(text, "t.toml").unwrap();
         (topology.registration, topology.readers)
@@ -158,8 +158,8 @@ fn a_cluster_that_others_reach_takes_and_shows_nothing_without_being_told() {
     assert_eq!(rules(SMALL), (Registration::Open, Readers::Everybody));
     assert_eq!(rules(&away), (Registration::Invite, Readers::People));
     assert_eq!(rules(&format!("{SMALL}[web]\nbehind_proxy = true\n")), (Registration::Invite, Readers::People));
-    let told = format!("{away}[people]\nregistration = \"closed\"\npublic = true\n");
-    assert_eq!(rules(&told), (Registration::Closed, Readers::Everybody));
+    let explicit = format!("{away}[people]\nregistration = \"closed\"\npublic = true\n");
+    assert_eq!(rules(&explicit), (Registration::Closed, Readers::Everybody));
 }
 
 #[test]
@@ -190,9 +190,9 @@ fn machines_may_use_the_same_tcp_addresses() {
     assert!(Topology::parse(&file("192.0.2.1:1", "192.0.2.2:1"), "t.toml").is_ok());
     assert!(Topology::parse(&file("a.example:1", "b.example:1"), "t.toml").is_ok());
     for (a, b) in [("192.0.2.1:1", "192.0.2.1:2"), ("127.0.0.1:1", "127.0.0.2:1"), ("a.example:1", "A.example:2")] {
-        assert!(refusal(&file(a, b)).contains("0.0.0.0:443 is already used on line 10"), "{a} {b}");
+        assert!(error_of(&file(a, b)).contains("0.0.0.0:443 is already used on line 10"), "{a} {b}");
     }
-    assert!(refusal(&file("a.example:1", "a.example:1")).contains("a.example:1 is already used on line 9"));
+    assert!(error_of(&file("a.example:1", "a.example:1")).contains("a.example:1 is already used on line 9"));
 }
 
 #[test]
@@ -227,10 +227,10 @@ fn acme_and_dns_need_a_name() {
     assert_eq!(topology.web.host(), Some("g.example"));
     assert_eq!(settings.acme.map(|acme| acme.http), Some(80));
     assert_eq!(settings.dns.map(|dns| (dns.port, dns.ttl)), Some((53, 10)));
-    assert!(refusal(&file("https://192.0.2.1", "[acme]")).starts_with("t.toml:11: [acme] needs"));
-    assert!(refusal(&file("http://g.example", "[acme]")).starts_with("t.toml:11: [acme] needs"));
-    assert!(refusal(&file("https://g.example", "behind_proxy = true\n[acme]")).contains("cannot be combined"));
-    assert!(refusal(&file("https://[::1]", "behind_proxy = true\n[dns]")).starts_with("t.toml:12: [dns] needs"));
+    assert!(error_of(&file("https://192.0.2.1", "[acme]")).starts_with("t.toml:11: [acme] needs"));
+    assert!(error_of(&file("http://g.example", "[acme]")).starts_with("t.toml:11: [acme] needs"));
+    assert!(error_of(&file("https://g.example", "behind_proxy = true\n[acme]")).contains("cannot be combined"));
+    assert!(error_of(&file("https://[::1]", "behind_proxy = true\n[dns]")).starts_with("t.toml:12: [dns] needs"));
 }
 
 #[test]
@@ -261,9 +261,9 @@ fn a_file_means_the_same_however_it_is_typed() {
     ] {
         assert_eq!(parse(&clean.replace(written, typed)).as_ref(), Ok(&expected), "{typed}");
     }
-    assert!(refusal(&format!("{SMALL}Role = \"master\"\n")).contains("`role` appears in two spellings"));
-    assert!(refusal(&clean.replace(url, "https://g.example/path")).starts_with("t.toml:11: url must be"));
-    assert!(refusal(&"#".repeat(CONFIGURATION_BYTES_MAX + 1)).contains("limit of 1024 KiB"));
+    assert!(error_of(&format!("{SMALL}Role = \"master\"\n")).contains("`role` appears in two spellings"));
+    assert!(error_of(&clean.replace(url, "https://g.example/path")).starts_with("t.toml:11: url must be"));
+    assert!(error_of(&"#".repeat(CONFIGURATION_BYTES_MAX + 1)).contains("limit of 1024 KiB"));
 }
 
 #[test]

@@ -9,7 +9,7 @@ use crate::time::Wall;
 use crate::topology::model::Topology;
 use crate::topology::source::TopologyError;
 
-/// A topology with every key that another one needs, in which to validate a value that has no effect yet.
+/// A topology with all the keys that other keys depend on. It serves to validate a value that has no effect yet.
 const COMPLETE: &str = r#"
 cluster = "c"
 email = { from = "a@c.invalid", smtp = "smtp://c.invalid", username = "a", password_file = "p" }
@@ -49,7 +49,7 @@ pub struct Change {
 }
 
 impl Key {
-    /// The key that somebody means, in any spelling that a topology file accepts.
+    /// Finds a key by its name, in any spelling that a topology file accepts.
     pub fn find(typed: &str) -> Result<&'static Self, SettingError> {
         // What follows a `=` may be a secret.
         let name = typed.split('=').next().unwrap_or_default().trim().to_ascii_lowercase().replace('-', "_");

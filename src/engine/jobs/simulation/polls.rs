@@ -1,5 +1,6 @@
-//! Seeded runs of polls under the same faults. Once those stop, every host must show one result: the latest accepted vote of
-//! each account. The author and each voter must have one notification of the end, and hidden totals must not show early.
+//! Seeded runs of polls under crashes and partitions. Once the faults stop, every host must show the same result: the
+//! latest accepted vote of each account. The author and each voter must have one notification of the end, and hidden
+//! totals must not appear early.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -49,7 +50,7 @@ struct Ballot {
     votes: BTreeMap<UserId, BTreeMap<Hlc, u32>>,
 }
 
-struct Election {
+struct PollRun {
     world: World,
     ballots: Vec<Ballot>,
     /// The jobs that each gateway has started.
@@ -61,7 +62,7 @@ fn poll(seconds: u32) -> Box<Poll> {
     Box::new(build!(Poll { hide_totals: true, ..Poll::new(&["a".into(), "b".into(), "c".into()], seconds) }))
 }
 
-impl Election {
+impl PollRun {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
         let mut world = World::new(seed, None);
         for (key, name) in KEYS[1..].iter().zip(["bob", "cat", "dan"]) {
@@ -83,7 +84,7 @@ impl Election {
         posts.pop()?.details.poll.map(|view| *view)
     }
 
-    /// The author starts a poll or moves its end, or somebody votes.
+    /// Performs a random action: the author starts a poll or moves its end, or another account votes.
     fn act(&mut self, host: usize) {
         let (roll, seconds) = (self.world.below(12), 20 + u32::try_from(self.world.below(60)).unwrap());
         let (text, id) = ("which?".parse().unwrap(), format!("p{}", self.world.now.0).parse::<RequestId>().unwrap());
@@ -239,20 +240,20 @@ impl Election {
 
 /// Returns how often an account voted on several sides of a partition.
 fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
-    let mut election = Election::new(seed, mutant);
+    let mut run = PollRun::new(seed, mutant);
     for _ in 0..STEPS {
-        election.step();
-        election.check_hidden()?;
+        run.step();
+        run.check_hidden()?;
     }
-    election.settle();
-    if let Some(host) = election.world.dead.take() {
-        election.crash(host);
-        election.settle();
+    run.settle();
+    if let Some(host) = run.world.dead.take() {
+        run.crash(host);
+        run.settle();
     }
-    (0..HOSTS).try_for_each(|host| election.check_results(host))?;
-    let digests = Vec::from_iter(election.world.hosts.iter().map(|host| commit::store_state(&host.rows).digest));
+    (0..HOSTS).try_for_each(|host| run.check_results(host))?;
+    let digests = Vec::from_iter(run.world.hosts.iter().map(|host| commit::store_state(&host.rows).digest));
     assert!(digests.iter().all(|digest| *digest == digests[0]), "seed {seed}: the hosts differ");
-    Ok(election.ballots.iter().flat_map(|ballot| ballot.votes.values()).filter(|votes| votes.len() > 1).count())
+    Ok(run.ballots.iter().flat_map(|ballot| ballot.votes.values()).filter(|votes| votes.len() > 1).count())
 }
 
 #[test]
@@ -261,7 +262,7 @@ fn a_poll_has_one_result_whatever_fails() {
     let run = |seed| simulate(seed, None).unwrap_or_else(|reason| panic!("seed {seed}, {reason}"));
     let merged: usize = (0..seeds).map(run).sum();
     println!("{seeds} seeds merged {merged} votes that an account cast at several hosts");
-    assert!(merged as u64 > seeds / 4, "hardly anybody votes twice");
+    assert!(merged as u64 > seeds / 4, "too few accounts vote twice");
 }
 
 #[test]

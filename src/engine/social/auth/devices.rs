@@ -49,7 +49,8 @@ pub(crate) fn wrong_code() -> Refusal {
 
 /// The account that a key acts for, or why it may not act now.
 pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refusal> {
-    // Operators are whoever holds a process key now. Otherwise a thief of one could add a device for them, or lock them out.
+    // An operator is any client that holds a current process key, so operators have no devices. Otherwise a stolen
+    // process key could add a lasting device for them, or lock them out.
     if key == operator_id() {
         return Ok(key);
     }
@@ -176,7 +177,8 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             if !is_device(cx.rows, cx.user, *key) {
                 return reject(ErrorCode::NotJoined, "this is not one of your devices: nothing to revoke");
             }
-            // Whoever revokes another key keeps this one.
+            // Only the caller's own key can be the last one: after revoking any other key, the caller still has this
+            // one.
             let may_be_last = *key == UserId::of(&cx.key) && password(cx.rows, cx.user).is_none();
             if may_be_last && !cx.is_import() && all(cx.rows, cx.user).nth(1).is_none() {
                 return reject(ErrorCode::Oneself, "this is your only device: add another one first");
@@ -219,11 +221,12 @@ fn is_offered(cx: Context<'_>, user: UserId, code: &str) -> bool {
     *cx.id == code_id(hash) && (is_offered || invites::is_recovery_code(cx, user, code))
 }
 
-/// Whether a device was revoked or the password changed after a code was offered. A thief may have created it to return with.
+/// Whether a device was revoked or the password changed after a code was offered. That invalidates the code, because an
+/// attacker may have created it in order to regain access.
 fn is_outdated(cx: Context<'_>, user: UserId, code: &str, offered: Timestamp) -> bool {
     let password = |before| cx.view().record_before(user, Collection::Password, &RecordKey::Own, before);
     let is_grant = code.starts_with(GRANT);
-    // The first password ends only the codes that a revocation does not.
+    // Setting the first password invalidates only grants to apps, which a revocation leaves valid.
     let is_outdated = password(None).is_some_and(|(at, _)| at > offered && (is_grant || password(Some(at)).is_some()));
     // A browser that only authorizes an app is revoked before the app exchanges its code. An app offers no codes.
     is_outdated || (!is_grant && has_revoked_since(cx.rows, user, offered))

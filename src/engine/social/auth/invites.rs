@@ -35,7 +35,8 @@ fn invite(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, RecordRow)> {
     records::last(rows, operator_id(), Collection::Invite, &RecordKey::Id(hash))
 }
 
-/// When operators last revoked all credentials of an account; zero if never. An account id is the hash of no invite.
+/// When operators last revoked all credentials of an account, or zero if they never did. A lockout is stored as an
+/// invite under the account's id, which cannot collide with the hash of a real invite.
 pub(crate) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
     invite(rows, user).map_or(Hlc::ZERO, |(at, _)| at.hlc)
 }
@@ -46,10 +47,10 @@ pub(super) fn credential(rows: &dyn Rows, user: UserId, collection: Collection) 
     last.filter(|(at, _)| at.hlc > last_lockout(rows, user)).map_or(Value::Off, |(_, row)| row.record.value)
 }
 
-/// Whether this is a valid recovery code for an account. A later password ends it: somebody else may have the old link.
+/// Whether this is a valid recovery code for an account. A later password invalidates it, in case the link has leaked.
 pub(super) fn is_recovery_code(cx: Context<'_>, user: UserId, code: &str) -> bool {
     let changed = |collection| records::last(cx.rows, user, collection, &RecordKey::Own).map(|(at, _)| at);
-    // An e-mailed link depends on the address that it went to, and any other on whoever created it.
+    // An e-mailed link is void once the address changes, and any other link once its creator loses authority.
     let is_withdrawn = |issued| match code.starts_with(GRANT) {
         true => changed(Collection::EmailAddress) > Some(issued),
         false => issuers::is_reset_link_void(cx.view(), user),

@@ -25,7 +25,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .flags(&[Incidental]),
 ];
 
-/// The collections and keys of the records with which somebody could block an account.
+/// The collection and key of each record with which a user could block this account.
 pub(crate) fn covering(rows: &dyn Rows, account: UserId) -> impl Iterator<Item = (Collection, RecordKey)> {
     Collection::blocking().filter_map(move |declared| Some((declared.collection, declared.blocks?(rows, account)?)))
 }
@@ -41,7 +41,7 @@ pub(crate) fn has_any(view: View<'_>, owner: UserId) -> bool {
     view.has_written_between(owner, Collection::Mute, Collection::Block) || others.any(|of| view.has_written(owner, of))
 }
 
-/// A new mute ends the options of the last one.
+/// A repeated mute is also stored if the previous one has options, because it resets them.
 fn mute_repeats(cx: Context<'_>, record: &Record) -> Option<bool> {
     let has_options = || cx.view().record(cx.user, Collection::MuteOptions, &record.key).is_some();
     keeps_out(cx, record).map(|is_stored| is_stored || has_options())

@@ -82,7 +82,8 @@ pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
 fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let (view, user) = (reader.viewer.view, reader.viewer.user);
     let viewer = reader.viewer;
-    // All messages have the same participants, so anybody else stops at the first. Their exclusions differ.
+    // All messages have the same participants, so the scan stops at the first message if the viewer is not among them.
+    // Exclusions differ between messages, and are ignored for this check.
     let participants = |audience: Audience| build!(Audience { exclusions: None, ..audience });
     let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
         .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).map(participants).as_ref()));

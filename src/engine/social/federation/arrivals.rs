@@ -1,7 +1,7 @@
-//! When an activity with one id, and its undo, have arrived.
+//! Distinguishes a retried activity from a new one with the same id, by the times at which it and its undo arrived.
 //!
 //! Most servers give each activity a new id. Some derive it from the two accounts, so that a follow after an unfollow has
-//! the id of the first. Nothing in such an activity tells it from a retry, except time: a server retries soon if it has
+//! the id of the first. Nothing in such an activity differs from a retry, except time: a server retries soon if it has
 //! lost our response. So an id that arrives again after [`limits::ACTIVITY_RETRY_WINDOW`] is a new activity.
 //!
 //! For eight days, an `Undo` stands in for an activity that has never arrived. An id is rejected if it names another

@@ -40,9 +40,10 @@ pub(crate) const OLD_EXPIRY: &str = "remote-expired";
 pub(crate) struct Expiry<'a> {
     view: View<'a>,
     calendar: Calendar,
-    /// What arrived earlier is old.
+    /// Content that arrived before this time may expire.
     before: Wall,
-    /// A delete or an undo stays until here, while its server may still retry what it undoes.
+    /// A delete or an undo that arrived after this time stays, because its server may still retry the original
+    /// activity.
     retried_since: Wall,
 }
 
@@ -75,7 +76,7 @@ impl<'a> Expiry<'a> {
         self.calendar.date(at) < limit
     }
 
-    /// The requests that go together with this one, or none if it stays.
+    /// The requests that expire together with this one, or none if it stays.
     fn expiring_with(&self, user: UserId, id: RequestId, row: RequestRow<Payload>) -> Vec<Request> {
         let (rows, post) = (self.view.rows, PostId { author: user, request: id.clone() });
         let (ids, limit) = match row.with_payload(rows, user).payload {
@@ -117,7 +118,7 @@ impl<'a> Expiry<'a> {
         (parts.chain([post.request.clone()]).collect(), self.before)
     }
 
-    /// The same for a write of a record.
+    /// The requests that expire with a write of a record, and the time before which all must be written.
     fn of_record(&self, user: UserId, id: RequestId, record: &Record) -> (Vec<RequestId>, Wall) {
         let (Record { collection, key, .. }, rows, stays) = (record, self.view.rows, (Vec::new(), self.before));
         let Some((_, last)) = records::last(rows, user, *collection, key) else { return stays };
@@ -149,8 +150,9 @@ impl<'a> Expiry<'a> {
         Merged::new(self.view, &replies, None).next().is_some()
     }
 
-    /// Whether its author has pinned a post, anybody has boosted it lately, or a local account has marked it, voted in it,
-    /// quoted it or scheduled a reply. A post that moderators have removed stays too, so that they can restore it.
+    /// Whether its author has pinned a post, any account has boosted it recently, or a local account has marked it,
+    /// voted in it, quoted it or scheduled a reply. A post that moderators have removed stays too, so that they can
+    /// restore it.
     fn is_touched(&self, post: &PostId) -> bool {
         use Collection::{Bookmark, Boost, Like, Pin, Remove, Vote};
         let (rows, key) = (self.view.rows, RecordKey::Post(post.clone()));

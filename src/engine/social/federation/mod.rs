@@ -9,7 +9,7 @@
 //! | `moves` | carries users' choices about an account over to its successor |
 //! | [`restoration`] | restores a deleted remote account that its server serves again |
 //! | [`reads`] | what gateways need to send, verify and serve |
-//! | [`arrivals`] | tells a retried activity from a new one with the same id |
+//! | [`arrivals`] | distinguishes a retried activity from a new one with the same id |
 //! | [`settle`] | makes likes, boosts, follows, blocks and votes agree with activities that arrive in any order |
 //! | [`expiry`] | finds the remote posts and activities that nobody here needs any more |
 //! | [`accounts`], `history` | which remote accounts, and which old writes of their toggles, are still needed |

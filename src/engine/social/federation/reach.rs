@@ -226,7 +226,8 @@ fn created(rows: &dyn Rows, post: &PostId) -> Hlc {
     posts::request(rows, post).and_then(|row| Some(row.entries.first()?.hlc)).unwrap_or(Hlc(u64::MAX))
 }
 
-/// Whether a restricted post is older than an account's [return](super::restoration), and so perhaps for somebody else.
+/// Whether a restricted post predates the [restoration](super::restoration) of an account. If so, it may have been
+/// meant for a previous owner of that account.
 pub(super) fn is_for_predecessor(rows: &dyn Rows, user: UserId, post: &PostId) -> bool {
     let returned = records::last(rows, user, Collection::Suspend, &RecordKey::Account(user));
     returned.is_some_and(|(at, _)| names::is_remote(rows, user) && user != post.author && created(rows, post) < at.hlc)

@@ -54,7 +54,7 @@ enum Correction {
     Rejection(Turned),
 }
 
-/// Corrects the records that these requests have a bearing on.
+/// Corrects the records that these requests affect.
 pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
     let mut records = BTreeSet::new();
     for Conflict { user, request, subject } in conflicts.iter().filter(|one| names::is_remote(&commit.rows, one.user)) {
@@ -110,7 +110,7 @@ fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Re
     commit.create_own(user, id, Payload::Record(record))
 }
 
-/// Tells the follower's server that the follow with this key has ended.
+/// Queues a `Reject`, so that the follower's server learns that the follow with this key has ended.
 fn reject(
     commit: &mut Commit<'_, Payload>,
     follower: UserId,

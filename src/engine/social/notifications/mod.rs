@@ -133,7 +133,8 @@ fn is_only_subscribed(viewer: &Viewer<'_>, post: &PostView) -> bool {
         && !viewer.is_mentioned_in(post)
 }
 
-/// Whether a post of a subscribed author notifies: it must belong in the home timeline, and not reply to somebody else.
+/// Whether a post by a subscribed author notifies. It must belong in the home timeline, and must not be a reply to
+/// another account.
 fn is_announced(viewer: &Viewer<'_>, post: &PostView) -> bool {
     let author = post.details.user;
     post.visibility() != Visibility::Direct

@@ -27,7 +27,7 @@ pub(crate) fn of(view: View<'_>, user: UserId) -> Option<Role> {
     view.unbounded().value(operator_id(), Collection::Role, &RecordKey::Account(user)).get()
 }
 
-/// Whether an account may make itself the admin. The first role that anybody gets ends the offer.
+/// Whether an account may make itself the admin. The offer ends once any account has been given a role.
 pub(crate) fn is_offered(view: View<'_>, user: UserId) -> bool {
     view.unbounded().is_on(operator_id(), Collection::AdminOffer, &RecordKey::Account(user))
         && !view.has_written(operator_id(), Collection::Role)
@@ -52,7 +52,7 @@ fn check_grant(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if cx.is_import() { Ok(()) } else { moderation::check_not_deleted(cx.rows, user) }
 }
 
-/// The other side of a partition may hold the grant.
+/// A redundant revocation is stored by an import, and during a partition, whose other side may hold the grant.
 fn revocation_repeats(cx: Context<'_>, record: &Record) -> Option<bool> {
     (record.value == Value::Off).then(|| cx.is_import() || cx.rules.is_cut_off)
 }

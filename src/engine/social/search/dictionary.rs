@@ -1,4 +1,4 @@
-//! A sorted set of terms in rows of Meta, which tells with one lookup whether any term starts with a prefix.
+//! A sorted set of terms in rows of Meta. One lookup shows whether any term starts with a given prefix.
 //!
 //! The terms are divided into pages. A page's key is the name of the dictionary followed by the page's last term. In a
 //! page, each term is the number of leading bytes that it shares with the one before it, the number of its other bytes,

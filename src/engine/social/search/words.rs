@@ -1,7 +1,7 @@
 //! Search by words: a scan of all posts that may hold them ([`super::index`]), a million in a fifth of a second.
 //!
-//! Most rows are judged by their bytes alone: each word is looked for by its rarest letter, and the one that was missing last
-//! is looked for first. Only a row that may hold all words is decoded, or one with letters that fold to others.
+//! Most rows are ruled out without decoding. Each word is located by its rarest letter, starting with the word that was
+//! most recently missing. A row is decoded only if it may contain all words, or has letters that fold to others.
 
 use std::cell::Cell;
 
@@ -27,19 +27,19 @@ const WHOLE_ROW_BYTES: usize = 2_500;
 #[derive(Debug)]
 pub(crate) struct Words {
     all: Vec<Word>,
-    /// Those that must be adjacent, whatever punctuation is between them.
+    /// The sequences of words that must be adjacent, ignoring punctuation.
     phrases: Vec<String>,
     /// What to look up in the index.
     pub(super) terms: Vec<String>,
-    /// The place of the word that was missing last: it is probably the rarest.
+    /// The index of the word that was most recently missing from a row. It is probably the rarest.
     missing: Cell<usize>,
 }
 
 #[derive(Debug)]
 struct Word {
-    /// Folded.
+    /// The word, with its case, width and accents folded.
     text: String,
-    /// The place of the byte to look for, if the word can be written in ASCII only.
+    /// The index of the word's rarest byte, if the word is plain ASCII.
     rarest: Option<usize>,
 }
 
@@ -60,19 +60,19 @@ impl Words {
         if all.len() > limits::SEARCH_WORDS_MAX {
             return Err(too_many());
         }
-        let phrases = phrases.into_iter().map(without_signs).collect();
-        // They only rule blocks of posts out, so the first ones will do.
+        let phrases = phrases.into_iter().map(without_punctuation).collect();
+        // Terms only rule out blocks of posts, so dropping the excess cannot lose a match.
         let terms =
             all.iter().flat_map(|word| terms(&word.text)).take(limits::SEARCH_WORDS_MAX).map(str::to_owned).collect();
         Ok(Self { all, phrases, terms, missing: Cell::new(0) })
     }
 
-    /// Whether there are none: the text had only spaces or empty quotes.
+    /// Whether the search has no words, because its text had only spaces or empty quotes.
     pub(crate) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
 
-    /// Whether a row of Posts holds all of them in what is [searched].
+    /// Whether the [searched] text of a row of Posts contains all words and phrases.
     pub(crate) fn are_in(&self, rows: &dyn Rows, key: &[u8], row: &[u8]) -> bool {
         let folds = |text: &[u8]| !text.is_ascii() && String::from_utf8_lossy(text).contains(is_variant);
         let needs_decoding =
@@ -86,13 +86,13 @@ impl Words {
         let Some(post) = PostRow::decode(row) else { return false };
         let text = searched(rows, key, &post);
         let has_phrases = || {
-            let text = without_signs(&text);
+            let text = without_punctuation(&text);
             self.phrases.iter().all(|phrase| has_word(&text, phrase))
         };
         self.all.iter().all(|word| has_word(&text, &word.text)) && (self.phrases.is_empty() || has_phrases())
     }
 
-    /// Whether the bytes of a row may hold all of them, in any case.
+    /// Whether the raw bytes of a row may contain all words, ignoring case.
     fn may_be_in(&self, row: &[u8]) -> bool {
         if self.all.get(self.missing.get()).is_some_and(|first| !first.may_be_in(row)) {
             return false;
@@ -120,12 +120,12 @@ pub(crate) fn searched(rows: &dyn Rows, key: &[u8], post: &PostRow<'_>) -> Strin
     fold(&Vec::from_iter([warning, post.text].into_iter().chain(further.map(String::as_str))).join("\n"))
 }
 
-/// The letters and digits of a text that stand together.
+/// The runs of consecutive letters and digits in a text.
 fn runs(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| !letter.is_alphanumeric()).filter(|run| !run.is_empty())
 }
 
-fn without_signs(text: &str) -> String {
+fn without_punctuation(text: &str) -> String {
     runs(text).collect::<Vec<_>>().join(" ")
 }
 
@@ -135,7 +135,7 @@ pub(super) fn split_phrase(text: &str) -> Option<(&str, &str)> {
     MARKS.into_iter().find_map(|marks| text.strip_prefix(marks)?.split_once(marks))
 }
 
-/// The words of a text, without the signs that end a sentence; what stands between quotes counts as one.
+/// Splits a search into words without trailing punctuation. A quoted phrase counts as one word.
 fn parts(text: &str) -> Vec<&str> {
     const SIGNS: [char; 17] =
         ['.', ',', ';', ':', '!', '?', '،', '؛', '؟', '。', '、', '！', '？', '，', '।', '॥', '…'];
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quotes_keep_words_together_where_they_begin_one() {
+    fn a_quote_opens_a_phrase_only_at_the_start_of_a_word() {
         assert_eq!(parts(" wild  \"two geese\" \"\"x"), ["wild", "two geese", "", "x"]);
         assert_eq!(parts("5\" bolt 3\" nut"), ["5\"", "bolt", "3\"", "nut"]);
         assert_eq!(parts("“two geese”, where? ..."), ["two geese", "where", "..."]);

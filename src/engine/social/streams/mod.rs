@@ -2,7 +2,7 @@
 //!
 //! A post may arrive as several entries with one request id, which two hosts accepted during a partition. A stream
 //! delivers it at the first of them. Its cursor then holds that entry, so the others are known as retries at every host.
-//! Only apps hear of those, because they know the post by the timestamp of one entry.
+//! Only apps get events for those, because they identify the post by the timestamp of one entry.
 //!
 //! One entry may give a stream several events. A client that continues from any but the last gets all of them again.
 
@@ -41,7 +41,7 @@ pub fn advance_streams(
         }
     }
     if live.all.is_empty() && !ended.is_empty() {
-        // Anybody can generate keys, and must not have the log read for nothing.
+        // Do not read the log if every stream was rejected. Keys cost nothing, so any client could cause that work.
         return (ended, from.clone());
     }
     let (steps, reached) = walk_entries(STEP_LIMITS, rows, from, high_watermark, &live);

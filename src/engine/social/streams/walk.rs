@@ -284,7 +284,7 @@ impl<'a> Walk<'a> {
         let mut streams = self.homes(author, at, &post, &topics);
         let view = View::new(rows, &self.reached);
         streams.extend(self.subscribers.marked(view, &key));
-        // Whoever got a boost has the post, whatever it replies to.
+        // A stream that delivered a boost has the post, even if it would have omitted the post as a reply.
         let hiding = self.subscribers.hiding(self.view, author);
         for (user, at) in boosts(view, &key) {
             let listeners = self.listeners(user);
@@ -430,7 +430,8 @@ impl<'a> Walk<'a> {
         let (now, then) = (View::new(rows, &self.reached), View::new(rows, &before));
         let [since, until] = [now, then].map(|view| Follows::new(view).since(follower, followee));
         let Some(since) = since.filter(|_| since != until) else { return 0 };
-        // If the request was known with a later timestamp, its row has the earlier one by now, and says nothing of then.
+        // If this entry is an earlier attempt of a known request, the row now has the earlier timestamp, and no longer
+        // shows what applied before.
         let is_new = request.first_in(&before).is_none();
         let was_delivered = |at: Timestamp| {
             let follow = || then.record_before(follower, Collection::Follow, &RecordKey::Account(followee), Some(at));
@@ -479,7 +480,7 @@ fn listening(listeners: &[Listener], at: Timestamp) -> impl Iterator<Item = Slot
     listeners.iter().filter(move |(_, after)| after.is_none_or(|after| at > after)).map(|(slot, _)| *slot)
 }
 
-/// Who boosted a post and when; only the first of very many.
+/// The accounts that boosted a post, and when. The list ends after `FEED_LATE_POSTS_MAX` of them.
 fn boosts(view: View<'_>, post: &RecordKey) -> Vec<(UserId, Timestamp)> {
     let mut found = Vec::new();
     records::each_owner(view.rows, Collection::Boost, post, &mut |user| {

@@ -1,4 +1,4 @@
-//! Items: effects as lists name them.
+//! Items: the references to posts and records that timelines and other lists consist of.
 
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::memo::Cached;
@@ -37,7 +37,7 @@ pub struct Item {
     pub subject: Vec<u8>,
 }
 
-/// Identifies an item in a cache: its timestamp, and a hash that tells imported writes of one time apart.
+/// Identifies an item in a cache: its timestamp, and a hash that distinguishes imported writes with the same timestamp.
 pub(crate) type ItemKey = (Timestamp, UserId);
 
 impl Item {

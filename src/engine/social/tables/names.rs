@@ -24,7 +24,7 @@ use gaggle_protocol::unknown_variant;
 
 /// The fewest digits of a suffix.
 const SUFFIX_DIGITS: usize = 4;
-/// The fewest bytes of an id that name somebody alone: nobody can make a key whose id begins like a given one.
+/// The shortest prefix of an id that identifies an account. Generating a key that matches a given one is infeasible.
 const ID_BYTES_MIN: usize = 7;
 
 /// A row of Users.
@@ -47,7 +47,7 @@ pub(crate) struct NameRow {
     pub(crate) name: UserName,
 }
 
-/// Who claims a name, in the order of the claims.
+/// The claimants of a name, in the order of their claims.
 pub(crate) type Claims = Vec<(UserId, Timestamp, NameRow)>;
 
 /// The prefix of the keys of all claims of a lowercase name.
@@ -108,7 +108,7 @@ fn handle_owner(rows: &dyn Rows, handle: &str) -> Option<UserId> {
     if claimants.len() > 1 { claimants.into_iter().max_by_key(claimed) } else { claimants.first().copied() }
 }
 
-/// Who owns a name.
+/// The account that owns a lowercase name: its earliest claimant.
 pub(crate) fn owner(rows: &dyn Rows, folded: &str) -> Option<UserId> {
     let group = claims_prefix(folded);
     let mut owner = None;

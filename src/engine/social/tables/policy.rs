@@ -81,7 +81,8 @@ pub enum Access {
     Public,
     /// Only the owner may read them. They are in exports.
     Private,
-    /// Only the owner may read them, and they are not exported: they mean nothing in another cluster, or let somebody in.
+    /// Only the owner may read them. They are not exported, because they mean nothing in another cluster or grant
+    /// access.
     Local,
     /// Only a gateway may read them, on behalf of the owner. They are not exported.
     Secret,
@@ -104,7 +105,7 @@ pub enum Flag {
     Cutoffs,
     /// The inverse index lists its records that have a value, as it does toggles that are on.
     Listed,
-    /// The same together with the value, so that one scan can count them.
+    /// Like [`Self::Listed`], but the index holds the value too, so that one scan can count the records.
     ListedWithValue,
     /// A gateway may write it for a key without an account. It limits those writes per address, whereas another client
     /// could generate keys without end.
@@ -159,7 +160,7 @@ pub trait Declared: Copy {
     }
 }
 
-/// Whether only operators may write a record, and `owner` is none.
+/// Whether only operators may write a record, and `owner` is not an operator.
 pub(crate) fn is_forbidden_to(record: &Record, owner: UserId) -> bool {
     record.collection.is_for_operators() && owner != operator_id() && !record.deletes_account_of(owner)
 }

@@ -17,7 +17,7 @@ use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::text::{self, VARIANTS};
 
-/// Prefixes that one walk visits at most, because anybody can make up spellings.
+/// The most prefixes that one walk visits. Users can invent any number of spellings.
 const PREFIXES_MAX: usize = 4 * limits::HASHTAG_CHARS_MAX;
 
 /// Keys that consist of a root, a hashtag, a zero byte and anything else.
@@ -35,7 +35,7 @@ impl<'a> TagIndex<'a> {
         Self { rows, table: Table::Topics, root }
     }
 
-    /// The hashtags that anybody follows.
+    /// The hashtags that at least one account follows.
     pub(crate) fn followed(rows: &'a dyn Rows) -> Self {
         Self { rows, table: Table::SettingsBySubject, root: vec![Collection::FollowTag as u8] }
     }

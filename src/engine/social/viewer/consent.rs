@@ -28,7 +28,8 @@ fn includes(rows: &dyn Rows, groups: &[Group], author: UserId, user: UserId) -> 
     })
 }
 
-/// Whether a local account may interact with a post, at once or with approval. Whoever it addresses may always reply.
+/// Whether a local account may interact with a post, at once or with approval. An account that the post mentions or
+/// replies to may always reply.
 pub(crate) fn allows(rows: &dyn Rows, post: &PostId, interaction: Interaction, user: UserId) -> bool {
     let addresses = |row: PostRow<'_>| {
         row.reply_to.is_some_and(|parent| parent.author == user)

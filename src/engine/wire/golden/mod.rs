@@ -1,4 +1,4 @@
-//! Golden bytes: one message of every form that crosses.
+//! Golden bytes: one sample of every message on the wire.
 //!
 //! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. The file is
 //! released and never changes: a new message gets a new version and a file of its own.
@@ -53,10 +53,10 @@ use gaggle_protocol::model::requests::export::ExportCursor;
 use gaggle_protocol::model::requests::query::{ListPart, ReadOnes};
 use gaggle_protocol::model::users::account::Device;
 
-/// Whether these bytes mean the message.
+/// Checks that bytes decode to the message of a sample.
 type Reads = Box<dyn Fn(&[u8]) -> bool>;
 
-/// A message as it is kept: its line, and whether the bytes of a line mean it.
+/// One message: its line in the recorded file, and a check that the bytes of that line decode to it.
 struct Sample {
     line: String,
     reads: Reads,
@@ -207,7 +207,7 @@ fn heartbeats() -> Vec<Sample> {
     vec![sample("heartbeat", heartbeat), sample("hello", hello)]
 }
 
-/// What can be asked. A new question gets its name below, and a line here.
+/// A sample of every version 1 query.
 fn questions() -> Vec<Sample> {
     let (post, names) = (post().post_id(), vec!["ann".to_owned()]);
     let timeline = |of| Question::Timeline { of, limit: 20, since: None, before: None, after: Some(Hlc(500)) };
@@ -452,12 +452,12 @@ fn check(file: &str, samples: Vec<Sample>) {
 }
 
 #[test]
-fn every_form_has_its_golden_bytes_and_is_read_from_them() {
+fn every_message_encodes_to_its_golden_bytes_and_decodes_from_them() {
     check("wire-1.txt", [peers(), heartbeats(), questions(), clients(), servers()].into_iter().flatten().collect());
 }
 
 #[test]
-fn a_build_that_is_told_so_understands_what_an_older_one_did() {
+fn a_build_capped_at_an_older_version_negotiates_that_version() {
     let old = Versions::upto(0);
     assert_eq!((old.common(Versions::OURS), Versions::OURS.common(old)), (Some(0), Some(0)));
     assert!(old.knows(0) && !old.knows(1) && Versions::OURS.knows(VERSION));

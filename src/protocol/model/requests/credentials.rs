@@ -93,12 +93,12 @@ impl Query {
 }
 
 impl Operation {
-    /// Lets whoever presents this code add a key to the caller's account, until the given time.
+    /// Offers a code with which one new key can be added to the caller's account, until the given time.
     pub fn offer_code(code: &str, until: Wall) -> Result<Self, InvalidName> {
         Ok(Self::set(Collection::DeviceCode, RecordKey::Id(code_key(code)), expiry(until)?))
     }
 
-    /// Lets whoever presents this code add keys from now on. The code is the stretched password.
+    /// Sets the password with which keys can be added to the caller's account. `code` is the stretched password.
     pub fn set_password(code: &str) -> Result<Self, InvalidName> {
         Ok(Self::set_own(Collection::Password, Value::Text(code_key(code).to_string().parse()?)))
     }
@@ -130,8 +130,8 @@ impl Operation {
         Ok(self)
     }
 
-    /// The hash of the password, if this login presents a two-factor code. Guesses are counted under it, so only somebody
-    /// who knows the password can use up an account's attempts.
+    /// The hash of the password, if this login presents a two-factor code. Guesses are counted under that hash, so an
+    /// attacker without the password cannot use up an account's attempts.
     #[doc(hidden)]
     pub fn second_factor_guess(&self) -> Option<UserId> {
         let Self::Record(Record { collection: Collection::Password, value: Value::Text(text), .. }) = self else {

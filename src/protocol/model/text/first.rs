@@ -21,7 +21,7 @@ pub(super) fn parts(text: &str) -> Vec<Part<'_>> {
         };
         let Some((part, length)) = found else {
             at += char.len_utf8();
-            // A mark belongs to the letter or the picture before it, and `example.org/@ann` is one word.
+            // A combining mark belongs to the preceding letter or emoji, and `example.org/@ann` is one word.
             if (char.is_ascii() || !is_combining_mark(char)) && char != '/' {
                 before = char;
             }
@@ -41,7 +41,7 @@ pub(super) fn parts(text: &str) -> Vec<Part<'_>> {
     parts
 }
 
-/// How many bytes of a text, from a place on, are of such characters.
+/// The length in bytes of the run of matching characters that starts at `from`.
 fn span(text: &str, from: usize, belongs: impl Fn(char) -> bool) -> usize {
     run(text.get(from..).unwrap_or_default(), belongs).len()
 }
@@ -52,10 +52,10 @@ fn mention(text: &str) -> Option<(Part<'_>, usize)> {
         return None;
     }
     let digits = span(text, name + 2, |char| char.is_ascii_hexdigit());
-    // No id has more digits.
+    // An account id has 32 digits, so a longer run is not a suffix.
     let suffixed = text[1 + name..].starts_with('~') && (4..=32).contains(&digits);
     let length = if suffixed { name + 2 + digits } else { name + 1 };
-    // `@ann@elsewhere.example` is somebody else.
+    // `@ann@elsewhere.example` does not mention the local `ann`.
     let host = span(text, length + 1, |char| char.is_alphanumeric() || char == '-');
     let domain = text.get(length + 1 + host..).and_then(|rest| rest.strip_prefix('.')).unwrap_or_default();
     if text[length..].starts_with('@') && host > 0 && domain.starts_with(char::is_alphanumeric) {
@@ -69,7 +69,8 @@ fn hashtag(text: &str) -> Option<(Part<'_>, usize)> {
     spelling::is_valid(&spelling::normalize(&text[1..length])).then(|| (Part::Hashtag(&text[..length]), length))
 }
 
-/// What no address has: also signs of Chinese and Japanese, and marks of direction, which could show another address.
+/// The characters that end a link. They include Chinese and Japanese punctuation, and bidirectional controls, which
+/// could make a link look like another one.
 pub(super) const AFTER_LINK: &str = "<>\"“”„«»…،؛؟।。、，；！？（）「」『』【】《》\u{61c}\u{200e}\u{200f}\u{202a}\u{202b}\u{202c}\u{202d}\u{202e}\u{2066}\u{2067}\u{2068}\u{2069}";
 
 fn link(text: &str) -> Option<(Part<'_>, usize)> {
@@ -77,7 +78,7 @@ fn link(text: &str) -> Option<(Part<'_>, usize)> {
     let begins_with = |scheme: &&str| text.get(..scheme.len()).is_some_and(|start| start.eq_ignore_ascii_case(scheme));
     let scheme = ["https://", "http://"].into_iter().find(begins_with)?;
     let address = &text[..span(text, 0, |char| !char.is_whitespace() && !AFTER_LINK.contains(char))];
-    // A mark at the end belongs to the sentence, and so does a bracket that began before the address.
+    // Trailing punctuation belongs to the sentence, and so does a bracket that was opened before the link.
     let mut end = address.trim_end_matches(['.', ',', ';', ':', '!', '?', ')', ']', '\'', '’', '：']).len();
     let (trimmed, marks) = address.split_at(end);
     for (open, close) in [('(', ')'), ('[', ']')] {
@@ -146,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_ends_with_a_picture_and_not_with_a_slash() {
+    fn an_emoji_ends_a_word_and_a_slash_does_not() {
         assert_eq!(parts("❤\u{fe0f}@ann"), [Part::Plain("❤\u{fe0f}"), Part::Mention("@ann")]);
         for text in ["e\u{301}@ann", "videos.example/@ann", "example.org/#install"] {
             assert_eq!(parts(text), [Part::Plain(text)]);
@@ -154,9 +155,9 @@ mod tests {
         assert_eq!(parts("@ann/@bob"), [Part::Mention("@ann"), Part::Plain("/"), Part::Mention("@bob")]);
     }
 
-    /// Each of them is a part of a key, and the store has room for 511 bytes.
+    /// Hashtags and mentions become parts of keys, and a key in the store has at most 511 bytes.
     #[test]
-    fn what_is_too_long_for_a_list_is_plain_text() {
+    fn a_hashtag_or_suffix_too_long_to_index_is_plain_text() {
         let whole = |text: &str| parts(text) == [Part::Plain(text)];
         assert!(whole(&format!("#{}", "é".repeat(101))) && !whole(&format!("#{}", "é".repeat(100))));
         let id = format!("@ann~{}", "0".repeat(33));

@@ -12,7 +12,7 @@ pub struct InviteTerms {
     /// How many accounts may register with it.
     #[n(0)]
     pub max_uses: u32,
-    /// Whom it is for. Only its hash is stored, so this tells invites apart.
+    /// A note on whom the invite is for. It identifies the invite in lists, because only a hash of its text is stored.
     #[n(1)]
     pub note: String,
 }
@@ -85,7 +85,7 @@ pub struct Mailbox {
     pub address: String,
 }
 
-/// An e-mail to send. The last field of each tells its job from earlier ones.
+/// An e-mail to send. The last field of each variant distinguishes its job from earlier ones.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub enum Mail {

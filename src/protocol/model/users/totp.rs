@@ -26,7 +26,8 @@ impl Totp {
         (step.saturating_sub(1)..=step + 1).any(|step| self.code(step) == code)
     }
 
-    /// The codes for a user who has lost the app. Whoever has the secret can log in anyway, so they are derived from it.
+    /// The codes for a user who has lost the app. Deriving them from the secret is safe, because the secret already
+    /// passes the second factor.
     pub fn recovery_codes(&self) -> impl Iterator<Item = String> {
         (0..RECOVERY_CODES).map(|number| {
             let bytes = blake3::derive_key("gaggle recovery code", &[&self.secret[..], &[number]].concat());

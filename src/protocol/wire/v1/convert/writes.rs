@@ -246,12 +246,12 @@ impl WriteOp {
         Operation::block(name).map(Self::of)
     }
 
-    /// Lets whoever presents this code add a key to the caller's account, until the given time.
+    /// Offers a code with which one new key can be added to the caller's account, until the given time.
     pub fn offer_code(code: &str, until: Wall) -> Result<Self, InvalidName> {
         Operation::offer_code(code, until).map(Self::of)
     }
 
-    /// Lets whoever presents this code add keys from now on. The code is the stretched password.
+    /// Sets the password with which keys can be added to the caller's account. `code` is the stretched password.
     pub fn set_password(code: &str) -> Result<Self, InvalidName> {
         Operation::set_password(code).map(Self::of)
     }
