@@ -2,7 +2,7 @@
 //!
 //! The rows come in any order, and free pages add outdated versions of them. Those are harmless, because versions of a
 //! request merge like those of two replicas. A request survives if its entry is intact, or its row and that of its effect.
-//! The tests are in `service/tests/privacy/salvage.rs`.
+//! The tests are in `service/tests/salvage.rs`.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;

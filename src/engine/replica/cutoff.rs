@@ -9,7 +9,7 @@
 //! A cutoff of [entries](super::erasure) names them itself. Its id only decides between equal ones.
 //!
 //! Which cutoffs are harmless is decided by the host that creates them, and is no part of the merge. The tests are in
-//! `service/tests/compaction`.
+//! `social/compaction/tests.rs`.
 
 use uuid::Uuid;
 

@@ -12,7 +12,9 @@ pub mod salvage;
 mod write;
 
 #[cfg(test)]
-pub(crate) mod tests;
+pub(crate) mod testing;
+#[cfg(test)]
+mod tests;
 
 pub use compat::*;
 pub(crate) use read::step_from_v1;

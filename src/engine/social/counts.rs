@@ -3,6 +3,9 @@
 //! A count reflects every stored entry, omits suspended accounts, and does not depend on the reader. It comes from the
 //! [derived rows](super::tables::derived), or from a scan while those are being built. [`verify`] compares the two.
 
+#[cfg(test)]
+mod tests;
+
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt::Debug;

@@ -4,6 +4,9 @@
 //! one. A write is never placed before an undated one that it depends on. That may be an earlier line, which an older
 //! release imported: an unfollow would then lose to its follow, and a follow request would precede the lock.
 
+#[cfg(test)]
+mod tests;
+
 use crate::replica::keys::Timestamp;
 use crate::replica::log;
 use crate::replica::rows::Rows;

@@ -7,7 +7,8 @@
 //! | access | [`moderation`], [`viewer`] | the only way from a stored post to a response |
 //! | features | one folder each | the [`declaration`] of its collections, its rules and its queries |
 //!
-//! Tests that span features are in `service/tests`.
+//! A module's tests are in its `tests.rs`, and use the fixtures in `service/testing`. Tests that span features are in
+//! `service/tests`.
 
 pub(crate) mod accounts;
 pub(crate) mod admin;

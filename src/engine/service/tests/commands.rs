@@ -166,7 +166,7 @@ fn the_primary_checks_roles_and_logs_only_what_happens() {
 }
 
 #[test]
-fn the_primary_checks_the_role_of_whom_a_gateway_names_in_an_operators_write() {
+fn the_primary_checks_the_role_of_the_account_that_a_gateway_names_in_an_operators_write() {
     let mut host = club();
     let by = |who, op| Action::Moderate(vec![Event { by: Some(user(who)), ..Event::new("test") }], vec![op]);
     let removal = |collection| Operation::set(collection, RecordKey::Id(user(9)), Value::Off);
@@ -190,7 +190,7 @@ fn the_primary_checks_the_role_of_whom_a_gateway_names_in_an_operators_write() {
     let suspension = Operation::set_account(Collection::Suspend, "bob", Value::On);
     perform(&mut host, operator_key(), "c", by(ANN, suspension)).unwrap();
     assert_eq!(code(&mut host, BOB, Collection::SignUp), ErrorCode::Suspended);
-    // An operator's own program may name anybody.
+    // An operator's own program may name any account.
     host.rules.source = Source::Person;
     assert!(code(&mut host, CAT, Collection::SignUp).is_no_change());
 }

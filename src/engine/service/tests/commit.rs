@@ -1,15 +1,23 @@
-//! The fence, runs, cuts, and reading the log.
+//! Committing: the fence, batches from other hosts, reading the log, and the limits on entries and origins.
 
-use super::*;
+use crate::replica::rows::Table;
 use crate::replica::trim::Trim;
-use crate::service::commit::{Fenced, writer};
+use crate::service::admission::{WriteOp, WriteRequest};
+use crate::service::commit::{
+    EntryBatch, Fenced, Write, WriteId, WriteOutcome, WriterMark, commit, take_epoch, writer,
+};
 use crate::service::digest_of;
-use crate::service::entry::EntryError;
+use crate::service::entry::{Entry, EntryError};
+use crate::service::kind::Payload;
 use crate::service::log::read_log;
-use crate::service::post::{PostId, Presentation};
-use crate::service::snapshot::{self, Cursor, Part};
-use gaggle_base::id::VersionVector;
+use crate::service::post::Post;
+use crate::service::query::PostList;
+use crate::service::tables::Tables;
+use crate::service::testing::host::{Host, batch, entry, first_posts, key, origin};
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::{EntryId, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
 
 #[test]
 fn a_writer_of_an_old_epoch_commits_nothing() {
@@ -25,7 +33,7 @@ fn a_writer_of_an_old_epoch_commits_nothing() {
 }
 
 #[test]
-fn a_host_without_an_origin_takes_no_requests() {
+fn a_host_without_an_origin_rejects_requests() {
     let mut rows = Tables::default();
     let epoch = take_epoch(&mut rows, &WriterMark { process: "P".parse().unwrap(), pid: 1, version: 1 }).epoch;
     let op = WriteOp::register("ann".parse().unwrap());
@@ -36,7 +44,7 @@ fn a_host_without_an_origin_takes_no_requests() {
 }
 
 #[test]
-fn a_batch_with_wrong_bytes_is_refused_as_a_whole() {
+fn an_invalid_batch_is_rejected_as_a_whole() {
     let mut host = Host::new("a", 1);
     let all = first_posts(5);
     let refused = |host: &mut Host, batch: EntryBatch| {
@@ -68,7 +76,7 @@ fn a_batch_waits_for_its_predecessor_and_its_dependencies() {
     let on = |host: &str, seq| WriteOutcome::Waits { on: EntryId { origin: origin(host), seq: Seq(seq) } };
     assert_eq!(host.write(Write::Batch(batch("b", 2, &all[1..]))), on("b", 1));
     assert_eq!(host.write(Write::Batch(batch("b", 1, &all))), on("c", 2));
-    assert_eq!(host.store_state().vector.get(origin("b")), Seq(1), "what comes before was taken");
+    assert_eq!(host.store_state().vector.get(origin("b")), Seq(1), "the earlier entry is applied");
     let mut theirs = first_posts(2);
     for entry in &mut theirs {
         entry.id.origin = origin("c");
@@ -82,7 +90,7 @@ fn a_batch_waits_for_its_predecessor_and_its_dependencies() {
 }
 
 #[test]
-fn the_clock_is_above_every_entry_taken_in() {
+fn a_new_timestamp_exceeds_that_of_every_replicated_entry() {
     let mut host = Host::new("a", 1);
     let far = Hlc::at(Wall(1_000_000));
     let entry = Entry { hlc: far, ..first_posts(1).remove(0) };
@@ -132,113 +140,8 @@ fn a_read_of_alternating_origins_has_a_maximum_of_batches() {
     assert!(runs.windows(2).all(|pair| pair[0].origin != pair[1].origin));
 }
 
-/// The smallest part of a host's snapshot that begins here.
-fn part(source: &Host, at: &[u8]) -> Part {
-    let chunk = snapshot::read_chunk(&source.rows, at, 1);
-    Part { at: at.to_vec(), bytes: chunk.bytes, next: chunk.next, vector: source.store_state().vector }
-}
-
 #[test]
-fn a_snapshot_continues_at_another_host_and_holds_what_both_held() {
-    let (mut first, mut second) = (Host::new("a", 1_000_000), Host::new("c", 1_000_000));
-    first.register(1, "ann");
-    first.post(1, "one");
-    first.post(1, "two");
-    second.register(3, "cid");
-    second.pull(&first);
-    first.post(1, "three");
-    first.pull(&second);
-    first.post(1, "four");
-    let mut target = Host::new("b", 1);
-    let began = part(&first, &[]);
-    let at = began.next.clone().unwrap();
-    assert_eq!(target.write(Write::Snapshot(began.clone())), WriteOutcome::Done);
-    assert_eq!(target.store_state().snapshot, Some(Cursor { at: at.clone(), vector: began.vector }));
-    assert!(target.store_state().vector.is_empty());
-    let mut next = Some(at);
-    while let Some(at) = next {
-        let part = part(&second, &at);
-        next = part.next.clone();
-        assert_eq!(target.write(Write::Snapshot(part)), WriteOutcome::Done);
-    }
-    // What the second lacked is not claimed, though the first part may have held it.
-    let both = [(origin("a"), Seq(3)), (origin("c"), Seq(1))].into_iter().collect();
-    assert_eq!((target.store_state().vector, target.store_state().snapshot), (both, None));
-    target.pull(&first);
-    assert_eq!(target.store_state().digest, first.store_state().digest);
-    assert_eq!(target.rows.merged(), first.rows.merged());
-}
-
-#[test]
-fn a_snapshot_can_restart_and_ends_once_the_log_caught_up() {
-    let mut source = Host::new("a", 1_000_000);
-    source.register(1, "ann");
-    source.post(1, "one");
-    let mut target = Host::new("b", 1);
-    let began = part(&source, &[]);
-    assert_eq!(target.write(Write::Snapshot(began.clone())), WriteOutcome::Done);
-    source.post(1, "two");
-    let anew = part(&source, &[]);
-    assert_ne!(anew.vector, began.vector);
-    assert_eq!(target.write(Write::Snapshot(anew.clone())), WriteOutcome::Done);
-    assert_eq!(target.store_state().snapshot.map(|cursor| cursor.vector), Some(anew.vector));
-    target.pull(&source);
-    assert_eq!(target.store_state().snapshot, None);
-    assert_eq!(target.rows.merged(), source.rows.merged());
-}
-
-#[test]
-fn a_snapshot_part_without_progress_is_refused() {
-    let mut source = Host::new("a", 1_000_000);
-    source.register(1, "ann");
-    source.post(1, "one");
-    let mut target = Host::new("b", 1);
-    let began = part(&source, &[]);
-    let long = vec![9; limits::SNAPSHOT_KEY_BYTES_MAX + 1];
-    let endless: VersionVector = [(origin("a"), Seq(u64::MAX))].into_iter().collect();
-    let wrong = [
-        Part { next: Some(Vec::new()), ..began.clone() },
-        Part { next: Some(long), ..began.clone() },
-        Part { next: None, vector: endless, ..began },
-    ];
-    for part in wrong {
-        assert!(matches!(target.write(Write::Snapshot(part)), WriteOutcome::Refused(_)));
-    }
-    assert_eq!(target.rows.merged(), Tables::default());
-}
-
-#[test]
-fn the_log_continues_after_a_snapshot() {
-    let mut source = Host::new("a", 1_000_000);
-    source.register(1, "ann");
-    for text in ["one", "two", "three"] {
-        source.post(1, text);
-    }
-    let mut target = Host::new("b", 1);
-    target.register(2, "bob");
-    let mut at = Some(Vec::new());
-    while let Some(from) = at {
-        let part = part(&source, &from);
-        at = part.next.clone();
-        let damaged = Part { bytes: vec![1, 2, 3], ..part.clone() };
-        assert!(matches!(target.write(Write::Snapshot(damaged)), WriteOutcome::Refused(_)));
-        assert_eq!(target.write(Write::Snapshot(part.clone())), WriteOutcome::Done);
-        let elsewhere = Part { at: [&from[..], &[1]].concat(), ..part };
-        assert!(matches!(target.write(Write::Snapshot(elsewhere)), WriteOutcome::Refused(_)));
-        assert_eq!(target.store_state().snapshot.map(|cursor| cursor.at), at);
-    }
-    assert_eq!(target.store_state().cut.get(origin("a")), Seq(4));
-    assert_eq!(target.store_state().hlc, source.store_state().hlc);
-    source.post(1, "four");
-    target.pull(&source);
-    source.pull(&target);
-    assert_eq!(target.store_state().digest, source.store_state().digest);
-    assert_eq!(target.store_state().entries, source.store_state().entries);
-    assert_eq!(target.rows.merged(), source.rows.merged());
-}
-
-#[test]
-fn the_longest_post_fits_in_an_entry_and_longer_entries_are_refused() {
+fn the_longest_post_fits_in_an_entry_and_longer_entries_are_rejected() {
     let text = "\u{1F980}".repeat(limits::POST_CHARS_MAX).parse().unwrap();
     let host = "sixteen-letters-".parse().unwrap();
     let origin = |lost| Origin { host, incarnation: u32::MAX - lost };
@@ -252,41 +155,12 @@ fn the_longest_post_fits_in_an_entry_and_longer_entries_are_refused() {
     assert!(Entry::decode(&longest.encode()) == Ok(longest), "it is read as it was written");
     let length = limits::ENTRY_BYTES_MAX + 1;
     assert_eq!(Entry::decode(&vec![0; length]), Err(EntryError::TooLong(length)));
-    let batch = EntryBatch { origin: super::origin("b"), from: Seq(1), entries: vec![vec![0; length]] };
-    let WriteOutcome::Refused(reason) = Host::new("a", 1).write(Write::Batch(batch)) else { panic!("it is taken") };
-    assert!(reason.contains("over the limit of 14336"), "{reason}");
-}
-
-// What others refuse would keep them from all that comes after it in the log of this host.
-
-#[test]
-fn an_edit_that_one_host_takes_is_taken_by_the_others() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 1_000));
-    a.register(1, "ann");
-    a.try_ask(1, "post", say(&"x".repeat(950))).unwrap();
-    let edit = |warning: String| {
-        let presentation = Presentation { warning: Some(warning.parse().unwrap()), ..Presentation::default() };
-        let post = PostId { author: user(1), request: "post".parse().unwrap() };
-        let text = Some("x".repeat(950).parse().unwrap());
-        WriteOp::Revision(Revision { post, text, presentation: Some(Box::new(presentation)) })
+    let batch =
+        EntryBatch { origin: crate::service::testing::host::origin("b"), from: Seq(1), entries: vec![vec![0; length]] };
+    let WriteOutcome::Refused(reason) = Host::new("a", 1).write(Write::Batch(batch)) else {
+        panic!("the batch was accepted")
     };
-    assert_eq!(refused(a.try_ask(1, "long", edit("y".repeat(51)))), ErrorCode::BadRequest);
-    a.try_ask(1, "edit", edit("y".repeat(50))).unwrap();
-    b.pull(&a);
-}
-
-#[test]
-fn a_login_that_one_host_takes_is_taken_by_the_others() {
-    let (mut a, mut b, mut c) = (Host::new("a", 1_000), Host::new("b", 1_000), Host::new("c", 1_000));
-    a.register(1, "ann");
-    a.ask(1, WriteOp::set_password("a stretched password").unwrap());
-    a.try_ask(2, "device", WriteOp::add_device_by_password("ann", "a stretched password".parse().unwrap())).unwrap();
-    // The snapshot breaks off: its rows are of entries that are not held.
-    let bytes = snapshot::read_chunk(&a.rows, &[], usize::MAX).bytes;
-    let part = Part { at: Vec::new(), bytes, next: Some(vec![b'z']), vector: a.store_state().vector };
-    assert_eq!(b.write(Write::Snapshot(part)), WriteOutcome::Done);
-    b.register(2, "ann");
-    c.pull(&b);
+    assert!(reason.contains("over the limit of 14336"), "{reason}");
 }
 
 /// A host that holds one entry from each of so many origins.

@@ -1,7 +1,18 @@
-//! Golden bytes: entries and rows as they stand on wires and disks. A change here is a new version of the format.
+//! Golden bytes: entries and rows as they are sent and stored. Changing them needs a new format version.
 
-use super::*;
+use crate::replica::rows::Table;
+use crate::service::commit::Write;
+use crate::service::entry::Entry;
+use crate::service::kind::Payload;
+use crate::service::post::Post;
+use crate::service::register::Register;
+use crate::service::set::{Setting, Value};
+use crate::service::tables::Tables;
+use crate::service::testing::host::{Host, entry, follow_payload, key, own_entry, user};
+use crate::service::trim::Trim;
 use crate::service::{digest_of, snapshot};
+use gaggle_base::id::Seq;
+use gaggle_base::time::Hlc;
 
 /// `user(1)` and `user(2)`.
 const ANN: &str = "9515049071ed913149a80d3bb7891fcd";
@@ -20,13 +31,13 @@ fn hex(bytes: &[u8]) -> String {
 fn one_of_each() -> [Entry; 4] {
     [
         entry("h1", 1, 0x1000, 1, "r1", Payload::Register(Register { key: key(1), name: "Ann".parse().unwrap() })),
-        entry("h1", 2, 0x2000, 1, "r2", joining(user(2), Value::On)),
-        entry("h1", 3, 0x3000, 1, "r3", joining(user(2), Value::Off)),
+        entry("h1", 2, 0x2000, 1, "r2", follow_payload(user(2), Value::On)),
+        entry("h1", 3, 0x3000, 1, "r3", follow_payload(user(2), Value::Off)),
         entry("h1", 4, 0x4000, 1, "r4", Payload::Post(Post::new("hé".parse().unwrap()))),
     ]
 }
 
-/// A setting is stored as its place in the table. So a new one comes last: else old rows would mean something else.
+/// A `Setting` is stored as the index of its variant. Reordering the variants would change the meaning of stored rows.
 #[test]
 fn settings_have_these_numbers() {
     let numbered = (0..=u8::MAX).map_while(|number| crate::replica::rows::decode::<Setting>(&[number]));
@@ -73,7 +84,7 @@ fn rows_have_these_bytes() {
             format!("7234 00 {ANN}"),
             format!("01 00 02 808001 {H1} 04 cf77527b8076e8f7 80a001 02683207 09 cf77527b8076e8f7 00 00"),
         ),
-        // timestamp, author -> seq, repeats (one: origin, seq), request id, whether it was revised, text, what it answers, how it is shown
+        // timestamp, author -> seq, repeats (one: origin, seq), request id, revised, text, parent, presentation
         (Table::Posts, format!("0000000000004000 {H1_KEY} {ANN}"), "04 01 02683207 09 027234 00 0368c3a9 00 00".into()),
         // topic (what Ann did; what concerns Bob), timestamp, person -> seq, repeats, kind, subject
         (Table::Topics, format!("00 {ANN} 0000000000004000 {H1_KEY} {ANN}"), "04 01 02683207 09 01 00".into()),
@@ -110,7 +121,7 @@ fn a_row_of_settings_by_subject_has_these_bytes() {
 }
 
 #[test]
-fn what_a_host_knows_about_itself_has_these_bytes() {
+fn host_metadata_has_these_bytes() {
     let mut host = Host::new("h1", 0x10);
     host.register(1, "ann");
     host.write(Write::Truncate([(host.origin, Seq(1))].into_iter().collect()));
@@ -158,7 +169,7 @@ fn a_trim_has_these_bytes() {
     assert_eq!(rows.table(Table::Meta).last().map(|(key, value)| (key.clone(), hex(value))), {
         Some((b"trim".to_vec(), "818001".into()))
     });
-    // A chunk tells of the trim, and of the post's request without what it said.
+    // A snapshot chunk carries the trim, and the request of the trimmed post without its content.
     let post = format!("{ANN} 027234 01 00 01 808001 {H1} 04 cf77527b8076e8f7 00 00");
     let chunk = snapshot::read_chunk(&rows, &[], usize::MAX);
     assert_eq!(hex(&chunk.bytes), format!("818001 01 {post}").replace(' ', ""));

@@ -1,23 +1,30 @@
-//! Digests of the log: what they cover, when there are none, and what a comparison finds.
+//! Digests of log blocks: what they cover, when a block has none, and which differences they reveal.
 
-use super::*;
-use crate::service::commit::commit_in_blocks;
+use crate::replica::rows::{Rows, RowsMut, Table};
+use crate::service::admission::{WriteOp, WriteRequest};
+use crate::service::commit::{Write, WriteId, WriteOutcome, commit_in_blocks};
+use crate::service::entry::Entry;
+use crate::service::kind::Payload;
 use crate::service::log::read_log;
 use crate::service::log_digest::{Compared, LogDigest, compare, digests};
+use crate::service::post::Post;
 use crate::service::snapshot::{Part, read_chunk};
+use crate::service::testing::host::{Host, batch, first_posts, key, origin};
+use gaggle_base::id::{EntryId, Seq};
 use gaggle_base::limits;
+use gaggle_base::time::Wall;
 
 /// A short block.
 const BLOCK: u64 = 4;
 
-/// Takes these entries of `b`, in one transaction.
-fn take(host: &mut Host, entries: &[Entry]) {
+/// Commits these entries of host `b` in one transaction.
+fn replicate(host: &mut Host, entries: &[Entry]) {
     let write = Write::Batch(batch("b", entries[0].id.seq.0, entries));
     let done = commit_in_blocks(&mut host.rows, host.epoch, Wall(1), &[(WriteId(1), write)], BLOCK).unwrap();
     assert_eq!(done.outcomes, [(WriteId(1), WriteOutcome::Done)]);
 }
 
-fn of(host: &Host) -> Vec<LogDigest> {
+fn digests_of_b(host: &Host) -> Vec<LogDigest> {
     digests(&host.rows, &[(origin("b"), Seq::ZERO)])
 }
 
@@ -30,17 +37,17 @@ fn upto(seq: u64) -> EntryId {
 }
 
 #[test]
-fn a_digest_is_the_same_however_the_entries_came() {
+fn a_digest_does_not_depend_on_batch_boundaries() {
     let posts = first_posts(10);
     let (mut whole, mut pieces) = (Host::new("a", 1), Host::new("c", 1));
-    take(&mut whole, &posts);
+    replicate(&mut whole, &posts);
     for piece in [0..1, 1..3, 2..7, 7..10] {
-        take(&mut pieces, &posts[piece]);
+        replicate(&mut pieces, &posts[piece]);
     }
-    assert_eq!(ends(&of(&whole)), [4, 8]);
-    assert_eq!(of(&pieces), of(&whole));
+    assert_eq!(ends(&digests_of_b(&whole)), [4, 8]);
+    assert_eq!(digests_of_b(&pieces), digests_of_b(&whole));
     assert_eq!(ends(&digests(&whole.rows, &[(origin("b"), Seq(4))])), [8]);
-    let compared = compare(&pieces.rows, &of(&whole));
+    let compared = compare(&pieces.rows, &digests_of_b(&whole));
     assert_eq!(compared, Compared { same: vec![upto(4), upto(8)], differing: vec![] });
 }
 
@@ -49,9 +56,9 @@ fn a_single_differing_entry_is_found() {
     let (ours, mut theirs) = (first_posts(8), first_posts(8));
     theirs[5].payload = Payload::Post(Post::new("something else".parse().unwrap()));
     let (mut one, mut other) = (Host::new("a", 1), Host::new("c", 1));
-    take(&mut one, &ours);
-    take(&mut other, &theirs);
-    assert_eq!(compare(&one.rows, &of(&other)), Compared { same: vec![upto(4)], differing: vec![upto(8)] });
+    replicate(&mut one, &ours);
+    replicate(&mut other, &theirs);
+    assert_eq!(compare(&one.rows, &digests_of_b(&other)), Compared { same: vec![upto(4)], differing: vec![upto(8)] });
 }
 
 #[test]
@@ -71,55 +78,55 @@ fn reused_sequence_numbers_are_found() {
     let mut other = Host::new("c", 1);
     let chunk = read_log(&host.rows, &[(origin("b"), Seq::ZERO)], usize::MAX);
     let entries: Vec<Entry> = chunk.batches[0].entries.iter().map(|bytes| Entry::decode(bytes).unwrap()).collect();
-    take(&mut other, &entries);
+    replicate(&mut other, &entries);
     host.rows = backup;
     (13..17).for_each(|n| ask(&mut host, n, "the same seqs again"));
-    assert_eq!(compare(&other.rows, &of(&host)).differing, [upto(4)]);
+    assert_eq!(compare(&other.rows, &digests_of_b(&host)).differing, [upto(4)]);
 }
 
 #[test]
 fn a_block_that_came_partly_by_a_snapshot_has_no_digest() {
     let posts = first_posts(16);
     let mut sender = Host::new("b", 1);
-    take(&mut sender, &posts[..6]);
+    replicate(&mut sender, &posts[..6]);
     let chunk = read_chunk(&sender.rows, &[], usize::MAX);
     let vector = sender.store_state().vector;
     let mut host = Host::new("a", 1);
-    take(&mut host, &posts[..2]);
+    replicate(&mut host, &posts[..2]);
     host.write(Write::Snapshot(Part { at: vec![], bytes: chunk.bytes, next: None, vector }));
-    take(&mut host, &posts[6..]);
-    assert_eq!(ends(&of(&host)), [12, 16]);
-    take(&mut sender, &posts[6..]);
-    assert_eq!(compare(&host.rows, &of(&sender)).same, [upto(12), upto(16)]);
-    assert_eq!(compare(&host.rows, &of(&sender)).differing, []);
+    replicate(&mut host, &posts[6..]);
+    assert_eq!(ends(&digests_of_b(&host)), [12, 16]);
+    replicate(&mut sender, &posts[6..]);
+    assert_eq!(compare(&host.rows, &digests_of_b(&sender)).same, [upto(12), upto(16)]);
+    assert_eq!(compare(&host.rows, &digests_of_b(&sender)).differing, []);
 }
 
 #[test]
 fn a_sum_with_a_gap_after_it_is_not_continued() {
     let posts = first_posts(12);
     let mut host = Host::new("a", 1);
-    take(&mut host, &posts[..2]);
+    replicate(&mut host, &posts[..2]);
     let key = [b"p", &crate::replica::keys::origin(origin("b"))[..]].concat();
     let sum = host.rows.get(Table::Meta, &key).unwrap();
-    take(&mut host, &posts[2..3]);
-    // It passed over the sum.
+    replicate(&mut host, &posts[2..3]);
+    // Restore the earlier sum, as if the last commit had not updated it.
     host.rows.put(Table::Meta, &key, &sum);
-    take(&mut host, &posts[3..]);
-    assert_eq!(ends(&of(&host)), [8, 12]);
+    replicate(&mut host, &posts[3..]);
+    assert_eq!(ends(&digests_of_b(&host)), [8, 12]);
     // Data from before there were digests has no sum at all.
     let mut old = Host::new("c", 1);
-    take(&mut old, &posts[..6]);
+    replicate(&mut old, &posts[..6]);
     old.rows.delete(Table::Meta, &key);
-    take(&mut old, &posts[6..]);
-    assert_eq!(ends(&of(&old)), [4, 12]);
+    replicate(&mut old, &posts[6..]);
+    assert_eq!(ends(&digests_of_b(&old)), [4, 12]);
 }
 
 #[test]
 fn the_last_blocks_are_kept() {
     let posts = first_posts(BLOCK * (limits::LOG_BLOCKS_KEPT + 3));
     let mut host = Host::new("a", 1);
-    posts.chunks(50).for_each(|piece| take(&mut host, piece));
-    let ends = ends(&of(&host));
+    posts.chunks(50).for_each(|piece| replicate(&mut host, piece));
+    let ends = ends(&digests_of_b(&host));
     assert_eq!(ends.len() as u64, limits::LOG_BLOCKS_KEPT);
     assert_eq!((ends[0], ends.last()), (BLOCK * 4, Some(&(BLOCK * (limits::LOG_BLOCKS_KEPT + 3)))));
 }
@@ -127,7 +134,7 @@ fn the_last_blocks_are_kept() {
 #[test]
 fn the_rows_have_these_bytes() {
     let mut host = Host::new("a", 1);
-    take(&mut host, &first_posts(5));
+    replicate(&mut host, &first_posts(5));
     let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     let rows = host.rows.table(Table::Meta).into_iter().filter(|(key, _)| key[0] == b'b' || key[0] == b'p');
     let rows: Vec<_> = rows.map(|(key, value)| (hex(&key), hex(&value))).collect();

@@ -1,85 +1,24 @@
-//! P5: the state is a function of the set of entries.
+//! Convergence (P5): the tables depend only on the set of entries, not on their order or on repeats.
 
 use proptest::prelude::*;
 
-use super::*;
+use crate::replica::digest::Digested;
+use crate::replica::meta::Meta;
 use crate::replica::payload::{Cause, Payload as _};
 use crate::replica::requests::RequestRow;
+use crate::replica::rows::{Rows, Table};
 use crate::replica::{keys, request_age};
-use crate::service::post::PostId;
+use crate::service::entry::Entry;
+use crate::service::kind::Payload;
+use crate::service::post::Post;
+use crate::service::set::Value;
+use crate::service::tables::Tables;
+use crate::service::testing::entries::{entries, recipes};
+use crate::service::testing::host::{entry, follow_payload, user};
 use crate::service::{commit, digest_of, snapshot};
-use gaggle_base::id::PostText;
+use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload as model;
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::record::operator_key;
-
-/// What a random entry is made of: host, user, request, kind, followee or name (or how far a trim reaches).
-pub(super) type Recipe = (u8, u8, u8, u8, u8);
-
-/// A step of the clock is a day and a half, so that ids are forgotten within a dozen of them.
-const STEP: u64 = 36 * 3_600 * 1_000_000;
-
-/// Ids of every sort: chosen by a person, and made by clients at some time; the last is a UUIDv7 in capitals.
-fn id(number: u8) -> String {
-    let millis = STEP / 1_000 * u64::from(number);
-    let uuid = uuid::Builder::from_unix_timestamp_millis(millis, &[number; 10]).into_uuid();
-    match number {
-        0 | 1 => format!("id{number}"),
-        7 => RequestId::from(uuid).as_str().to_uppercase(),
-        _ => RequestId::FORMS[usize::from(number % 2)](uuid).to_string(),
-    }
-}
-
-/// Entries of several origins with colliding ids, names and pairs, each origin's clock rising.
-pub(super) fn entries(recipes: &[Recipe]) -> Vec<Entry> {
-    let mut seqs = [0_u64; 3];
-    let names = ["ann", "Ann", "bob"];
-    let mut made = Vec::new();
-    for (at, (host, who, request, kind, detail)) in recipes.iter().enumerate() {
-        // Clocks of different hosts collide and run apart; that of one host rises.
-        let clock = (at as u64) / 2 + u64::from(*host) * 5 + 1;
-        let host = usize::from(*host);
-        seqs[host] += 1;
-        let hlc = ((clock * STEP) << 12) + seqs[host];
-        // Posts are answered, liked and revised whether they are there or not.
-        let post = |author| PostId { author: user(author), request: id(*detail).parse().unwrap() };
-        let value = if request % 2 == 0 { Value::On } else { Value::Off };
-        let text = format!("#tag{} @ann", detail % 2).parse::<PostText>().unwrap();
-        let op = match kind {
-            5 => Payload::Post(Post { text, reply_to: Some(post(*detail % 3 + 1)), presentation: None }),
-            6 => Payload::Set(Set { setting: Setting::Boost, subject: Subject::Post(post(*detail % 3 + 1)), value }),
-            7 => Payload::Revision(Revision { post: post(*who), text: Some(text), presentation: None }),
-            8 => Payload::Revision(Revision { post: post(*who), text: None, presentation: None }),
-            0 => Payload::Register(Register { key: key(*who), name: names[usize::from(detail % 3)].parse().unwrap() }),
-            1 => joining(user(*detail), Value::On),
-            2 => joining(user(*detail), Value::Off),
-            9 => {
-                let set = match detail {
-                    0 => Set { setting: Setting::Remove, subject: Subject::Post(post(*who)), value },
-                    _ => Set { setting: Setting::Suspend, subject: Subject::Person(user(*detail)), value },
-                };
-                let by = UserId::of(&operator_key());
-                let seq = seqs[host];
-                made.push(Entry {
-                    user: by,
-                    ..entry(["a", "b", "c"][host], seq, hlc, 0, &id(*request), Payload::Set(set))
-                });
-                continue;
-            }
-            3 if *request > 5 => {
-                let before = Hlc((clock * STEP).saturating_sub(u64::from(*detail) * STEP) << 12);
-                made.push(own_entry(["a", "b", "c"][host], seqs[host], hlc, Payload::Trim(Trim { before })));
-                continue;
-            }
-            _ => Payload::Post(Post::new(format!("text {}", detail % 2).parse().unwrap())),
-        };
-        made.push(entry(["a", "b", "c"][host], seqs[host], hlc, *who, &id(*request), op));
-    }
-    for host in ["a", "b", "c"] {
-        let own: Vec<_> = made.iter().filter(|made| made.id.origin == origin(host)).map(|made| made.hlc).collect();
-        assert!(own.is_sorted_by(|one, next| one < next));
-    }
-    made
-}
 
 fn apply_all<'a>(rows: &mut Tables, entries: impl IntoIterator<Item = &'a Entry>) {
     entries.into_iter().for_each(|entry| rows.apply(entry));
@@ -96,7 +35,7 @@ fn merge_chunk(rows: &mut Tables, bytes: &[u8]) -> Result<(), crate::replica::sn
 }
 
 /// The largest trim.
-fn reach(entries: &[Entry]) -> Hlc {
+fn highest_trim(entries: &[Entry]) -> Hlc {
     let trims = entries.iter().filter_map(|entry| match &entry.payload {
         Payload::Trim(trim) => Some(trim.before),
         Payload::Register(_) | Payload::Set(_) | Payload::Post(_) | Payload::Revision(_) => None,
@@ -104,7 +43,7 @@ fn reach(entries: &[Entry]) -> Hlc {
     trims.max().unwrap_or(Hlc::ZERO)
 }
 
-/// Nothing below the trim is left, and no post whose id is forgotten.
+/// Checks that no post is left below the trim, and none whose request id is forgotten.
 fn check_trimmed(rows: &Tables, trim: Hlc) {
     for (key, value) in rows.table(Table::Posts) {
         assert!(keys::parse_listed(&key).unwrap().0.hlc >= trim);
@@ -123,11 +62,7 @@ fn check_trimmed(rows: &Tables, trim: Hlc) {
     }
 }
 
-pub(super) fn recipes() -> impl Strategy<Value = Vec<Recipe>> {
-    prop::collection::vec((0..3_u8, 1..4_u8, 0..8_u8, 0..10_u8, 0..5_u8), 1..60)
-}
-
-/// A set of entries, an order of them with repeats, and a place that parts them.
+/// Generates a set of entries, a permutation of it with repeats, and an index at which to split that.
 fn orders() -> impl Strategy<Value = (Vec<Entry>, Vec<Entry>, usize)> {
     recipes().prop_flat_map(|recipes| {
         let set = entries(&recipes);
@@ -149,11 +84,12 @@ proptest! {
         let (mut one, mut other) = (Tables::default(), Tables::default());
         apply_all(&mut one, &set);
         apply_all(&mut other, &shuffled);
-        // Not the bytes of Meta: a digest that has come back to zero has a row there, and one that always was has none.
+        // Meta is compared decoded: a digest that has returned to zero has a row there, and one that was always zero
+        // has none.
         prop_assert_eq!((one.merged(), Meta::load(&one)), (other.merged(), Meta::load(&other)));
         prop_assert_eq!(commit::store_state(&one).digest, digest_of(&other));
-        prop_assert_eq!(commit::store_state(&one).trim, reach(&set));
-        check_trimmed(&one, reach(&set));
+        prop_assert_eq!(commit::store_state(&one).trim, highest_trim(&set));
+        check_trimmed(&one, highest_trim(&set));
     }
 
     #[test]
@@ -178,7 +114,7 @@ proptest! {
     }
 
     #[test]
-    fn decoders_refuse_random_bytes_and_change_nothing(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+    fn decoders_reject_random_bytes_and_change_nothing(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         let _ = Entry::decode(&bytes);
         let mut rows = Tables::default();
         if merge_chunk(&mut rows, &bytes).is_err() {
@@ -209,10 +145,10 @@ proptest! {
 }
 
 #[test]
-fn the_smallest_timestamp_has_the_effect() {
+fn the_earliest_entry_of_a_request_decides_its_effect() {
     let text = |text: &str| Payload::Post(Post::new(text.parse().unwrap()));
     let late = entry("b", 1, 20, 1, "id", text("late"));
-    let early = entry("a", 9, 10, 1, "id", joining(user(2), Value::On));
+    let early = entry("a", 9, 10, 1, "id", follow_payload(user(2), Value::On));
     let mut rows = Tables::default();
     rows.apply(&late);
     assert_eq!(rows.table(Table::Posts).len(), 1);
@@ -220,4 +156,19 @@ fn the_smallest_timestamp_has_the_effect() {
     assert_eq!(rows.table(Table::Posts).len(), 0);
     assert_eq!(rows.table(Table::SettingsBySubject).len(), 1);
     assert_eq!(rows.table(Table::Requests).len(), 1);
+}
+
+#[test]
+fn a_record_wins_over_a_post_with_the_same_request_id() {
+    let join = entry("b", 1, 20 << 12, 1, "id", follow_payload(user(2), Value::On));
+    let post = entry("a", 1, 10 << 12, 1, "id", Payload::Post(Post::new("hi".parse().unwrap())));
+    let mut rows = Tables::default();
+    rows.apply(&join);
+    let alone = rows.merged();
+    rows.apply(&post);
+    assert_eq!(rows.merged(), alone);
+    let mut rows = Tables::default();
+    rows.apply(&post);
+    rows.apply(&join);
+    assert_eq!(rows.merged(), alone);
 }

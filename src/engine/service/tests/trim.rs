@@ -1,13 +1,24 @@
-//! Retention: what a trim takes, what it leaves, and when one is worth it.
+//! Retention: which rows a trim removes, which it keeps, and when it is skipped.
 
-use super::*;
+use crate::replica::rows::{Rows, Table};
 use crate::replica::{keys, request_age};
+use crate::service::admission::{WriteOp, WriteRequest};
+use crate::service::commit::{Write, WriteOutcome};
+use crate::service::entry::Entry;
+use crate::service::kind::Payload;
 use crate::service::post::PostId;
+use crate::service::query::PostList;
 use crate::service::register::Source;
-use crate::service::trim::RetentionLimits;
+use crate::service::set::{Setting, Value};
+use crate::service::tables::Tables;
+use crate::service::testing::host::{Host, key, own_entry, say, user};
+use crate::service::testing::v1::{home, new_posts};
+use crate::service::trim::{RetentionLimits, Trim};
 use crate::service::{digest_of, feed, snapshot};
-use gaggle_base::limits;
-use gaggle_base::time;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::id::RequestId;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::{limits, time};
 
 /// Long after 1970, in microseconds.
 const START: u64 = 1 << 50;
@@ -32,7 +43,7 @@ fn check_digest(host: &Host) {
 }
 
 #[test]
-fn a_count_keeps_the_newest_posts_of_everybody() {
+fn a_count_limit_keeps_the_newest_posts_across_all_accounts() {
     let mut host = Host::new("a", START);
     host.register(1, "ann");
     host.register(2, "bob");
@@ -53,7 +64,7 @@ fn a_count_keeps_the_newest_posts_of_everybody() {
 }
 
 #[test]
-fn an_age_keeps_what_is_younger() {
+fn an_age_limit_keeps_newer_posts() {
     let mut host = Host::new("a", START);
     host.register(1, "ann");
     host.post(1, "old");
@@ -92,9 +103,9 @@ fn one_trim_removes_a_bounded_number_of_rows() {
     check_digest(&host);
 }
 
-/// Rows are stepped over or leapt over, by how many there are of each person.
+/// The accounts have different numbers of rows, to cover both stepping over rows and seeking past them.
 #[test]
-fn a_trim_removes_the_old_rows_of_everybody() {
+fn a_trim_removes_the_old_rows_of_every_account() {
     const HOUR: u64 = DAY / 24;
     let mut host = Host::new("a", START);
     let many = [0, 1, 7, 8, 9, 10, 40, 0, 40, 3];
@@ -111,7 +122,7 @@ fn a_trim_removes_the_old_rows_of_everybody() {
         }
     }
     let table = |host: &Host, table| host.rows.table(table).into_iter().map(|(key, _)| key).collect::<Vec<_>>();
-    // What is above the trim stays: of the posts by their timestamps, of the requests by their ids.
+    // Rows above the trim stay. Posts are compared by their timestamps, and requests by the time in their ids.
     let hours = [1, 8, 20, 39];
     for trim in hours.into_iter().chain(hours.map(|hours| 8 * 24 + hours)).map(|hours| START + hours * HOUR) {
         let before = Hlc::at(Wall(trim));
@@ -130,7 +141,7 @@ fn a_trim_removes_the_old_rows_of_everybody() {
 
 /// A clock that was wrong has put the posts into the future.
 #[test]
-fn a_trim_takes_no_id_that_is_still_accepted() {
+fn a_trim_forgets_no_request_id_that_is_still_accepted() {
     let mut host = Host::new("a", START + 30 * DAY);
     host.register(1, "ann");
     host.wall.0 = START;
@@ -183,7 +194,7 @@ fn a_retry_of_a_trimmed_post_succeeds_and_restores_nothing() {
     there.pull(&here);
     let id = made_at(START);
     let first = here.try_ask(1, &id, say("once")).unwrap();
-    // The retry is taken elsewhere, where the first attempt is not known.
+    // Another host accepts the retry without knowing of the first attempt.
     there.try_ask(1, &id, say("once")).unwrap();
     here.write(newest(0));
     assert_eq!(here.try_ask(1, &id, say("once")).unwrap().entry, first.entry);
@@ -203,7 +214,7 @@ fn an_entry_with_a_forgotten_id_has_no_effect_anywhere() {
     there.pull(&here);
     let id = made_at(START);
     here.try_ask(1, &id, say("here")).unwrap();
-    // Cut off for a month; nobody has seen it yet.
+    // This host is cut off for a month, so no other host sees its attempt.
     there.try_ask(1, &id, say("there")).unwrap();
     here.wall.0 += 30 * DAY;
     let now = here.wall.0;
@@ -221,9 +232,9 @@ fn an_entry_with_a_forgotten_id_has_no_effect_anywhere() {
     }
 }
 
-/// No id that is forgotten can belong to a like of a post that is still there: the post is older.
+/// A like is newer than its post, so the post has always expired by the time that the like's id is forgotten.
 #[test]
-fn likes_boosts_and_bookmarks_go_after_their_post() {
+fn likes_boosts_and_bookmarks_expire_after_their_post() {
     let mut host = Host::new("a", START);
     host.register(1, "ann");
     let post = PostId { author: user(1), request: made_at(START).parse().unwrap() };
@@ -256,13 +267,13 @@ fn a_late_post_below_the_trim_is_not_kept() {
     there.pull(&here);
     assert!(here.texts(1, PostList::Home).is_empty());
     assert!(there.texts(1, PostList::Home).is_empty());
-    // Its clock is two days behind, and its next post comes after the trim all the same.
+    // This host's clock is two days behind, but its next post still gets a timestamp above the trim.
     there.post(1, "next");
     assert_eq!(there.texts(1, PostList::Home), ["next"]);
 }
 
 #[test]
-fn a_snapshot_tells_of_the_trim_and_of_ids_without_posts() {
+fn a_snapshot_carries_the_trim_and_the_ids_of_trimmed_posts() {
     let (mut source, mut target) = (Host::new("a", START), Host::new("b", START));
     source.register(1, "ann");
     let id = made_at(START);
@@ -282,12 +293,12 @@ fn a_snapshot_tells_of_the_trim_and_of_ids_without_posts() {
         assert!(host.try_ask(1, &id, say("gone")).is_ok(), "a retry");
         assert!(host.texts(1, PostList::Home).is_empty());
         host.post(1, "new");
-        assert_eq!(host.texts(1, PostList::Home), ["new"], "its clock went on from the trim");
+        assert_eq!(host.texts(1, PostList::Home), ["new"], "its timestamps continue above the trim");
     }
 }
 
 #[test]
-fn a_feed_skips_trimmed_posts() {
+fn a_stream_skips_trimmed_posts() {
     let mut host = Host::new("a", START);
     host.register(1, "ann");
     let from = host.store_state().vector;
@@ -296,33 +307,18 @@ fn a_feed_skips_trimmed_posts() {
     host.write(newest(1));
     let shown = host.store_state().vector;
     let feeds = [home(1, 1)];
-    let told = |rows: &Tables| {
+    let delivered = |rows: &Tables| {
         let (steps, reached) = feed::advance(rows, &from, &shown, &feeds);
         assert_eq!(reached, shown);
         steps.into_iter().flat_map(|step| new_posts(step.items.unwrap())).map(|post| post.text).collect::<Vec<_>>()
     };
-    assert_eq!(told(&host.rows), ["new"], "by the log");
+    assert_eq!(delivered(&host.rows), ["new"], "by the log");
     host.write(Write::Truncate(shown.clone()));
-    assert_eq!(told(&host.rows), ["new"], "by the tables");
+    assert_eq!(delivered(&host.rows), ["new"], "by the tables");
 }
 
 #[test]
-fn a_setting_wins_over_a_post_with_the_same_id() {
-    let join = entry("b", 1, 20 << 12, 1, "id", joining(user(2), Value::On));
-    let post = entry("a", 1, 10 << 12, 1, "id", Payload::Post(Post::new("hi".parse().unwrap())));
-    let mut rows = Tables::default();
-    rows.apply(&join);
-    let alone = rows.merged();
-    rows.apply(&post);
-    assert_eq!(rows.merged(), alone);
-    let mut rows = Tables::default();
-    rows.apply(&post);
-    rows.apply(&join);
-    assert_eq!(rows.merged(), alone);
-}
-
-#[test]
-fn trims_of_the_future_or_in_a_persons_name_are_refused() {
+fn a_trim_in_the_future_or_by_an_account_is_rejected() {
     let good = own_entry("a", 1, 50, Payload::Trim(Trim { before: Hlc(50) }));
     assert_eq!(Entry::decode(&good.encode()), Ok(good.clone()));
     let future = Entry { hlc: Hlc(49), ..good.clone() };

@@ -1,5 +1,8 @@
 //! Which account a contested name means in a thread. Users who met a later claimant during the partition keep using it.
 
+#[cfg(test)]
+mod tests;
+
 use std::iter::successors;
 
 use crate::replica::rows::Rows;

@@ -1,5 +1,8 @@
 //! Profiles and their counts, and the rules for display names.
 
+#[cfg(test)]
+mod tests;
+
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 

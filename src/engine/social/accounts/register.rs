@@ -3,6 +3,9 @@
 //! The earliest claim of a name owns it. Another account's claim of the same name, which is possible only during a
 //! partition, is shown with a suffix. An account has one name: that of the earliest registration of its key.
 
+#[cfg(test)]
+mod tests;
+
 use crate::social::auth::{devices, invites};
 use crate::social::context::{Context, Source};
 use crate::social::tables::names;

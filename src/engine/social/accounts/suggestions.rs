@@ -1,5 +1,8 @@
 //! Accounts to follow, ranked by the site's public follows.
 
+#[cfg(test)]
+mod tests;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 

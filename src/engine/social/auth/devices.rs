@@ -4,6 +4,9 @@
 //! device too. The account of a key is looked up in the transaction that admits a write or answers a query, so a
 //! revocation takes effect as soon as a host has it.
 
+#[cfg(test)]
+mod tests;
+
 use super::invites::{self, last_lockout};
 use super::totp;
 use crate::replica::keys::{self, Timestamp};

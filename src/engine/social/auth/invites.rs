@@ -1,5 +1,8 @@
 //! Invites, recovery invites and lockouts. They are records of the operators.
 
+#[cfg(test)]
+mod tests;
+
 use std::cmp::Reverse;
 use std::iter::successors;
 use std::time::Duration;

@@ -7,3 +7,6 @@ pub(crate) mod invites;
 pub(crate) mod issuers;
 pub(crate) mod recovery;
 pub(crate) mod totp;
+
+#[cfg(test)]
+mod tests;

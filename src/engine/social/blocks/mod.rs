@@ -3,6 +3,9 @@
 //! A block hides an account's posts and notifications from its owner, and prevents follows in both directions. Any
 //! collection can [declare](Declaration::blocks) that its records do so. `viewer::mutes` decides which mutes are in effect.
 
+#[cfg(test)]
+mod tests;
+
 use crate::replica::rows::Rows;
 use crate::social::declaration::Registered;
 use crate::social::declaration::prelude::*;

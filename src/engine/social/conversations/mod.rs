@@ -3,6 +3,9 @@
 //! A conversation has no row. It is derived from the lists of its messages, from two markers of each participant, and from
 //! the notice that moves it to the top after a message has [arrived late](super::notifications::late).
 
+#[cfg(test)]
+mod tests;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 

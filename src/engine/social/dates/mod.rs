@@ -7,6 +7,9 @@ mod annotate;
 pub(crate) mod collections;
 pub(crate) mod retention;
 
+#[cfg(test)]
+mod tests;
+
 pub(crate) use annotate::{Annotate, annotate};
 
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! Ann blocks the server of Eve, who follows her. Fay is at another server.
 
 use crate::service::commit::Write;
-use crate::service::tests::privacy::federation::{EVE, FAY, connected, current};
-use crate::service::tests::privacy::{ANN, BOB, new_post};
-use crate::service::tests::{Host, user};
+use crate::service::testing::club::{ANN, BOB, new_post};
+use crate::service::testing::federation::{EVE, FAY, connected, current};
+use crate::service::testing::host::{Host, user};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;

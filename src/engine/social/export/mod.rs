@@ -6,6 +6,9 @@
 
 mod tables;
 
+#[cfg(test)]
+mod tests;
+
 use crate::replica::entry;
 use crate::replica::log::{self, LogReader};
 use crate::replica::payload::Payload as _;

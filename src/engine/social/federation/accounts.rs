@@ -7,6 +7,9 @@
 //!
 //! If one host uses an account just as another erases it, the first writes the profile again.
 
+#[cfg(test)]
+mod tests;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 

@@ -7,6 +7,9 @@
 //! For eight days, an `Undo` stands in for an activity that has never arrived. An id is rejected if it names another
 //! object than before, or has counted 32 times within the retention.
 
+#[cfg(test)]
+mod tests;
+
 use crate::replica::keys;
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;

@@ -6,6 +6,9 @@
 //! their server may retry. Of an ended follow or block, the last write stays, because it supersedes the exclusions that
 //! private posts name.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use super::arrivals::{Arrivals, is_marker};

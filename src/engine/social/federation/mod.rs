@@ -28,3 +28,6 @@ pub(crate) mod reads;
 pub(crate) mod restoration;
 pub(crate) mod settle;
 pub(crate) mod size;
+
+#[cfg(test)]
+mod tests;

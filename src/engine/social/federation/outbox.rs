@@ -4,6 +4,9 @@
 //! It stays until a gateway removes it. A cursor in the log would lose it when the log is truncated, and a cursor in time
 //! would skip what a merge or a repair brings late.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use crate::replica::request_age;

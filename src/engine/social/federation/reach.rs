@@ -13,6 +13,9 @@
 //!   interacted with, in either direction.
 //! - For the deletion of an account: all known accounts.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeSet, BinaryHeap};
 
 use crate::replica::rows::Rows;

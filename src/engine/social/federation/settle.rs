@@ -16,6 +16,9 @@
 //! A repeat of what is in effect neither notifies nor needs a new approval. A follow of a locked account that a correction
 //! restores does need one.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use super::arrivals::{Arrivals, is_marker};

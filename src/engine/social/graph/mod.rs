@@ -5,6 +5,9 @@
 pub(crate) mod collections;
 pub(crate) mod lists;
 
+#[cfg(test)]
+mod tests;
+
 use crate::social::blocks;
 use crate::social::context::{Context, Intent, bad_request};
 use crate::social::tables::names;

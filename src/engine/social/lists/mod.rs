@@ -1,5 +1,8 @@
 //! Lists of followed accounts. `viewer::preferences` applies them to timelines.
 
+#[cfg(test)]
+mod tests;
+
 use crate::social::declaration::prelude::*;
 use crate::social::records::checks::{check_count, check_text, new_value};
 use crate::social::tables::names;

@@ -1,5 +1,8 @@
 //! Likes, boosts, bookmarks and pins. `posts::publish::check_toggle` says which posts allow them.
 
+#[cfg(test)]
+mod tests;
+
 use crate::social::declaration::prelude::*;
 use crate::social::tables::remote;
 

@@ -1,5 +1,8 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
+#[cfg(test)]
+mod tests;
+
 use std::cell::OnceCell;
 
 use crate::replica::rows::Rows;

@@ -16,6 +16,9 @@
 //! A timestamp is stable once every host holds it, and this host holds what they had then. That usually takes
 //! milliseconds.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use super::sources;

@@ -5,6 +5,9 @@ pub(crate) mod late;
 mod policy;
 mod sources;
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::keys::Timestamp;

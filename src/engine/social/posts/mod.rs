@@ -10,3 +10,6 @@ pub(crate) mod links;
 pub(crate) mod publish;
 pub(crate) mod revise;
 pub(crate) mod thread;
+
+#[cfg(test)]
+mod tests;

@@ -1,5 +1,8 @@
 //! The admission of new posts, which fixes their audience, and of toggles and replies that refer to a post.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use super::federated;

@@ -3,6 +3,9 @@
 //! A revision is stored in the row of the request that created its post. So it may arrive before the post, and a trim
 //! removes both together. A delete wins over everything, permanently, and removes the text from all tables.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use super::{federated, publish};

@@ -3,6 +3,9 @@
 //! A thread ends at a post outside the viewer's audience. Posts beyond it would reveal that it exists. It continues across a
 //! deleted post, whose delete records what it replied to.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::replica::keys::{self, Timestamp};

@@ -1,5 +1,8 @@
 //! What moderators do to accounts and posts. [`super::moderation`] applies it to reads.
 
+#[cfg(test)]
+mod tests;
+
 use crate::social::declaration::prelude::*;
 use crate::social::moderation;
 use crate::social::posts::publish;

@@ -1,5 +1,8 @@
 //! Hashtags: those in use, and those that an account follows.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 
 use crate::replica::rows::Limited;

@@ -7,6 +7,9 @@
 //! When a post of a block comes, goes or changes, its rows go in the same transaction: so deleted text is stored nowhere any
 //! more. The block is a hole then, whose posts are looked at one by one, until there are several, and they are indexed again.
 
+#[cfg(test)]
+mod tests;
+
 use super::dictionary::Dictionary;
 use super::words::{self, Words};
 use crate::replica::keys;

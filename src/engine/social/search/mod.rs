@@ -9,6 +9,9 @@ mod operators;
 pub(crate) mod scan;
 mod words;
 
+#[cfg(test)]
+mod tests;
+
 pub use operators::is_operator;
 
 use crate::replica::keys::Timestamp;

@@ -2,7 +2,10 @@
 //!
 //! A stream is authenticated, and its lists are looked up, when it is added and whenever a row that this depended on
 //! changes. That happens before the step and in its transaction, so a revocation applies at once, and the result equals
-//! that of [`advance_streams`](super::advance_streams). `service/tests/privacy/live.rs` compares the two.
+//! that of [`advance_streams`](super::advance_streams). `index/tests.rs` compares the two.
+
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -12,6 +12,9 @@ mod stepping;
 mod subscribers;
 mod walk;
 
+#[cfg(test)]
+mod tests;
+
 pub use index::{LiveRead, StreamIndex};
 #[cfg(test)]
 pub(crate) use stepping::StepLimits;

@@ -6,6 +6,9 @@
 //! A delete goes to every stream whose viewer may know of the post. Nothing that is stored says who was shown it, and a
 //! client ignores the delete of a post that it does not have.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::slice;

@@ -4,6 +4,9 @@
 //! until that account approves it or unlocks. This is derived from the records whenever it is read. So if one side of a
 //! partition locks an account and the other side accepts a follow later, that follow becomes a request in the merge.
 
+#[cfg(test)]
+mod tests;
+
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::Table;
 use crate::social::tables::records;

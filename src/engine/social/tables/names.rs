@@ -5,6 +5,9 @@
 //!
 //! A remote account claims no name. It is shown by its handle, `name@domain`, which belongs to its latest claimant.
 
+#[cfg(test)]
+mod tests;
+
 use data_encoding::HEXLOWER_PERMISSIVE;
 use serde::{Deserialize, Serialize};
 

@@ -8,6 +8,9 @@
 //!
 //! The cache is invalidated by key.
 
+#[cfg(test)]
+mod tests;
+
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Table;
 use crate::social::tables::lists::Source;

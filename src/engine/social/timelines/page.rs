@@ -6,6 +6,9 @@
 //! if two hosts accepted a post and only the later entry is visible yet, the cursor cannot hold the earlier one.
 //! Imported and repaired posts are in pages by time, and after a cursor by their [arrival](super::arrivals).
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use super::arrivals::{Arrivals, Repaired};

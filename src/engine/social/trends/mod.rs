@@ -5,6 +5,9 @@
 mod activity;
 mod best_first;
 
+#[cfg(test)]
+mod tests;
+
 pub(crate) use activity::activity;
 
 use std::collections::BTreeSet;

@@ -19,6 +19,9 @@ mod reader;
 mod render;
 mod rendered;
 
+#[cfg(test)]
+mod tests;
+
 pub(crate) use crate::social::tables::follows::Follows;
 pub(crate) use access::{Viewer, unknown_post};
 pub(crate) use interests::Interests;

@@ -3,7 +3,7 @@
 //! The id of a step derives from the URI of its activity or object, not from the command's id. So an activity that
 //! arrives twice, at two gateways or on both sides of a partition has one effect. A delete that overtakes its post takes
 //! that post's id first. An undo is only stored, and [`settle`](crate::social::federation::settle) gives it its effect.
-//! `service/tests/privacy/federation` tests all orders.
+//! The tests in `social/federation` cover all orders.
 
 mod accounts;
 mod consent;

@@ -7,7 +7,7 @@
 //! The rows exist from cluster version 10, so no older process, which would not update them, can write to their store.
 //! They are built in bounded steps ([`build`]). Until then [`Derived::open`] returns `None`, and reads scan.
 //!
-//! `service/tests/scale` and the simulator compare them with a rebuild and with a recount.
+//! This module's tests and the simulator compare them with a rebuild and with a recount.
 //!
 //! The lists of hashtags and mentions depend on a binary's Unicode tables. From version 10, the digest omits them and a
 //! build repairs them. Such a digest ends in ten zeros, and hosts compare only digests of the same kind. Only admission
@@ -22,6 +22,9 @@ mod state;
 mod text_lists;
 mod trending;
 mod update;
+
+#[cfg(test)]
+mod tests;
 
 pub(crate) use build::{is_due, of_newest_posts, rebuilt, step};
 pub(crate) use index::{Count, Index, PREFIX, day_of, week_of};

@@ -1,5 +1,8 @@
 //! Repairs the lists of hashtags and mentions, which a build with other Unicode tables may have written.
 
+#[cfg(test)]
+mod tests;
+
 use super::source::Source;
 use crate::replica::digest::LOCAL_LISTS;
 use crate::replica::keys;

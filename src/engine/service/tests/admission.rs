@@ -1,0 +1,161 @@
+//! The rules that all writes share: error codes, retries (P2), partitions and the cluster version.
+
+use crate::service::admission::{WriteOp, WriteRequest};
+use crate::service::commit::{Write, WriteOutcome};
+use crate::service::post::PostId;
+use crate::service::query::{Answer, PostList, Query, Question};
+use crate::service::set::{Setting, Value};
+use crate::service::testing::host::{Host, key, refused, user};
+use crate::service::testing::v1::three_users;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+
+#[test]
+fn invalid_requests_get_specific_error_codes() {
+    let mut host = Host::new("a", 1_000);
+    let join = |name: &str| WriteOp::join(name);
+    let leave = |name: &str| WriteOp::leave(name);
+    let login = |name: &str| WriteOp::register(name.parse().unwrap());
+    assert_eq!(refused(host.try_ask(1, "i", join("bob"))), ErrorCode::NotRegistered);
+    host.register(1, "Ann");
+    host.register(2, "bob");
+    assert_eq!(refused(host.try_ask(3, "i", login("ANN"))), ErrorCode::NameTaken);
+    assert_eq!(refused(host.try_ask(1, "i", login("carl"))), ErrorCode::OtherName);
+    assert_eq!(refused(host.try_ask(1, "i", join("nobody"))), ErrorCode::UnknownUser);
+    assert_eq!(refused(host.try_ask(1, "i", join("no such name"))), ErrorCode::UnknownUser);
+    assert_eq!(refused(host.try_ask(1, "i", join("ann"))), ErrorCode::Oneself);
+    assert_eq!(refused(host.try_ask(1, "i", leave("bob"))), ErrorCode::NotJoined);
+    assert_eq!(refused(host.try_ask(1, "i", leave("ann"))), ErrorCode::NotJoined);
+    assert_eq!(host.join(1, "BOB").name, "bob");
+    assert_eq!(refused(host.try_ask(1, "i", join("bob"))), ErrorCode::AlreadyJoined);
+    host.leave(1, "bob");
+    assert_eq!(refused(host.try_ask(1, "i", leave("bob"))), ErrorCode::NotJoined);
+    host.join(1, "bob");
+    assert_eq!(host.store_state().entries, 5);
+}
+
+#[test]
+fn a_retry_finds_its_first_attempt() {
+    let mut host = Host::new("a", 1_000);
+    let first = host.register(1, "Ann");
+    host.register(2, "bob");
+    let again = host.try_ask(1, "other-id", WriteOp::register("ann".parse().unwrap())).unwrap();
+    assert_eq!(again, first);
+    for op in [WriteOp::join("bob"), WriteOp::leave("bob"), WriteOp::post("hello".parse().unwrap())] {
+        let id = format!("id-{}", host.store_state().entries);
+        let first = host.try_ask(1, &id, op.clone()).unwrap();
+        let entries = host.store_state().entries;
+        assert_eq!(host.try_ask(1, &id, op).unwrap(), first);
+        assert_eq!(host.store_state().entries, entries);
+        let other = WriteOp::post("something else".parse().unwrap());
+        assert_eq!(refused(host.try_ask(1, &id, other)), ErrorCode::IdReused);
+    }
+    // Request ids are per account, so another user may use the same one.
+    assert!(host.try_ask(2, "id-4", WriteOp::post("mine".parse().unwrap())).is_ok());
+}
+
+#[test]
+fn a_transaction_sees_its_own_writes() {
+    let mut host = Host::new("a", 1_000);
+    host.register(1, "ann");
+    let request = |id: &str| {
+        Write::Request(WriteRequest {
+            key: key(1),
+            id: id.parse().unwrap(),
+            op: WriteOp::post("x".parse().unwrap()),
+            rules: Default::default(),
+        })
+    };
+    let committed = host.commit(vec![request("i"), request("i"), request("j")]);
+    let accepted: Vec<_> = committed.outcomes.into_iter().map(|(_, wrote)| wrote).collect();
+    assert_eq!(accepted[0], accepted[1]);
+    assert_ne!(accepted[0], accepted[2]);
+    assert_eq!(committed.store_state.entries, 3);
+}
+
+#[test]
+fn an_expired_request_id_is_rejected_unless_it_is_stored() {
+    let made_ms = 0x0190_0000_0000_u64;
+    let id = "0680000001tbp3ff04hkaps9lc";
+    let post = || WriteOp::post("x".parse().unwrap());
+    let memory = u64::try_from(limits::REQUEST_MEMORY.as_micros()).unwrap();
+    let mut host = Host::new("a", made_ms * 1_000);
+    host.register(1, "ann");
+    let first = host.try_ask(1, id, post()).unwrap();
+    host.wall.0 += memory + 1;
+    assert_eq!(host.try_ask(1, id, post()).unwrap(), first);
+    assert_eq!(refused(host.try_ask(1, "0680000001tbp3ff04hkaps9lg", post())), ErrorCode::TooOld);
+    // An id that is not a UUIDv7 has no time, so it never becomes too old.
+    assert!(host.try_ask(1, "06800000015bp3ff04hkaps9lg", post()).is_ok());
+    assert!(host.try_ask(1, "0680000001tbp3ff04hkaps9lg/1", post()).is_ok());
+}
+
+#[test]
+fn a_new_kind_of_entry_is_rejected_until_the_cluster_version_is_raised() {
+    let mut host = Host::begun_by_version("a", 1_000, 0);
+    host.register(1, "ann");
+    host.register(2, "bob");
+    host.post(1, "hello");
+    assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("bob"))), ErrorCode::NeedsUpgrade);
+    let keep = crate::service::trim::RetentionLimits { since: Hlc::ZERO, posts: Some(0), rows_min: 1 };
+    assert_eq!(host.write(Write::Trim(keep)), WriteOutcome::Done);
+    assert_eq!((host.store_state().version, host.store_state().entries), (0, 3), "the host creates no trim either");
+    assert_eq!(host.write(Write::RaiseVersion(1)), WriteOutcome::Done);
+    assert!(host.try_ask(1, "i", WriteOp::join("bob")).is_ok());
+    host.write(Write::RaiseVersion(0));
+    assert_eq!(host.store_state().version, 1, "it never falls");
+}
+
+#[test]
+fn replicating_a_newer_kind_of_entry_raises_the_version_of_the_store() {
+    let (mut new, mut old) = (Host::new("a", 1_000), Host::begun_by_version("b", 1_000, 0));
+    new.register(1, "ann");
+    new.register(2, "bob");
+    old.pull(&new);
+    assert_eq!(old.store_state().version, 0);
+    new.join(1, "bob");
+    old.pull(&new);
+    assert_eq!(old.store_state().version, 1);
+}
+
+/// The write changes nothing at this host, but the other side of the partition may have changed the text earlier.
+#[test]
+fn a_text_reverted_at_a_cut_off_host_overrides_an_earlier_change() {
+    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+    a.register(1, "ann");
+    let post = a.say(1, "one", None);
+    b.pull(&a);
+    b.rules.is_cut_off = true;
+    for (host, text, about) in [(&mut a, "two", Value::Text("secret".parse().unwrap())), (&mut b, "one", Value::Off)] {
+        host.ask(1, WriteOp::edit(post.clone(), text.parse().unwrap()));
+        host.ask(1, WriteOp::set_own(Setting::About, about));
+    }
+    for _ in 0..gaggle_base::limits::POST_EDITS_MAX {
+        b.ask(1, WriteOp::edit(post.clone(), "one".parse().unwrap()));
+    }
+    a.pull(&b);
+    assert_eq!(a.texts(1, crate::service::query::PostList::Everybody), ["one"]);
+    assert_eq!(
+        a.read(&Query { user: user(1), question: Question::Own(Setting::About) }),
+        Ok(Answer::Text(String::new()))
+    );
+}
+
+/// The first host dies before it replicates the post, and the client retries at another host.
+#[test]
+fn a_post_that_two_hosts_accepted_is_listed_once_and_found_by_either_timestamp() {
+    let mut first = three_users();
+    let mut second = Host::new("b", 9_000_000);
+    second.pull(&first);
+    let ask = |host: &mut Host| host.try_ask(2, "twice", WriteOp::post("once".parse().unwrap())).unwrap();
+    let (kept, returned) = (ask(&mut first), ask(&mut second));
+    assert!(kept.hlc < returned.hlc);
+    second.pull(&first);
+    let found = |list| second.texts(1, list);
+    assert_eq!(found(PostList::At(kept.hlc)), ["once"]);
+    assert_eq!(found(PostList::At(returned.hlc)), ["once"], "apps know it by this timestamp");
+    assert_eq!(found(PostList::By("bob".into())), ["once"]);
+    let id = PostId { author: returned.user, request: "twice".parse().unwrap() };
+    assert_eq!(found(PostList::Versions(id)), ["once"]);
+}

@@ -1,0 +1,313 @@
+//! What a received activity stores, who may send one, and where remote accounts do not appear.
+//!
+//! The last tests open stores as versions 11 and 12 wrote them. The store of a real site would hold its private key, so
+//! those fixtures have the rows of a test's host instead.
+
+use data_encoding::HEXLOWER;
+
+use crate::replica::entry;
+use crate::replica::rows::Table;
+use crate::replica::trim::RetentionLimits;
+use crate::service::commit::Write;
+use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, mark, reply, text};
+use crate::service::testing::federation::{
+    BASE, DAY, EVE, FAY, NOW, Remote, connected, connected_at_13, current, expire, indexed, parse, rows_of_version_11,
+    site, snapshot_parts,
+};
+use crate::service::testing::host::{Host, key, refused, user};
+use crate::social::counts;
+use crate::social::tables::remote;
+use gaggle_base::error::ErrorCode;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::{build, limits};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{
+    Activity, FederationQuery, Outgoing, Received, RemoteDraft, ServerId, Toggle, account_uri,
+};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision, Visibility};
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
+use gaggle_protocol::model::remote::{Body, Federated, RemoteContent, RemoteProfile, RemoteTally};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::export::ExportCursor;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{DirectoryOrder, ListPart, Query, Scope, Timeline};
+use gaggle_protocol::model::requests::response::{NotificationKind, QueryResponse};
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::admin::Role;
+
+fn names(response: QueryResponse) -> Vec<String> {
+    let QueryResponse::Profiles { profiles, .. } = response else { panic!("{response:?}") };
+    profiles.into_iter().map(|profile| profile.name).collect()
+}
+
+#[test]
+fn a_remote_post_reaches_only_its_audience() {
+    let mut host = connected();
+    host.run(ANN, Operation::follow(FAY.handle()));
+    host.run(BOB, Operation::follow(FAY.handle()));
+    host.receive(FAY, Received::Accept(user(ANN)));
+    let private = host.store(FAY, "private", |draft| draft.visibility = Visibility::Private);
+    assert_eq!(host.readers(&private), [ANN], "Bob has only asked");
+    // The name in the text is one of the other server.
+    let direct = host.store(FAY, "direct", |draft| {
+        (draft.visibility, draft.mentions, draft.text) = (Visibility::Direct, vec![user(CAT)], text("@bob"));
+    });
+    assert_eq!(host.readers(&direct), [CAT]);
+    host.store(FAY, "public", |draft| draft.text = text("@bob"));
+    assert_eq!((host.notifiers(BOB), host.notifiers(CAT)), (vec![], vec![(NotificationKind::Mention, FAY.handle())]));
+    assert_eq!((host.sees(BOB, Timeline::Remote), host.sees(BOB, Timeline::Local)), (vec!["@bob".to_owned()], vec![]));
+}
+
+#[test]
+fn a_local_recipient_is_kept_among_too_many_remote_ones() {
+    let mut host = connected();
+    let all = Vec::from_iter((0..4_000).map(|number| format!("u{number}")));
+    let lower = all.iter().map(|name| Remote(name)).filter(|remote| remote.id() < user(ANN));
+    let others = Vec::from_iter(lower.take(limits::POST_RECIPIENTS_MAX));
+    assert_eq!(others.len(), limits::POST_RECIPIENTS_MAX);
+    others.iter().for_each(|remote| host.meet(*remote));
+    let mentions = others.iter().map(|remote| remote.id()).chain([user(ANN)]).collect();
+    let post = host.store(EVE, "all", |draft| (draft.visibility, draft.mentions) = (Visibility::Direct, mentions));
+    assert_eq!(host.readers(&post), [ANN]);
+}
+
+#[test]
+fn a_local_account_cannot_write_what_other_servers_send() {
+    let mut host = connected();
+    let draft = EVE.note("1", "forged");
+    let federated = Some(Box::new(Federated { remote: Some(draft.post.clone()), ..Federated::default() }));
+    for action in [Action::Receive(Received::Post(Box::new(draft))), Action::ExpireRemote(Hlc::ZERO, Hlc(1))] {
+        assert_eq!(host.perform(key(ANN), action).unwrap_err().code, ErrorCode::NotOperator);
+    }
+    for op in [
+        Operation::Post(build!(NewPost { federated: federated.clone(), ..NewPost::new(text("forged")) })),
+        Operation::set_own(Collection::RemoteActor, Value::of(&EVE.actor().actor)),
+        Operation::set(Collection::RemoteHandle, RecordKey::Id(EVE.id()), Value::On),
+        Operation::set_own(Collection::Federating, Value::Off),
+    ] {
+        assert!(host.try_run(ANN, op.clone()).is_err(), "{op:?}");
+    }
+    let post = host.publish(ANN, NewPost::new(text("mine")));
+    let change = build!(Change { text: Some(text("forged")), federated, ..Change::default() });
+    host.run(ANN, Operation::Revision(Revision::from_parts(post.clone(), change)));
+    assert_eq!((host.view(BOB, &post).unwrap().details.remote(), host.lookup(&EVE.url("1"))), (None, None));
+    let query = Query::Federation(FederationQuery::Outbox(None));
+    assert_eq!(host.evaluate(user(ANN), Scope::All, query).unwrap_err().code, ErrorCode::NotOperator);
+    assert!(host.perform(FAY.key(), Action::Receive(Received::Actor(Box::new(EVE.actor())))).is_err());
+}
+
+#[test]
+fn nobody_logs_in_as_a_remote_account_or_gives_it_a_role() {
+    let mut host = connected();
+    host.run_as_operator(Operation::invite_back(EVE.id(), "code", Wall(NOW + 1_000_000)).unwrap());
+    let login = Operation::add_device(EVE.handle(), text("code"));
+    let id = login.fixed_id().unwrap();
+    assert_eq!(refused(host.request(ANONYMOUS, id.as_str(), login)), ErrorCode::WrongCode);
+    let grant = Operation::set_account(Collection::Role, EVE.handle(), Value::of(&Role::Admin));
+    for op in [grant, Operation::lockout(EVE.id()).unwrap()] {
+        assert_eq!(host.perform(operator_key(), Action::Write(vec![op])).unwrap_err().code, ErrorCode::BadRequest);
+    }
+}
+
+#[test]
+fn remote_accounts_and_posts_are_not_among_those_of_the_site() {
+    let mut host = connected();
+    host.publish(ANN, NewPost::new(text("here")));
+    for (remote, path) in [(EVE, "1"), (EVE, "2"), (FAY, "3")] {
+        host.store(remote, path, |_| {});
+    }
+    for (follower, followee) in [(BOB, "ann".to_owned()), (ANN, FAY.handle())] {
+        host.run(follower, Operation::follow(followee));
+    }
+    host.receive(FAY, Received::Accept(user(ANN)));
+    let directory = Query::new_directory(DirectoryOrder::Active, 0, 1);
+    assert_eq!(names(host.response(BOB, directory)), ["ann"]);
+    let QueryResponse::Suggestions(suggested) = host.response(BOB, Query::Suggestions(9)) else { panic!() };
+    assert_eq!(Vec::from_iter(suggested.into_iter().map(|(_, profile)| profile.name)), ["cat"]);
+    let listed = host.response(BOB, Query::new_names(ListPart::Users, String::new()));
+    assert_eq!(listed, QueryResponse::new_names(["ann", "bob", "cat"].map(String::from).into(), None));
+    assert_eq!(host.response(BOB, Query::Totals), QueryResponse::new_totals(3, 1));
+    let QueryResponse::Activity(weeks) = host.response(BOB, Query::Activity(host.wall)) else { panic!() };
+    assert_eq!((weeks[0].posts, weeks[0].authors, weeks[0].registrations), (1, 1, 3));
+    host.write(Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 }));
+    assert_eq!(host.sees(BOB, Timeline::Local), ["here"]);
+    assert_eq!(host.lookup(&account_uri(BASE, EVE.id())), None, "a remote account has no URI here");
+}
+
+#[test]
+fn a_search_finds_more_remote_accounts_than_the_site_has_users() {
+    let mut host = site();
+    (0..30).for_each(|number| host.meet(Remote(&format!("goose{number}"))));
+    assert_eq!(names(host.response(ANN, Query::new_search_accounts("goose".into(), String::new()))).len(), 30);
+}
+
+#[test]
+fn an_export_has_nothing_of_other_servers_and_version_10_reads_it() {
+    let mut host = connected();
+    let parent = host.store(EVE, "1", |_| {});
+    host.publish(ANN, reply(&parent, Visibility::Direct, "hello @eve@eve.example"));
+    host.run(ANN, mark(Collection::Like, &parent));
+    let (mut cursor, mut payloads) = (Some(ExportCursor::default()), Vec::new());
+    while let Some(from) = cursor {
+        let response = host.evaluate(operator_id(), Scope::All, Query::Export(from, Scope::All)).unwrap();
+        let QueryResponse::Exported { items, cursor: next, more, .. } = response else { panic!() };
+        payloads.extend(items.into_iter().map(|item| item.payload));
+        cursor = more.then_some(next);
+    }
+    let [Payload::Register(_), Payload::Register(_), Payload::Register(_), Payload::Post(post)] = &payloads[..] else {
+        panic!("{payloads:?}")
+    };
+    assert_eq!((post.visibility(), &post.reply_to), (Visibility::Direct, &None));
+    assert!(post.extension.since() <= limits::VERSION_10);
+}
+
+#[test]
+fn a_late_repeat_of_an_undone_follow_does_not_replace_the_next_request() {
+    let mut host = connected();
+    let follow = |path| Received::Toggle(EVE.url(path), Toggle::Follow(user(ANN)));
+    for received in [Received::Undo(EVE.url("follow"), None), follow("again"), follow("follow")] {
+        host.receive(EVE, received);
+    }
+    let request = remote::value(&host.rows, EVE.id(), Collection::FollowActivity, &RecordKey::Account(user(ANN)));
+    assert_eq!((request.get(), host.drain().len()), (Some(EVE.url("again")), 1));
+}
+
+#[test]
+fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
+    let mut host = connected();
+    let names = Vec::from_iter((0..limits::POST_RECIPIENTS_MAX).map(|number| format!("u{number}")));
+    names.iter().for_each(|name| host.meet(Remote(name)));
+    let [parent, quote] = ["p", "q"].map(|letter| {
+        let id = letter.repeat(64);
+        host.request(ANN, &id, Operation::Post(NewPost::new(text("short")))).unwrap();
+        PostId { author: user(ANN), request: id.parse().unwrap() }
+    });
+    host.run(ANN, Operation::set_account(Collection::Block, FAY.handle(), Value::On));
+    let options = Vec::from_iter((0..10).map(|digit| digit.to_string().repeat(limits::REMOTE_POLL_BYTES_MAX / 10 - 8)));
+    let poll =
+        (build!(Poll { options, multiple: true, ..Poll::default() }), Some(Wall(u64::MAX)), RemoteTally::default());
+    for (visibility, path) in [(Visibility::Direct, "direct"), (Visibility::Public, "public")] {
+        for version in 0..2 {
+            let mut draft = EVE.note(path, "short");
+            let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - limits::REMOTE_POLL_BYTES_MAX;
+            draft.text = text(&"語".repeat((space - 300) / 3));
+            draft.presentation.warning = Some(text(&"語".repeat(100)));
+            (draft.visibility, draft.poll, draft.backdated) = (visibility, Some(poll.clone()), Some(Wall(NOW - DAY)));
+            (draft.parent, draft.quote) = (Some(parent.clone()), Some(quote.clone()));
+            draft.post.updated = Some(Wall(NOW + version));
+            draft.mentions = names.iter().map(|name| Remote(name).id()).collect();
+            draft.mentions.retain(|_| version > 0 || visibility == Visibility::Direct);
+            let content = EVE.content(path, &"x".repeat(limits::REMOTE_PARTS_MAX * limits::REMOTE_PART_BYTES - 100));
+            let post = host.store_with(EVE, draft, &content);
+            let response =
+                host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(EVE.id(), post)));
+            let Ok(QueryResponse::Posts { posts, .. }) = response else { panic!("{response:?}") };
+            assert!(posts[0].details.remote() == Some(&content), "a long post stays whole");
+        }
+    }
+    let servers = (0..limits::DELAYED_SERVERS_MAX as u64).map(|id| ServerId(!id));
+    let (activity, to) = (Activity::Undo(EVE.id(), Toggle::Boost(parent)), vec![EVE.id(); limits::POST_TOPICS_MAX + 2]);
+    let delayed = Outgoing { activity, to, servers: Some(servers.collect()), ..host.outbox().remove(0).1 };
+    host.run_as_operator(Operation::set(Collection::Delayed, RecordKey::Id(EVE.id()), Value::of(&delayed)));
+    let entries = host.rows.table(Table::Log).into_iter().map(|(_, bytes)| bytes);
+    let longest =
+        entries.filter(|bytes| entry::parse::<Payload>(bytes).is_ok()).map(|bytes| bytes.len()).max().unwrap();
+    // `POST_BYTES_MAX` leaves 512 bytes besides the vector. An origin and its numbers may be 32 bytes longer than here.
+    assert!((limits::POST_BYTES_MAX..=limits::POST_BYTES_MAX + 512 - 32).contains(&longest), "{longest}");
+}
+
+#[test]
+fn long_remote_posts_and_profiles_do_not_make_a_list_exceed_a_frame() {
+    let mut host = site();
+    let (html, all) = ("x".repeat(150_000), Vec::from_iter((0..10).map(|number| format!("u{number}"))));
+    for remote in all.iter().map(|name| Remote(name)) {
+        let (mut draft, uri) = (remote.actor(), remote.url("actor"));
+        let profile = RemoteProfile { uri: uri.clone(), note: html.clone(), ..RemoteProfile::default() };
+        let parts;
+        (draft.actor.profile, parts) = Body::split(&uri, &profile, 1_000).unwrap();
+        host.store_parts(remote, parts);
+        host.receive(remote, Received::Actor(Box::new(draft)));
+        let draft = RemoteDraft { mentions: vec![user(ANN)], ..remote.note("1", "long") };
+        host.store_with(remote, draft, &remote.content("1", &html));
+    }
+    assert_eq!(host.notifiers(ANN).len(), all.len());
+    for query in [Query::notifications(40), Query::Profiles(all.iter().map(|name| Remote(name).handle()).collect())] {
+        let bytes = tagged::encode(&host.response(ANN, query)).len();
+        assert!((html.len()..limits::ANSWER_BYTES_MAX + 10_000).contains(&bytes), "{bytes}");
+    }
+}
+
+#[test]
+fn search_finds_the_end_of_a_long_post_with_and_without_the_index() {
+    let mut host = connected_at_13();
+    host.store_with(
+        EVE,
+        EVE.note("long", "start"),
+        &EVE.content("long", &format!("<p>{}</p><p>he<b>ron</b></p>", "reed ".repeat(3_000))),
+    );
+    (0..40).for_each(|number| _ = host.store(EVE, &format!("n{number}"), |_| {}));
+    for _ in 0..5 {
+        assert_eq!(host.sees(ANN, Timeline::Search("heron".into())), ["start"]);
+        host.write(Write::Index);
+    }
+}
+
+fn long_post() -> RemoteContent {
+    EVE.content("long", &"x".repeat(limits::POST_BYTES_MAX))
+}
+
+#[test]
+#[ignore = "prints a new fixture"]
+fn print_fixture() {
+    let mut host = Host { rows: rows_of_version_11(), requests: 1_000, ..Host::new("a", NOW + DAY) };
+    host.write(Write::RaiseVersion(limits::VERSION_12));
+    expire(&mut host);
+    host.store(EVE, "new", |_| {});
+    host.receive(EVE, Received::Undo(EVE.url("like"), None));
+    host.write(Write::Truncate(host.store_state().vector));
+    for table in Table::ALL {
+        for (key, value) in host.rows.table(table) {
+            println!("{table:?} {} {}", HEXLOWER.encode(&key), HEXLOWER.encode(&value));
+        }
+    }
+}
+
+#[test]
+fn a_store_of_version_11_keeps_its_remote_posts_and_its_outbox() {
+    let mut stored = indexed(Host { rows: rows_of_version_11(), ..Host::new("a", NOW + DAY) });
+    let replica = current("b", Some(&stored));
+    assert_eq!(stored.store_state().digest, replica.store_state().digest);
+    assert_eq!(counts::verify(&stored.rows), Some(Vec::new()));
+    stored.requests = 1_000;
+    stored.receive(FAY, Received::Post(Box::new(FAY.note("deleted", "late"))));
+    for host in [&stored, &replica] {
+        assert_eq!(host.sees(CAT, Timeline::Remote), ["edited", "long"]);
+        assert_eq!(host.views(CAT, Timeline::Remote)[1].details.remote(), Some(&long_post()));
+        assert_eq!(host.notifiers(BOB), [(NotificationKind::Mention, FAY.handle())]);
+        assert_eq!(
+            host.notifiers(ANN),
+            [NotificationKind::Like, NotificationKind::Follow].map(|kind| (kind, EVE.handle()))
+        );
+        let [(_, waiting)] = &host.outbox()[..] else { panic!() };
+        assert_eq!(host.inboxes(waiting), [EVE.url("inbox")]);
+    }
+}
+
+#[test]
+fn a_store_of_version_12_keeps_what_it_has_erased_and_undone() {
+    let rows = parse(include_str!("../../../../tests/formats/disk-12.txt"));
+    let mut stored = indexed(Host { rows, requests: 2_000, ..Host::new("a", NOW + 4 * DAY) });
+    stored.apply(&snapshot_parts(&Host { rows: rows_of_version_11(), ..Host::new("a", NOW) }));
+    assert_eq!(stored.sees(CAT, Timeline::Remote), ["new"]);
+    assert_eq!(stored.notifiers(ANN), [(NotificationKind::Follow, EVE.handle())]);
+    assert_eq!(stored.notifiers(BOB), [(NotificationKind::Mention, FAY.handle())]);
+    // The stored undo does not end a like that is days later, although that has the same id.
+    let liked = stored.views(ANN, Timeline::Home)[0].post_id();
+    stored.receive(EVE, Received::Toggle(EVE.url("like"), Toggle::Like(liked.clone())));
+    assert_eq!(stored.view(ANN, &liked).unwrap().details.likes, 1);
+    expire(&mut stored);
+    assert!(stored.sees(CAT, Timeline::Remote).is_empty());
+    assert_eq!(counts::verify(&stored.rows), Some(Vec::new()));
+}

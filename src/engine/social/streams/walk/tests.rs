@@ -1,0 +1,362 @@
+//! The events that each kind of stream delivers: posts, edits, deletes and notifications.
+
+use proptest::prelude::*;
+
+use crate::service::admission::WriteOp;
+use crate::service::commit::{Write, WriteOutcome};
+use crate::service::feed::{Subscription, advance};
+use crate::service::post::{Post, PostId, Presentation};
+use crate::service::query::{FeedItem, LiveList};
+use crate::service::rows::Limited;
+use crate::service::set::{Set, Setting, Subject, Value};
+use crate::service::testing::host::{Host, origin, user};
+use crate::service::testing::v1::{advance_by, home, three_users};
+use gaggle_base::id::{FeedId, Seq, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::topology::Readers;
+
+/// One stream of each kind. Ann is user 1, Bob 2 and Carl 3.
+fn feeds() -> Vec<Subscription> {
+    let lists = [
+        (1, LiveList::Home),
+        (3, LiveList::Notifications),
+        (1, LiveList::Everybody),
+        (1, LiveList::By("carl".into())),
+        (2, LiveList::Hashtag("News".into())),
+        (3, LiveList::Marked(Setting::Bookmark)),
+        (2, LiveList::Home),
+    ];
+    let of = |((who, list), feed)| Subscription {
+        feed: FeedId(feed),
+        user: user(who),
+        person: None,
+        list,
+        readers: Readers::Everybody,
+    };
+    lists.into_iter().zip(0..).map(of).collect()
+}
+
+/// Summarises an event for comparison.
+fn summary(item: &FeedItem) -> String {
+    match item {
+        FeedItem::Post(post) => post.text.clone(),
+        FeedItem::Edited(post) => format!("edited: {}", post.text),
+        FeedItem::Deleted { post, .. } => format!("deleted {}", post.request),
+        FeedItem::Gone { .. } => "boost undone".to_owned(),
+        FeedItem::Notification { notification, .. } => {
+            format!("{:?} by {}", notification.kind, notification.by).to_lowercase()
+        }
+    }
+}
+
+/// Returns the events that each stream delivers after a cursor, in steps of at most `entries_max` entries.
+fn delivered(host: &Host, from: &VersionVector, entries_max: usize) -> Vec<Vec<String>> {
+    let (feeds, shown) = (feeds(), host.store_state().vector);
+    let (mut from, mut delivered) = (from.clone(), vec![Vec::new(); feeds.len()]);
+    while !from.covers(&shown) {
+        let (steps, reached) = advance_by((entries_max, usize::MAX), &host.rows, &from, &shown, &feeds);
+        for step in steps {
+            let index = usize::try_from(step.feed.0).unwrap();
+            delivered[index].extend(step.items.unwrap().iter().map(summary));
+        }
+        assert!(reached.covers(&from) && reached != from, "the cursor advances");
+        from = reached;
+    }
+    delivered
+}
+
+#[test]
+fn each_stream_delivers_the_events_of_its_timeline() {
+    let mut host = three_users();
+    let from = host.store_state().vector;
+    let news = host.say(2, "#news for @carl", None);
+    let reply = host.say(3, "thanks", Some(&news));
+    host.set(3, Setting::Bookmark, &news, Value::On);
+    host.set(2, Setting::Boost, &reply, Value::On);
+    host.ask(1, WriteOp::join("carl"));
+    host.ask(2, WriteOp::edit(news.clone(), "#news for all".parse().unwrap()));
+    host.ask(3, WriteOp::delete(reply.clone()));
+    let (edited, deleted) = ("edited: #news for all", format!("deleted {}", reply.request));
+    let (text, deleted) = ("#news for all", deleted.as_str());
+    // The reply was deleted before the streams advanced, so they deliver only its delete.
+    let expected: [&[&str]; 7] = [
+        &[text, edited, deleted, "boost undone"],
+        &["mention by bob", "join by ann", edited, deleted],
+        &[text, edited, deleted],
+        &[deleted],
+        &[text, edited, deleted],
+        &[text, edited, deleted],
+        &[text, edited, deleted, "boost undone"],
+    ];
+    assert_eq!(delivered(&host, &from, limits::FEED_ENTRIES_MAX), expected);
+}
+
+#[test]
+fn only_the_last_event_of_an_entry_advances_the_cursor() {
+    let mut host = three_users();
+    let own = host.say(1, "hello", None);
+    let from = host.store_state().vector;
+    host.say(2, "hi", Some(&own));
+    let shown = host.store_state().vector;
+    let (steps, _) = advance(&host.rows, &from, &shown, &[home(1, 1)]);
+    let items = steps[0].items.as_ref().unwrap();
+    let cursors: Vec<_> = items.iter().map(FeedItem::cursor).collect();
+    assert_eq!(items.iter().map(summary).collect::<Vec<_>>(), ["hi", "reply by bob"]);
+    assert_eq!(cursors, [&from, &shown]);
+}
+
+#[test]
+fn a_delivered_post_includes_the_marks_of_its_reader() {
+    let mut host = three_users();
+    let post = host.say(2, "hello @ann", None);
+    host.set(1, Setting::Like, &post, Value::On);
+    assert_eq!(host.notified_posts(1)[0].details.mine, [Setting::Like]);
+    let from = host.store_state().vector;
+    host.ask(2, WriteOp::edit(post, "hello, @ann".parse().unwrap()));
+    let (steps, _) = advance(&host.rows, &from, &host.store_state().vector, &[home(1, 1)]);
+    let [FeedItem::Edited(edited)] = &steps[0].items.as_ref().unwrap()[..] else { panic!("{steps:?}") };
+    assert_eq!(edited.details.mine, [Setting::Like]);
+}
+
+#[test]
+fn an_undone_boost_is_reported_to_the_streams_that_had_it() {
+    let mut host = three_users();
+    let post = host.say(3, "hello", None);
+    let made = host.ask(2, WriteOp::set_post(Setting::Boost, post.clone(), Value::On)).hlc;
+    let from = host.store_state().vector;
+    host.set(2, Setting::Boost, &post, Value::Off);
+    for cut in [false, true] {
+        if cut {
+            host.write(Write::Truncate(host.store_state().vector));
+        }
+        let feeds = [home(1, 1), home(3, 3)];
+        let (steps, cursor) = advance(&host.rows, &from, &host.store_state().vector, &feeds);
+        let [step] = &steps[..] else { panic!("{steps:?}") };
+        assert_eq!(
+            (step.feed, &step.items.as_ref().unwrap()[..]),
+            (FeedId(1), &[FeedItem::Gone { made, cursor }][..]),
+            "cut: {cut}"
+        );
+    }
+}
+
+#[test]
+fn an_edit_is_delivered_to_streams_that_had_a_boost_of_the_post() {
+    let mut host = three_users();
+    let post = host.say(3, "of a stranger", None);
+    let reply = host.say(3, "to a stranger", Some(&post));
+    let boosted = [post, reply];
+    boosted.iter().for_each(|post| host.set(2, Setting::Boost, post, Value::On));
+    let edit = |host: &mut Host, text: &str| {
+        let from = host.store_state().vector;
+        for post in &boosted {
+            host.ask(3, WriteOp::edit(post.clone(), text.parse().unwrap()));
+        }
+        delivered(host, &from, limits::FEED_ENTRIES_MAX)[0].len()
+    };
+    let before = edit(&mut host, "once");
+    host.ask(1, WriteOp::set_person(Setting::Mute, "carl", Value::On));
+    assert_eq!([before, edit(&mut host, "twice")], [2, 0]);
+}
+
+#[test]
+fn an_authors_boost_of_a_new_post_is_not_delivered() {
+    let mut host = three_users();
+    let from = host.store_state().vector;
+    let post = host.say(2, "hello", None);
+    host.set(2, Setting::Boost, &post, Value::On);
+    assert_eq!(delivered(&host, &from, limits::FEED_ENTRIES_MAX)[0], ["hello"]);
+}
+
+#[test]
+fn posts_with_a_hashtag_are_delivered_only_while_it_is_followed() {
+    let mut host = three_users();
+    host.say(3, "before #news", None);
+    let from = host.store_state().vector;
+    host.follow_tag(1, Value::On);
+    host.say(3, "#News of a stranger", None);
+    host.say(2, "#news of one who is joined", None);
+    let presentation = Some(Box::new(Presentation { unlisted: true, ..Presentation::default() }));
+    host.ask(3, WriteOp::Post(Post { text: "quiet #news".parse().unwrap(), reply_to: None, presentation }));
+    let expected = ["#News of a stranger", "#news of one who is joined"];
+    for cut in [false, true] {
+        if cut {
+            host.write(Write::Truncate(host.store_state().vector));
+        }
+        assert_eq!(delivered(&host, &from, limits::FEED_ENTRIES_MAX)[0], expected, "cut: {cut}");
+    }
+    host.follow_tag(1, Value::Off);
+    let from = host.store_state().vector;
+    host.say(3, "after #news", None);
+    assert_eq!(delivered(&host, &from, limits::FEED_ENTRIES_MAX)[0], [""; 0]);
+}
+
+#[test]
+fn a_stream_applies_a_block_and_its_end_with_and_without_the_log() {
+    let mut host = three_users();
+    let from = host.store_state().vector;
+    for (value, text) in [(Value::Off, "before"), (Value::On, "meanwhile"), (Value::Off, "after")] {
+        drop(host.try_ask(2, &format!("block-{text}"), WriteOp::set_person(Setting::Block, "ann", value)));
+        host.say(2, text, None);
+    }
+    let logged = delivered(&host, &from, limits::FEED_ENTRIES_MAX);
+    host.write(Write::Truncate(host.store_state().vector));
+    assert_eq!(logged[0], ["before", "after"]);
+    assert_eq!(delivered(&host, &from, limits::FEED_ENTRIES_MAX), logged);
+}
+
+/// A user who has unfollowed the author, or saw the post through a boost that was undone, may still have it on screen.
+#[test]
+fn a_delete_reaches_every_stream_that_may_have_had_the_post() {
+    let mut host = three_users();
+    let post = host.say(2, "hello", None);
+    host.leave(1, "bob");
+    let from = host.store_state().vector;
+    let made = crate::social::tables::posts::request(&host.rows, &post).unwrap().entries[0].hlc;
+    let first = host.ask(2, WriteOp::delete(post.clone()));
+    assert_eq!((host.ask(2, WriteOp::delete(post.clone())).entry, &*first.name), (first.entry, post.request.as_str()));
+    for cut in [false, true] {
+        if cut {
+            host.write(Write::Truncate(host.store_state().vector));
+        }
+        let (steps, cursor) = advance(&host.rows, &from, &host.store_state().vector, &[home(1, 1)]);
+        assert_eq!(steps[0].items, Ok(vec![FeedItem::Deleted { post: post.clone(), made, cursor }]), "cut: {cut}");
+    }
+}
+
+/// Without a limit, hundreds of deletes or removed boosts for each of thousands of streams would take gigabytes.
+#[test]
+fn one_step_emits_a_bounded_number_of_events_across_all_streams() {
+    let mut host = three_users();
+    let feeds: Vec<Subscription> = (0..limits::FEEDS_ITEMS_MAX as u64 / 10).map(|feed| home(feed, 1)).collect();
+    let posts = ["boosted", "another"].map(|text| host.say(3, text, None));
+    for who in 10..25 {
+        let name = format!("fan{who}");
+        host.register(who, &name);
+        host.join(1, &name);
+        host.set(who, Setting::Boost, &posts[0], Value::On);
+    }
+    let from = host.store_state().vector;
+    for post in posts {
+        host.ask(3, WriteOp::delete(post));
+    }
+    let delivered = |from: &VersionVector| {
+        let (steps, reached) = advance(&host.rows, from, &host.store_state().vector, &feeds);
+        (steps.into_iter().map(|step| step.items.unwrap().len()).sum::<usize>(), reached)
+    };
+    let (items, reached) = delivered(&from);
+    assert_eq!(items, feeds.len() + limits::FEEDS_ITEMS_MAX, "a delete, and ten of the boosts");
+    assert_eq!(delivered(&reached).0, feeds.len(), "the other delete");
+}
+
+/// A random action: one of two hosts, one of three users, the kind of action, and the post that it refers to.
+type UserAction = (u8, u8, u8, prop::sample::Index);
+
+fn act(hosts: &mut [Host; 2], posts: &mut Vec<PostId>, at: usize, (host, who, action, about): &UserAction) {
+    let other = who % 3 + 1;
+    let name = ["ann", "bob", "carl"][usize::from(other - 1)];
+    let about = (!posts.is_empty()).then(|| about.get(posts).clone());
+    let post =
+        |text: String, reply_to| WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None });
+    let set = |setting, value| about.clone().map(|post| WriteOp::set_post(setting, post, value));
+    let op = match action {
+        0 => Some(post(format!("{at} #news"), None)),
+        1 => Some(post(format!("{at} for @{name}"), None)),
+        2 => Some(post(format!("{at} answers"), about.clone())),
+        3 => Some(WriteOp::join(name)),
+        4 => Some(WriteOp::leave(name)),
+        5 => set(Setting::Like, Value::On),
+        6 => set(Setting::Boost, Value::On),
+        7 => set(Setting::Boost, Value::Off),
+        8 => set(Setting::Bookmark, Value::On),
+        10 | 11 => {
+            let (value, subject) = (if *action == 10 { Value::On } else { Value::Off }, "news".parse().unwrap());
+            Some(WriteOp::Set(Set { setting: Setting::FollowTag, subject: Subject::Tag(subject), value }))
+        }
+        9 => about.clone().map(|post| WriteOp::edit(post, format!("{at} #news @{name}").parse().unwrap())),
+        _ => about.clone().map(WriteOp::delete),
+    };
+    let id = format!("action{at}");
+    // Some actions are rejected, because they change another user's post or change nothing.
+    if let Some(op) = op
+        && hosts[usize::from(*host)].try_ask(*who, &id, op).is_ok()
+        && *action < 3
+    {
+        posts.push(PostId { author: user(*who), request: id.parse().unwrap() });
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(192))]
+
+    #[test]
+    fn every_kind_of_stream_delivers_the_same_from_a_truncated_log(
+        actions in prop::collection::vec((0..2_u8, 1..4_u8, 0..13_u8, any::<prop::sample::Index>()), 0..40),
+        meet in 0..40_usize,
+        seen in prop::array::uniform2(0..20_u64),
+        step in 1..9_usize,
+    ) {
+        let one = three_users();
+        let mut other = Host::new("b", 1_000);
+        other.pull(&one);
+        let start = one.store_state().vector;
+        let (mut hosts, mut posts) = ([one, other], Vec::new());
+        for (at, action) in actions.iter().enumerate() {
+            if at == meet {
+                let [one, other] = &mut hosts;
+                one.pull(other);
+                other.pull(one);
+            }
+            act(&mut hosts, &mut posts, at, action);
+        }
+        let [mut one, other] = hosts;
+        one.pull(&other);
+        // A host holds what its entries depend on, and so does a cursor.
+        let mut from = start;
+        for (host, seen) in ["a", "b"].into_iter().zip(seen) {
+            let seq = from.get(origin(host)).0 + seen;
+            from.raise(origin(host), Seq(seq.min(one.store_state().vector.get(origin(host)).0)));
+        }
+        let whole = delivered(&one, &from, limits::FEED_ENTRIES_MAX);
+        prop_assert_eq!(&delivered(&one, &from, step), &whole);
+        prop_assert_eq!(one.write(Write::Truncate(one.store_state().vector)), WriteOutcome::Done);
+        prop_assert_eq!(delivered(&one, &from, step), whole);
+    }
+}
+
+/// A host at which Ann has muted and unmuted many times, so deciding whether she gets a post takes many lookups.
+fn with_many_mutes() -> Host {
+    let mut host = three_users();
+    host.follow_tag(1, Value::On);
+    for (name, value) in
+        [Value::On, Value::Off].iter().cycle().take(14).flat_map(|value| [("bob", value), ("carl", value)])
+    {
+        host.ask(1, WriteOp::set_person(Setting::Mute, name, value.clone()));
+    }
+    host
+}
+
+#[test]
+fn further_streams_of_one_user_cost_few_extra_lookups() {
+    let mut host = with_many_mutes();
+    let from = host.store_state().vector;
+    (0..50).for_each(|_| drop(host.post(2, "#news")));
+    let lookups = |count: u64| {
+        let (rows, feeds) =
+            (Limited::new(&host.rows, usize::MAX), Vec::from_iter((0..count).map(|feed| home(feed, 1))));
+        assert_eq!(advance(&rows, &from, &host.store_state().vector, &feeds).0.len(), feeds.len());
+        usize::MAX - rows.left()
+    };
+    assert!(lookups(64) < 2 * lookups(1), "{} and {}", lookups(64), lookups(1));
+}
+
+#[test]
+fn a_step_without_events_stops_at_its_lookup_limit() {
+    let mut host = with_many_mutes();
+    host.ask(1, WriteOp::set_person(Setting::Mute, "bob", Value::On));
+    let from = host.store_state().vector;
+    (0..20).for_each(|_| drop(host.post(2, "#news")));
+    let shown = host.store_state().vector;
+    let (steps, reached) = advance_by((limits::FEED_ENTRIES_MAX, 100), &host.rows, &from, &shown, &[home(1, 1)]);
+    assert!(steps.is_empty() && reached != from && reached != shown, "{steps:?} up to {reached:?}");
+}
