@@ -1,4 +1,7 @@
-//! Which cluster a command talks to, by which processes, and for whom.
+//! Determines a command's cluster, the processes to connect to, and the profile to act as.
+//!
+//! A topology file decides where posts and passwords are sent. A file that is merely found in the current folder is
+//! therefore trusted less than one that the user named.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -24,12 +27,12 @@ const REFERENCE_TOPOLOGY: &str = "reference/topology/lenss.toml";
 /// The text of the built-in reference topology.
 pub(crate) const REFERENCE_TEXT: &str = include_str!("../../topology/lenss.toml");
 
-/// What every command is given.
+/// The environment in which every command runs.
 #[derive(Debug, Clone)]
 pub(crate) struct Context {
-    /// The flags of all commands.
+    /// The global flags.
     pub(crate) options: GlobalOptions,
-    /// Whom this command prints for.
+    /// The output settings.
     pub(crate) output: Output,
     /// The profiles of this machine.
     pub(crate) profiles: Profiles,
@@ -39,9 +42,9 @@ pub(crate) struct Context {
     pub(crate) api: gaggle_web::Api,
 }
 
-/// What commands check in a topology file, and say about it.
+/// Checks and descriptions of a topology file, for commands.
 pub(crate) trait TopologyFileExt {
-    /// The cluster, and this file.
+    /// The cluster's name and this file's path, for display.
     fn cluster(&self) -> String;
 
     /// Refuses a host that the file does not have.
@@ -50,13 +53,13 @@ pub(crate) trait TopologyFileExt {
     /// Refuses a process that the file does not have.
     fn check_process(&self, id: ProcessId) -> Result<(), Failure>;
 
-    /// Refuses to make files as root that the package's processes could not use.
+    /// Rejects root on a packaged installation, whose services could not use the files that root creates.
     fn check_user(&self) -> Result<(), Failure>;
 
-    /// The address of the page, if one of the hosts that count serves it.
+    /// The URL of the web UI, if a host that `counts` accepts has a gateway.
     fn page_url(&self, counts: impl Fn(HostId) -> bool) -> Option<String>;
 
-    /// The processes whose keys are known by now.
+    /// The processes whose public keys are on this machine.
     fn known_processes(&self) -> Result<Vec<ProcessRow>, Failure>;
 }
 
@@ -114,14 +117,14 @@ impl TopologyFileExt for TopologyFile {
     }
 }
 
-/// A cluster, and the processes by which a client gets in.
+/// A cluster, and the processes through which a client can connect to it.
 #[derive(Debug, Clone)]
 pub(crate) struct Target {
     /// The cluster's name.
     pub(crate) cluster: String,
     /// Its topology file; none if only the profile knows the cluster.
     pub(crate) file: Option<TopologyFile>,
-    /// The processes that a client may ask; never empty.
+    /// The processes that a client can connect to. It is never empty.
     pub(crate) processes: Vec<ProcessRow>,
 }
 
@@ -135,12 +138,12 @@ impl Target {
         urls
     }
 
-    /// The cluster, and what names its processes.
+    /// The cluster's name and the source of its process list, for display.
     pub(crate) fn shown(&self) -> String {
         self.file.as_ref().map_or_else(|| format!("{} (as of the last login)", self.cluster), TopologyFile::cluster)
     }
 
-    /// The private key of a process: whoever can read one is an operator. One that does not fit the public key is worth nothing.
+    /// An operator's identity: any readable private key of a process that matches the process's published key.
     pub(crate) fn operator(&self) -> Result<Identity, Failure> {
         let key = self.file.as_ref().and_then(|file| {
             let load = |row: &ProcessRow| Some((Identity::load(&file.private_key(row.id)).ok()?, row.public_key()?));
@@ -160,26 +163,27 @@ impl Target {
 }
 
 impl ProcessRow {
-    /// The key.
+    /// The process's public key, or `None` if the stored text is invalid.
     pub(crate) fn public_key(&self) -> Option<PublicKey> {
         self.key.parse().ok()
     }
 }
 
-/// Whether a file that nobody has named may say where one's posts go: it and its folder are one's own, or root's.
+/// Whether a topology file may be used without being named: it and its folder must belong to the user or to root.
 fn is_trusted(path: &Path) -> bool {
     let me = geteuid();
-    // As git does: root trusts whoever has typed `sudo`, and nobody else.
+    // As in git, root also trusts the user who ran `sudo`.
     let sudo = std::env::var("SUDO_UID").ok().and_then(|uid| uid.parse().ok()).filter(|_| me.is_root());
     let is_own =
         |path: &Path| path.metadata().is_ok_and(|found| [0, sudo.unwrap_or(me.as_raw())].contains(&found.uid()));
     path.ancestors().take(2).all(is_own)
 }
 
-/// The file that a profile remembers, unless another user may have made it anew: where all may write, such as in /tmp.
+/// The topology file that a profile remembers, unless another user may have recreated it in a world-writable folder
+/// such as /tmp.
 fn remembered_file(profile: &Profile) -> Option<PathBuf> {
-    let is_open = |folder: &Path| folder.metadata().is_ok_and(|found| found.mode() & 0o002 != 0);
-    profile.file.topology.clone().filter(|path| is_trusted(path) || !path.ancestors().any(is_open))
+    let is_world_writable = |folder: &Path| folder.metadata().is_ok_and(|found| found.mode() & 0o002 != 0);
+    profile.file.topology.clone().filter(|path| is_trusted(path) || !path.ancestors().any(is_world_writable))
 }
 
 impl Context {
@@ -188,8 +192,8 @@ impl Context {
         Ok(MediaFolder::new(&self.topology()?, path)?)
     }
 
-    /// The file that was named, the one that `gaggle init` wrote, or the one in this folder. For people,
-    /// [`Self::target_of_profile`] says how far that counts.
+    /// The file that the user named, or else the one that `gaggle init` wrote, or else the one in the current folder.
+    /// [`Self::target_of_profile`] limits how far commands with a profile trust it.
     fn topology_path(&self) -> Result<Option<PathBuf>, Failure> {
         if let Some(named) = &self.options.topology {
             return Ok(Some(named.clone()));
@@ -205,7 +209,7 @@ impl Context {
         if is_trusted(here) {
             return Ok(Some(here.to_owned()));
         }
-        // Whoever can write to this folder could have posts and passwords sent to a cluster of his own.
+        // The file's owner could redirect posts and passwords to another cluster.
         Err(Failure::usage(format!("{DEFAULT_TOPOLOGY} is owned by another user"))
             .hint(format!("if you trust it, pass --topology {DEFAULT_TOPOLOGY}")))
     }
@@ -236,7 +240,7 @@ impl Context {
         if let Some(path) = self.topology_path()? {
             return Ok(Some(path));
         }
-        let of_profile = self.profile_that_helps()?.as_ref().and_then(remembered_file);
+        let of_profile = self.optional_profile()?.as_ref().and_then(remembered_file);
         Ok(of_profile.into_iter().chain([SYSTEM_TOPOLOGY.into(), self.reference_path()]).find(|path| path.exists()))
     }
 
@@ -259,29 +263,31 @@ impl Context {
 
     /// The cluster that a command without a profile talks to.
     pub(crate) fn target(&self) -> Result<Target, Failure> {
-        let profile = self.profile_that_helps()?;
+        let profile = self.optional_profile()?;
         let Some(path) = self.topology_path()? else {
             return match profile {
                 Some(profile) => self.target_of_profile(&profile),
                 None => Self::target_of_file(self.topology()?),
             };
         };
-        // The named file decides, whatever cluster the current profile is of.
+        // The file takes precedence, even if the current profile belongs to another cluster.
         let file = TopologyFile::read(&path)?;
         let same = profile.filter(|profile| profile.file.cluster == file.topology.cluster);
         Self::target_with(file, same.as_ref())
     }
 
     /// The profile, if there is one, for commands that need none. A broken current profile does not stop them.
-    fn profile_that_helps(&self) -> Result<Option<Profile>, Failure> {
+    fn optional_profile(&self) -> Result<Option<Profile>, Failure> {
         match self.profile_if_any() {
             Err(_) if self.options.profile.is_none() => Ok(None),
             found => found,
         }
     }
 
-    /// The cluster of a profile. Its topology file, if it still exists, is newer than what the profile remembers. Of another one that nobody has named,
-    /// only the addresses count, of processes that the profile knows: anybody may call a cluster by the same name, to get posts and passwords.
+    /// The cluster of a profile. The profile's topology file, if it still exists, overrides the remembered processes.
+    ///
+    /// A different file that the user did not name may only update the addresses of processes whose keys the profile
+    /// knows. An attacker could otherwise reuse the cluster's name to collect posts and passwords.
     pub(crate) fn target_of_profile(&self, profile: &Profile) -> Result<Target, Failure> {
         let remembered = profile.file.processes.clone();
         let is_of = |file: &TopologyFile| file.topology.cluster == profile.file.cluster;
@@ -320,7 +326,8 @@ impl Context {
         Self::target_with(file, Some(profile))
     }
 
-    /// The file that a profile remembers, if it still exists. A broken one locks nobody out, but the processes do not use it either.
+    /// Reads the file that a profile remembers, if it still exists. An invalid file must not lock the user out, but it
+    /// causes a warning, because the processes cannot use it either.
     fn file_if_usable(&self, path: &Path) -> Option<TopologyFile> {
         match TopologyFile::read(path) {
             Err(failure) if path.exists() => {
@@ -339,7 +346,7 @@ impl Context {
     /// The cluster of a topology file. Its processes come before those that a profile remembers.
     fn target_with(file: TopologyFile, profile: Option<&Profile>) -> Result<Target, Failure> {
         let mut processes = file.known_processes()?;
-        // What the profile has from this very file ends with it: else a machine that was removed would be believed for ever.
+        // Drop what the profile copied from this same file. Otherwise a removed machine would be trusted forever.
         let renewed = file.path.canonicalize().ok().filter(|_| !processes.is_empty());
         let profile = profile.filter(|profile| renewed.is_none() || profile.file.topology != renewed);
         for row in profile.into_iter().flat_map(|profile| &profile.file.processes) {
@@ -364,7 +371,8 @@ impl Context {
         Ok(Target { cluster: file.topology.cluster.clone(), file: Some(file), processes })
     }
 
-    /// The profile that a login makes or renews. One of another cluster stays as it is.
+    /// The name of the profile for a login. The cluster's name is appended if a profile of another cluster has that
+    /// name.
     pub(crate) fn profile_name(&self, name: &UserName) -> Result<UserName, Failure> {
         let Some(path) = self.topology_path()? else { return Ok(name.clone()) };
         let cluster = TopologyFile::read(&path)?.topology.cluster;
@@ -395,7 +403,7 @@ impl Context {
         })
     }
 
-    /// The profile of the person who runs this command.
+    /// The profile of the user who runs this command.
     pub(crate) fn profile(&self) -> Result<Profile, Failure> {
         if let Some(profile) = self.profile_if_any()? {
             return Ok(profile);
@@ -407,7 +415,7 @@ impl Context {
         })
     }
 
-    /// After a login or a logout: says so if commands go on as somebody else than who is current now.
+    /// Warns after a login or logout if `GAGGLE_AS` still selects a profile other than the current one.
     pub(crate) fn tell_if_overruled(&self, current: Option<&UserName>) {
         let name = std::env::var("GAGGLE_AS").unwrap_or_default();
         if !name.is_empty() && current.is_none_or(|current| !current.as_str().eq_ignore_ascii_case(&name)) {

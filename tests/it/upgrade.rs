@@ -25,14 +25,14 @@ use gaggle_testkit::processes::{App, Cluster, HOSTS, History, LOOK, PATIENCE, St
 
 const PEOPLE: usize = 8;
 
-/// What a host says of its processes' versions spreads within some seconds.
+/// The version that every host must report within a few seconds of the upgrade.
 const NEWEST: u16 = gaggle_engine::wire::VERSION;
 const PROCESSES: [&str; 10] = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"];
 
-/// The program as an older version, or that version itself.
+/// The command that runs the old program: a release, or this build limited to the oldest wire version.
 fn old_program() -> Vec<String> {
-    let told = ["env".into(), format!("GAGGLE_WIRE={}", gaggle_engine::wire::VERSION_OLDEST), binary().into()];
-    std::env::var("GAGGLE_IT_OLD").map_or_else(|_| told.to_vec(), |old| vec![old])
+    let arguments = ["env".into(), format!("GAGGLE_WIRE={}", gaggle_engine::wire::VERSION_OLDEST), binary().into()];
+    std::env::var("GAGGLE_IT_OLD").map_or_else(|_| arguments.to_vec(), |old| vec![old])
 }
 
 fn needs_upgrade(error: &ClientError) -> bool {
@@ -106,7 +106,7 @@ impl AppLoad {
     }
 }
 
-/// Replaces all processes one at a time, none supervised by anybody but this test.
+/// Replaces all processes one at a time. The test supervises them itself, without `gaggle up`.
 async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     let cluster = Cluster::prepare(Ups::One);
     let node = |program: &[String], id| Up::node(program, &cluster.topology(), id, cluster.path(&format!("{id}.log")));
@@ -164,7 +164,7 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     refuse_the_old(&cluster, nodes, &old).await;
 }
 
-/// Every host shows everybody all of his own posts.
+/// Checks that every host shows each user all of that user's own posts.
 async fn check_own_timelines(cluster: &Cluster, history: &History, people: &[User]) {
     cluster.wait_converged(&history.vector()).await;
     for person in people {
@@ -181,9 +181,9 @@ async fn refuse_the_old(cluster: &Cluster, mut nodes: BTreeMap<&str, Up>, old: &
     let leaving = nodes.remove("W6").unwrap();
     leaving.signal(Signal::TERM);
     assert_eq!(block_in_place(|| leaving.wait(PATIENCE)), Some(0));
-    let (program, told) = old.split_first().unwrap();
+    let (program, arguments) = old.split_first().unwrap();
     let mut trial = std::process::Command::new(program);
-    trial.args(told).args(["node", "W6", "--check", "--topology"]).arg(cluster.topology());
+    trial.args(arguments).args(["node", "W6", "--check", "--topology"]).arg(cluster.topology());
     assert!(!trial.output().unwrap().status.success());
     let log = cluster.path("W6-old.log");
     let started = Up::node(old, &cluster.topology(), "W6", log.clone());

@@ -4,8 +4,8 @@
 //! transaction ([`gaggle_engine::service::commit`] does that), so a deposed primary commits nothing. A reader sees one
 //! committed state, and never anything that is not yet on disk. The store does not know what its rows mean.
 //!
-//! [`LmdbStore`] is the one on disk, [`MemoryStore`] the one for tests. `suite.rs` holds both to these promises. The
-//! simulator has a disk of its own, which loses and fails.
+//! [`LmdbStore`] is on disk, and [`MemoryStore`] is for tests. The `suite` module checks these guarantees on both. The
+//! simulator has its own disk, which can fail and lose unsynced writes.
 
 mod backup;
 mod damage;

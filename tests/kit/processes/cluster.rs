@@ -1,4 +1,5 @@
-//! A cluster of its own: a folder, ports, a topology, and one `gaggle up` or one for each host.
+//! A private cluster of real processes for one test, with its own folder, ports and topology. One `gaggle up`
+//! supervises it, or one per host.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -26,7 +27,7 @@ const LENSS: &str = include_str!("../../../topology/lenss.toml");
 const DISK_BYTES: u64 = 256 << 20;
 pub const HOSTS: [&str; 3] = ["lenss1", "lenss3", "lenss4"];
 
-/// How many commands start the cluster.
+/// How many `gaggle up` supervisors run the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ups {
     /// One for all hosts, as on one machine.
@@ -47,7 +48,7 @@ impl Ups {
 /// The reference topology on ports of its own. Dropping it ends every process.
 #[derive(Debug)]
 pub struct Cluster {
-    // In this order: processes end before their folder goes, and the ports after both.
+    // Fields are dropped in order: the processes end, then their folder is removed, then the ports are released.
     ups: BTreeMap<&'static str, Up>,
     folder: TempDir,
     ports: Ports,
@@ -56,12 +57,12 @@ pub struct Cluster {
     is_small: bool,
     /// The addresses of the hosts.
     addresses: [Ipv4Addr; 3],
-    /// What each `up` is started through.
+    /// The command prefix of each `up`, by the name of its first host.
     wrappers: BTreeMap<&'static str, Vec<String>>,
 }
 
 impl Cluster {
-    /// Starts it and waits until it is ready, and healthy by its own account.
+    /// Starts a cluster, and waits until its status is healthy.
     pub async fn start(how: Ups) -> Self {
         let mut cluster = Self::prepare(how);
         cluster.start_again().await;
@@ -83,7 +84,7 @@ impl Cluster {
         cluster
     }
 
-    /// All but its processes.
+    /// Creates the folder and the topology, but starts no process.
     pub fn prepare(how: Ups) -> Self {
         Self::prepare_at(how, [Ipv4Addr::LOCALHOST; 3])
     }
@@ -107,12 +108,13 @@ impl Cluster {
         cluster
     }
 
-    /// Adds words before the command that starts this host. They must become the command, and keep its pid.
+    /// Adds a prefix to the command that starts a host. The prefix must `exec` the command, so that the pid stays the
+    /// same.
     pub fn wrap(&mut self, host: &str, words: Vec<String>) {
         self.wrappers.entry(self.group_of(host)[0]).or_default().extend(words);
     }
 
-    /// The hosts that one command starts, this one among them.
+    /// The hosts that share an `up` with `host`, including itself.
     fn group_of(&self, host: &str) -> &'static [&'static str] {
         self.how.groups().into_iter().find(|group| group.contains(&host)).unwrap()
     }
@@ -120,8 +122,8 @@ impl Cluster {
     /// The reference topology with this cluster's ports and folders.
     pub fn lenss(&self) -> String {
         let mut text = LENSS.replace("\"../", "\"");
-        // A test writes in a minute what a person writes in a year. By default a cluster that other machines reach takes new
-        // names only with an invite, and lets only people with a name read.
+        // Lift the write quota, which tests would exceed. Also open registration and reading, because a cluster that
+        // other machines can reach requires an invite and a login by default.
         let people = "[people]\nmegabytes_per_day = 1_000_000\nregistration = \"open\"\npublic = true\n\n[[host]]";
         text = text.replacen("[[host]]", people, 1);
         if self.is_small {
@@ -169,13 +171,13 @@ impl Cluster {
         self.path("lenss.toml")
     }
 
-    /// Starts whatever was started and does not run.
+    /// Starts every `up` that is not running, and waits until the cluster is healthy.
     pub async fn start_again(&mut self) {
         self.start_what_can();
         self.wait("healthy", Status::is_healthy).await;
     }
 
-    /// As `start_again`, though some host cannot start.
+    /// Like `start_again`, but does not wait for health, so a host may fail to start.
     pub fn start_what_can(&mut self) {
         for hosts in self.how.groups() {
             self.begin(hosts, self.topology());
@@ -202,7 +204,7 @@ impl Cluster {
         self.ups.entry(hosts[0]).or_insert_with(|| Up::start(wrapper, &topology, hosts, log));
     }
 
-    /// SIGTERM to every `up`: all processes say goodbye.
+    /// Shuts the cluster down cleanly, with SIGTERM to every `up`.
     pub fn stop(&mut self) {
         let ups = std::mem::take(&mut self.ups);
         for up in ups.values() {
@@ -214,7 +216,7 @@ impl Cluster {
         self.ports.wait_until_free();
     }
 
-    /// SIGTERM to the `up` of a host that `start_host` has started.
+    /// Sends SIGTERM to the `up` of a host that `start_host` has started, and waits for it to exit.
     pub fn stop_host(&mut self, host: &str) {
         let up = self.ups.remove(host).unwrap();
         tokio::task::block_in_place(|| up.wait_ready(PATIENCE));
@@ -222,7 +224,7 @@ impl Cluster {
         assert_eq!(tokio::task::block_in_place(|| up.wait(PATIENCE)), Some(0));
     }
 
-    /// Kills what was started, the command and nothing else; its children must end by themselves.
+    /// Kills only the supervisors, and waits for their children to exit on their own.
     pub fn kill_ups_only(&mut self) {
         let ups = std::mem::take(&mut self.ups);
         ups.values().for_each(|up| up.signal(Signal::KILL));
@@ -232,7 +234,7 @@ impl Cluster {
         self.ports.wait_until_free();
     }
 
-    /// Kills what was started, and starts it again while the children may still be ending.
+    /// Kills the supervisors, and restarts them while their children may still be exiting.
     pub async fn kill_ups_and_start_again(&mut self) {
         let ups = std::mem::take(&mut self.ups);
         ups.values().for_each(|up| up.signal(Signal::KILL));
@@ -240,19 +242,20 @@ impl Cluster {
         drop(ups);
     }
 
-    /// Gives a host's data a small disk of its own, in a mount namespace that ends with its processes. Tells why if this
-    /// machine does not allow it.
+    /// Puts a host's data on a small tmpfs, in a mount namespace that ends with its processes. Returns the reason if
+    /// this machine does not allow that.
     pub async fn give_small_disk(&mut self, host: &str, size: &str) -> Result<(), String> {
         let namespace = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c"];
         let mount = r#"mount -t tmpfs -o "size=$0" none "$1" && shift && exec "$@""#;
         self.mount(host, &namespace, &[mount, size, &format!("data/{host}")]).await
     }
 
-    /// Puts the data of all hosts on a disk whose power can be cut. Tells why if this machine does not allow it.
+    /// Puts the data of all hosts on a disk image, for [`Self::cut_power`]. Returns the reason if this machine does not
+    /// allow that.
     pub async fn give_disk(&mut self) -> Result<(), String> {
         let disk = self.disk();
         File::create(&disk).unwrap().set_len(DISK_BYTES).unwrap();
-        // Not everybody has the program, nor its folder in the path.
+        // `mkfs.ext4` may be missing, and its folder is often not in an ordinary user's `PATH`.
         let make = r#"PATH=$PATH:/usr/sbin:/sbin; exec mkfs.ext4 -q "$0""#;
         let made = cli::run(Command::new("sh").args(["-c", make, &disk]), "").await;
         if made.status != Some(0) {
@@ -262,12 +265,13 @@ impl Cluster {
         self.mount(HOSTS[0], &["unshare", "--mount", "sh", "-c"], &[mount, &disk, "data"]).await
     }
 
-    /// The file that is the disk.
+    /// The path of the disk image.
     fn disk(&self) -> String {
         self.path("disk").to_str().unwrap().to_owned()
     }
 
-    /// Starts a host's processes in a mount namespace, in which the last word names a folder that something is mounted on.
+    /// Makes a host start in a mount namespace, after checking that the mount works. The last of `words` is the mount
+    /// point.
     async fn mount(&mut self, host: &str, namespace: &[&str], words: &[&str]) -> Result<(), String> {
         let (folder, words) = words.split_last().unwrap();
         let folder = self.path(folder);
@@ -283,12 +287,12 @@ impl Cluster {
         Ok(())
     }
 
-    /// Fills a host's small disk with a file until no more than so many bytes are left. The disk has room again when the file is
-    /// removed.
+    /// Fills a host's small disk until about `left` bytes are free. Returns the filler file, whose removal frees the
+    /// space.
     pub fn fill_disk(&self, host: &str, left: u64) -> PathBuf {
         let up = &self.ups[self.group_of(host)[0]];
         let ballast = self.path(&format!("data/{host}/ballast"));
-        // The disk as the processes see it.
+        // Reach the file through the processes' mount namespace.
         let ballast = PathBuf::from(format!("/proc/{}/root{}", up.pid(), ballast.display()));
         let mut file = std::fs::File::options().create(true).append(true).open(&ballast).unwrap();
         for block in [1_u64 << 20, 4_096] {
@@ -301,8 +305,8 @@ impl Cluster {
         ballast
     }
 
-    /// Cuts the power of the disk and of all processes. What was written and not synced is lost, as far as the kernel still had
-    /// it.
+    /// Simulates a power cut of the disk and all processes. Unsynced writes are lost, unless the kernel had already
+    /// written them back.
     pub async fn cut_power(&mut self) {
         let status = self.wait("known pids", |status| status.processes().all(runs)).await;
         status.processes().for_each(|process| signal(process.pid, Signal::STOP));
@@ -312,7 +316,7 @@ impl Cluster {
         std::fs::rename(after, self.disk()).unwrap();
     }
 
-    /// Kills everything at once, the commands that started it included.
+    /// Kills all processes at once, including the supervisors.
     pub fn kill_all(&mut self) {
         let ups = std::mem::take(&mut self.ups);
         for up in ups.values() {
@@ -322,7 +326,7 @@ impl Cluster {
         self.ports.wait_until_free();
     }
 
-    /// Takes a host's power away: all its processes are stopped first, so that none sees the others die.
+    /// Kills a host as a power cut would. All its processes are stopped first, so that none sees the others die.
     pub async fn kill_host(&mut self, host: &str) {
         let pids = self.pids_of(host).await;
         for pid in &pids {
@@ -333,12 +337,12 @@ impl Cluster {
             up.signal(Signal::KILL);
         }
         for pid in pids {
-            // Its `up`, if that was killed, has taken it along by now.
+            // The process may already have died with its `up`.
             let _ = kill_process(Pid::from_raw(pid).unwrap(), Signal::KILL);
         }
     }
 
-    /// Signals the `up` of a host. While that is stopped, it starts nobody again.
+    /// Signals the `up` of a host. A stopped `up` restarts no processes.
     pub fn signal_up(&self, host: &str, signal: Signal) {
         self.ups[host].signal(signal);
     }
@@ -361,7 +365,7 @@ impl Cluster {
         cli::run(&mut self.command(arguments), "").await
     }
 
-    /// Makes a code with which somebody gets an account back, once all processes have said that they understand such a request.
+    /// Creates a recovery code for an account, retrying until the cluster version supports that.
     pub async fn invite_back(&self, name: &str) -> Value {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -374,7 +378,7 @@ impl Cluster {
         }
     }
 
-    /// What `gaggle status --json` says; none if nobody answers.
+    /// The output of `gaggle status --json`, or `None` if no process responds.
     pub async fn status(&self) -> Option<Status> {
         let mut command = self.command(&["status", "--json", "--timeout", "3"]);
         let ended = cli::run(command.env("GAGGLE_HOME", self.path("nobody")), "").await;
@@ -385,12 +389,12 @@ impl Cluster {
         }
     }
 
-    /// Waits until the status is so.
-    pub async fn wait(&self, what: &str, is_so: impl Fn(&Status) -> bool) -> Status {
+    /// Waits for a status that satisfies `condition`, and returns it. `what` describes it in the panic after a timeout.
+    pub async fn wait(&self, what: &str, condition: impl Fn(&Status) -> bool) -> Status {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let status = self.status().await;
-            if let Some(status) = status.as_ref().filter(|status| is_so(status)) {
+            if let Some(status) = status.as_ref().filter(|status| condition(status)) {
                 return status.clone();
             }
             assert!(Instant::now() < deadline, "not {what} in time: {status:#?}");
@@ -399,8 +403,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until nothing is wrong and all hosts hold the same, at least all of this: what one process knows of
-    /// others may be a second old.
+    /// Waits until the cluster is healthy and all hosts hold the same entries. They must cover `vector`, because a
+    /// status may be a second old and show an earlier convergence.
     pub async fn wait_converged(&self, vector: &VersionVector) -> Status {
         let held = |status: &Status| status.hosts[0].holds(vector);
         self.wait("converged", |status| status.is_healthy() && status.is_converged() && held(status)).await
@@ -428,7 +432,7 @@ impl Drop for Cluster {
     }
 }
 
-/// Whether a process still has the pid that the cluster knows: it may have died since, and been started again.
+/// Whether the pid in a status is still alive. The process may have died and restarted since.
 fn runs(process: &Process) -> bool {
     process.up && Pid::from_raw(process.pid).is_some_and(|pid| test_kill_process(pid).is_ok())
 }
