@@ -1,11 +1,13 @@
-//! What a host does about its damaged store: when it sets the store aside, and when the replacement may serve.
+//! Decides when a host replaces its damaged store, and when the replacement may serve.
+//!
+//! 1. The damaged store stays in place while [`decide`] finds an [`Obstacle`]. One that still opens gets 20 seconds to
+//!    replicate what only it holds, and stays if more than 64 entries would be lost.
+//! 2. The store is *set aside*, never deleted, and an empty one is *refilled* from a peer that has no known damage and
+//!    is not being filled itself. The host serves no client until [`is_refilled`].
+//! 3. Entries that only the damaged files have are *salvaged* into the new store.
 //!
 //! These are functions rather than a part of the node, because a store that does not open has no node. The runtime and
-//! the simulator call them until the repair is done.
-//!
-//! A store that still opens first gets 20 seconds to replicate, and stays if more than 64 entries would be lost.
-//!
-//! A peer can replace a store if it has no known damage and is not being filled itself.
+//! the simulator call them until the replacement is done.
 
 use std::time::Duration;
 
@@ -24,9 +26,9 @@ pub enum Upkeep {
     ProbeLate,
     /// The probe has succeeded.
     ProbeDone,
-    /// The store replaces a damaged one, and must serve nobody yet.
+    /// The store replaces a damaged one, and must not serve clients yet.
     Refilling,
-    /// It may serve, and nothing can be salvaged now.
+    /// The store may serve, and nothing can be salvaged now.
     Refilled,
     /// The primary should commit these writes. They are repeated until their entries are held.
     Salvaged(Vec<Write>),
@@ -38,12 +40,12 @@ pub enum Upkeep {
     Salvaging,
 }
 
-/// How far the replacement of a damaged store is.
+/// The stage of the replacement of a damaged store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Replacement {
-    /// The host serves nobody.
+    /// The host serves no clients.
     Refilling,
-    /// It serves those who find no better host.
+    /// The host serves only clients that find no better one.
     Salvaging,
     Done,
 }
@@ -84,7 +86,7 @@ pub struct Refill {
 /// Why a damaged store stays in place for now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Obstacle {
-    /// Nobody could refill it.
+    /// No peer could refill it.
     #[error("no reachable host has an intact replica")]
     NoPeer,
     /// Replication may still deliver what only this host holds.
@@ -93,7 +95,7 @@ pub enum Obstacle {
     /// Too much would be lost.
     #[error("{0} of its entries are neither readable nor on a reachable host")]
     WouldLose(u64),
-    /// The damaged files are never deleted.
+    /// A second store does not fit, and the damaged files are never deleted.
     #[error("its disk has no space for a second store")]
     NoSpace,
     /// The disk is probably failing.
@@ -153,7 +155,8 @@ pub fn is_nowhere_else(held: &VersionVector, wanted: &VersionVector, peers: &[Re
     peers.len() == count && peers.iter().all(|peer| peer.is_intact && held.covers(&peer.held.common(wanted)))
 }
 
-/// Whether a store that stays in place is all that the other hosts can be filled from. A host that is away may be intact.
+/// Whether this damaged store is the only source from which other hosts can be filled. All `count` peers must have
+/// responded, because an absent one may be intact.
 pub fn is_last_replica(obstacle: Obstacle, peers: &[Replica], count: usize) -> bool {
     peers.len() == count && matches!(obstacle, Obstacle::NoPeer | Obstacle::WouldLose(_))
 }

@@ -1,16 +1,16 @@
-//! Whom a request is counted for. Keys cost nothing, so a limit for each key would be none.
+//! Whose limits a request counts against. Keys are free to create, so a limit per key would limit nothing.
 
 use std::net::IpAddr;
 
 use gaggle_base::id::UserId;
 
-/// Who may have only so many reads, writes and feeds at a primary.
+/// The unit by which a primary limits concurrent reads, writes and streams.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Share {
-    /// A person, with all devices.
+    /// An account, with all its devices.
     Person(UserId),
-    /// The operators, or one key that they name: a front door has its own budgets for people.
+    /// The operators' key, or a key that an operator acts for. Gateways apply their own limits per user.
     Key(UserId),
-    /// All keys without a name that come from one address.
+    /// All keys without an account that connect from one address.
     Address(IpAddr),
 }

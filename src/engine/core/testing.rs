@@ -1,4 +1,4 @@
-//! What the tests of several machines share: small clusters, and nodes in them.
+//! Fixtures for the tests of the state machines: small topologies, nodes and store states.
 
 #![allow(clippy::unwrap_used, reason = "test code, which the tests of `gaggle-node` use too")]
 
@@ -53,7 +53,7 @@ pub fn two_hosts() -> Topology {
     Topology::parse(TWO_HOSTS, "t.toml").unwrap()
 }
 
-/// How this process of a cluster is started.
+/// The configuration of process `me` in a topology.
 pub fn config(topology: Topology, me: &str) -> NodeConfig {
     NodeConfig {
         topology,
@@ -68,7 +68,7 @@ pub fn config(topology: Topology, me: &str) -> NodeConfig {
     }
 }
 
-/// A node of a host of two, which knows of no living sibling yet. W1 is better placed.
+/// A node of [`pair`] that does not know yet whether its sibling is running. W1 ranks first for `Serve`.
 pub fn one_of_two(me: &str) -> Node {
     Node::new(config(pair(), me), at(0))
 }
@@ -78,12 +78,12 @@ pub fn origin() -> Origin {
     Origin { host: "a".parse().unwrap(), incarnation: 1 }
 }
 
-/// So many entries of it.
+/// A vector with the first `seq` entries of [`origin`].
 pub fn upto(seq: u64) -> VersionVector {
     [(origin(), Seq(seq))].into_iter().collect()
 }
 
-/// What the store says to who takes this epoch.
+/// The state of a store in this epoch. If it has an origin, it holds three entries of it.
 pub fn store_state(epoch: u64, origin: Option<Origin>) -> StoreState {
     StoreState {
         epoch: Epoch(epoch),
@@ -102,12 +102,12 @@ pub fn store_state(epoch: u64, origin: Option<Origin>) -> StoreState {
     }
 }
 
-/// The store has done this, and stands so.
+/// The result of a commit with these outcomes and this final state.
 pub fn committed(outcomes: Vec<(WriteId, WriteOutcome)>, store_state: StoreState) -> Committed {
     Committed { outcomes, store_state, proved: BTreeMap::new(), made: None }
 }
 
-/// What a host tells of itself whose clock stands at 0.
+/// The record of a ready host without entries, whose clock is at 0.
 pub fn record(host: HostId, serving: Option<ProcessId>) -> HostRecord {
     HostRecord {
         host,

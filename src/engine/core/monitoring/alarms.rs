@@ -1,7 +1,7 @@
-//! What is wrong with a cluster, each in a line that names the next command.
+//! Derives the cluster's alarms. Each is one line that states a problem and what to do next.
 //!
-//! Everything here follows from what hosts tell of themselves, so it does not matter which process is asked. Where two hosts
-//! disagree, the one that disagrees with most others is named.
+//! Alarms follow from the records and reports that all processes share, so it does not matter which one is asked. When
+//! hosts disagree, for example about the time, the alarm names the one that differs from most others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use gaggle_base::topology::{Role, Topology};
 use gaggle_protocol::model::cluster::alert::ActiveAlarm;
 use gaggle_protocol::model::cluster::calendar::CREDIBLE_SINCE;
 
-/// All alarms. `differences` are places where the logs of two hosts differ.
+/// All current alarms. `differences` lists the pairs of hosts whose replicas differ, and where.
 pub(crate) fn alarms(
     cluster: &ClusterView,
     hosts: &[HostStatus],
@@ -35,9 +35,9 @@ pub(crate) fn alarms(
     }
     let next = "run `gaggle doctor` on both machines";
     alarms.extend(cut.iter().map(|(one, other)| {
-        Odd::Pair(*one, *other).alarm("link_cut", format!("{one} and {other} cannot reach each other: {next}"))
+        Outlier::Pair(*one, *other).alarm("link_cut", format!("{one} and {other} cannot reach each other: {next}"))
     }));
-    // Nobody can see from here what runs there.
+    // Masters or gateways may be running on a host that a cut link hides from this one.
     if !hosts.iter().any(is_hidden) {
         alarms.extend(masters_alarm(cluster.topology, hosts));
         alarms.extend(gateways_alarm(cluster.topology, hosts).map(|text| ActiveAlarm::new("no_gateway", text)));
@@ -49,25 +49,27 @@ pub(crate) fn alarms(
     alarms
 }
 
-/// The code of a host that is down.
+/// The alarm code for a host that is down.
 const HOST_DOWN: &str = "host_down";
-/// Processes that die start again by themselves, and others take over meanwhile.
+/// The advice for problems that usually pass: a dead process is restarted, and others take over meanwhile.
 const IF_IT_LASTS: &str = "if this lasts more than a few seconds, run `gaggle doctor` on its machine";
 
-/// Links over which nothing comes at one end at least, though both hosts are up. A host that seems down here may be heard by
-/// others. One that has just come back hears nobody yet, and says nothing.
+/// The pairs of live hosts between which heartbeats fail in at least one direction.
+///
+/// A host that seems down from here counts as live if a third one receives from it. A host that has just returned has
+/// not reported on its links yet, and is left out.
 fn cut_links(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>) -> Vec<(HostId, HostId)> {
-    let hears = |by: &HostStatus, of: &HostStatus| {
-        let told = by.report.iter().flat_map(|report| &report.health.heard);
-        told.filter(|_| by.up).find(|heard| heard.host == of.name).map(|heard| !heard.is_silent())
+    let receives = |by: &HostStatus, of: &HostStatus| {
+        let links = by.report.iter().flat_map(|report| &report.health.heard);
+        links.filter(|_| by.up).find(|heard| heard.host == of.name).map(|heard| !heard.is_silent())
     };
     let is_cut = |one: &HostStatus, other: &HostStatus| {
-        // What is sent to a wrong address arrives nowhere.
+        // With different topology files, the cause may be a wrong address, which has its own alarm.
         if other.up && files.get(&one.name) != files.get(&other.name) {
             return false;
         }
-        let is_alive = || hosts.iter().any(|third| hears(third, other) == Some(true));
-        hears(one, other) == Some(false) && if other.up { hears(other, one).is_some() } else { is_alive() }
+        let is_alive = || hosts.iter().any(|third| receives(third, other) == Some(true));
+        receives(one, other) == Some(false) && if other.up { receives(other, one).is_some() } else { is_alive() }
     };
     let pairs =
         hosts.iter().enumerate().flat_map(|(place, one)| hosts[place + 1..].iter().map(move |other| (one, other)));
@@ -79,7 +81,7 @@ fn masters_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<ActiveAlar
     let is_master = |process: &ProcessStatus| process.role == Role::Master;
     let runs = hosts.iter().flat_map(|host| &host.processes).any(|one| is_master(one) && one.life == Life::Up);
     let text = "no master is running, so other processes route clients: start the masters with `gaggle up`";
-    // The loss of their host is one incident.
+    // If the masters' host is down, use that alarm's code, so that both count as one incident.
     let down = hosts.iter().find(|host| !host.up && host.processes.iter().any(is_master));
     (topology.has_masters() && !runs).then(|| match down {
         Some(host) => ActiveAlarm::of_host(HOST_DOWN, host.name, text.into()),
@@ -170,16 +172,16 @@ fn process_alarm(host: &HostStatus, process: &ProcessStatus, health: &HostHealth
     })
 }
 
-/// Who is in the wrong.
+/// The host or hosts to which a disagreement is attributed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Odd {
+enum Outlier {
     /// This host disagrees with most others.
     One(HostId),
-    /// Nobody can say which of these.
+    /// These two disagree, and no majority shows which is wrong.
     Pair(HostId, HostId),
 }
 
-impl Odd {
+impl Outlier {
     fn alarm(self, code: &str, text: String) -> ActiveAlarm {
         match self {
             Self::One(host) => ActiveAlarm::of_host(code, host, text),
@@ -188,9 +190,10 @@ impl Odd {
     }
 }
 
-/// Who is in the wrong, and by how much, if hosts differ so. `differ` tells what the second has more than the first.
-fn odd_ones(hosts: &[HostId], differ: impl Fn(HostId, HostId) -> Option<i64>) -> BTreeMap<Odd, i64> {
-    let is_odd = |host: HostId| {
+/// Attributes each disagreement between two hosts to an outlier, and keeps the largest difference for each. `differ`
+/// returns the second host's value minus the first one's, or `None` if they agree.
+fn outliers(hosts: &[HostId], differ: impl Fn(HostId, HostId) -> Option<i64>) -> BTreeMap<Outlier, i64> {
+    let is_outlier = |host: HostId| {
         let differing = hosts.iter().filter(|other| **other != host && differ(**other, host).is_some());
         differing.count() * 2 > hosts.len() - 1
     };
@@ -198,12 +201,12 @@ fn odd_ones(hosts: &[HostId], differ: impl Fn(HostId, HostId) -> Option<i64>) ->
     for (place, one) in hosts.iter().enumerate() {
         for other in &hosts[place + 1..] {
             let Some(more) = differ(*one, *other) else { continue };
-            let (odd, more) = match (is_odd(*one), is_odd(*other)) {
-                (true, false) => (Odd::One(*one), -more),
-                (false, true) => (Odd::One(*other), more),
-                (true, true) | (false, false) => (Odd::Pair(*one, *other), more),
+            let (outlier, more) = match (is_outlier(*one), is_outlier(*other)) {
+                (true, false) => (Outlier::One(*one), -more),
+                (false, true) => (Outlier::One(*other), more),
+                (true, true) | (false, false) => (Outlier::Pair(*one, *other), more),
             };
-            let most = found.entry(odd).or_insert(more);
+            let most = found.entry(outlier).or_insert(more);
             if more.abs() > most.abs() {
                 *most = more;
             }
@@ -220,12 +223,12 @@ fn topology_files(views: &[HostView]) -> BTreeMap<HostId, u32> {
 fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<ActiveAlarm>) {
     let hosts: Vec<HostId> = files.keys().copied().collect();
     let next = "if this lasts more than a few seconds, compare `gaggle config check` and `gaggle config get` on each machine. Use `gaggle config set` for a setting that differs, and correct hand-written hosts in the file. If they match, a process could not apply the new file; see its log";
-    alarms.extend(odd_ones(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(|odd| {
-        odd.alarm(
+    alarms.extend(outliers(&hosts, |one, other| (files[&one] != files[&other]).then_some(1)).keys().map(|outlier| {
+        outlier.alarm(
             "topology",
-            match odd {
-                Odd::One(host) => format!("{host} uses a different topology file from the other hosts: {next}"),
-                Odd::Pair(one, other) => format!("{one} and {other} use different topology files: {next}"),
+            match outlier {
+                Outlier::One(host) => format!("{host} uses a different topology file from the other hosts: {next}"),
+                Outlier::Pair(one, other) => format!("{one} and {other} use different topology files: {next}"),
             },
         )
     }));
@@ -234,12 +237,12 @@ fn topology_alarms(files: &BTreeMap<HostId, u32>, alarms: &mut Vec<ActiveAlarm>)
 fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &mut Vec<ActiveAlarm>) {
     let mut heard: BTreeMap<(HostId, HostId), HeardHost> = BTreeMap::new();
     for host in hosts.iter().filter(|host| host.up) {
-        let told = host.report.iter().flat_map(|report| &report.health.heard);
-        heard.extend(told.filter(|other| !other.is_silent()).map(|other| ((host.name, other.host), *other)));
+        let links = host.report.iter().flat_map(|report| &report.health.heard);
+        heard.extend(links.filter(|other| !other.is_silent()).map(|other| ((host.name, other.host), *other)));
     }
     let up: Vec<HostId> = hosts.iter().filter(|host| host.up).map(|host| host.name).collect();
     let lost = |one, other| {
-        // What is sent to a wrong address seems lost on the way.
+        // With different topology files, packets may go to a wrong address and only seem lost.
         if files.get(&one) != files.get(&other) {
             return None;
         }
@@ -247,33 +250,33 @@ fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &
         both.into_iter().flatten().map(|heard| i64::from(heard.lost_percent)).max().filter(|lost| *lost > 0)
     };
     let next = "locate the loss with `ip -s link` and `ping`";
-    alarms.extend(odd_ones(&up, lost).into_iter().map(|(odd, lost)| {
-        odd.alarm(
+    alarms.extend(outliers(&up, lost).into_iter().map(|(outlier, lost)| {
+        outlier.alarm(
             "packet_loss",
-            match (odd, lost.abs()) {
-                (Odd::One(host), lost) => {
+            match (outlier, lost.abs()) {
+                (Outlier::One(host), lost) => {
                     format!("the network of {host} loses {lost} % of all packets: {next}")
                 }
-                (Odd::Pair(one, other), lost) => {
+                (Outlier::Pair(one, other), lost) => {
                     format!("{lost} % of the packets between {one} and {other} are lost: {next}")
                 }
             },
         )
     }));
     let next = "check time synchronization with `timedatectl`";
-    alarms.extend(odd_ones(&up, |one, other| skew(&heard, one, other)).into_iter().map(|(odd, us)| {
+    alarms.extend(outliers(&up, |one, other| skew(&heard, one, other)).into_iter().map(|(outlier, us)| {
         let by = jiff::SignedDuration::from_secs(us.saturating_abs().saturating_add(500_000) / 1_000_000);
         let way = if us > 0 { "ahead" } else { "behind" };
-        let text = match odd {
-            Odd::One(host) => format!("the clock of {host} is {by:#} {way}: {next}"),
-            Odd::Pair(one, other) => format!("the clocks of {one} and {other} differ by {by:#}: {next}"),
+        let text = match outlier {
+            Outlier::One(host) => format!("the clock of {host} is {by:#} {way}: {next}"),
+            Outlier::Pair(one, other) => format!("the clocks of {one} and {other} differ by {by:#}: {next}"),
         };
-        odd.alarm("clock", text)
+        outlier.alarm("clock", text)
     }));
 }
 
-/// The second host's clock less the first one's, in microseconds, if that is too much. What both say of each other is off by
-/// the same time on the way, in opposite directions.
+/// The second host's clock minus the first one's, in microseconds, if that exceeds the limit. Combining the
+/// measurements of both directions cancels the network delay.
 fn skew(heard: &BTreeMap<(HostId, HostId), HeardHost>, one: HostId, other: HostId) -> Option<i64> {
     let clock = |one, other| heard.get(&(one, other)).map(|heard| heard.clock_us);
     let skew = match (clock(one, other), clock(other, one)) {
@@ -286,7 +289,7 @@ fn skew(heard: &BTreeMap<(HostId, HostId), HeardHost>, one: HostId, other: HostI
     (skew.saturating_abs() > max).then_some(skew)
 }
 
-/// By how many days new posts may be off before that is told of. What is less passes by itself.
+/// The error in the dates of new posts, in days, that raises an alarm. A smaller one passes by itself.
 const DATE_OFF_DAYS: i64 = 2;
 
 /// Dates that are ahead and cannot be corrected, or that are behind because an isolated host ignores its clock.
@@ -295,7 +298,7 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
     let up = hosts.iter().filter(|view| view.up).map(|view| &view.record);
     let mut ahead: Vec<i64> = up.map(|record| micros(record.version.wall()) - micros(record.wall)).collect();
     ahead.sort_unstable();
-    // If half of all clocks say that it is right, nobody knows.
+    // Use the median that is nearer to zero, so that there is no alarm if half of the clocks agree with the dates.
     let (low, high) = (ahead.get(ahead.len().checked_sub(1)? / 2)?, ahead.get(ahead.len() / 2)?);
     let days = 0.clamp(*low, *high) / i64::try_from(DAY.as_micros()).unwrap_or(i64::MAX);
     let (by, next) = (days.abs(), "check each machine's clock with `timedatectl`");
@@ -315,7 +318,8 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
     }
 }
 
-/// Places where hosts differ that should be the same.
+/// Adds alarms for replicas that differ. A host that differs from itself is damaged, and sequence number 0 means the
+/// whole state instead of a block of the log.
 fn difference_alarms(
     hosts: &[HostStatus],
     differences: impl IntoIterator<Item = (HostId, HostId, EntryId)>,
@@ -331,18 +335,18 @@ fn difference_alarms(
         } else {
             let block = format!("in the block that ends at {}", seq.0);
             let text = format!("{one} and {other} hold different entries of {origin} {block}: {REPAIRING}");
-            alarms.push(Odd::Pair(one, other).alarm("diverged", text));
+            alarms.push(Outlier::Pair(one, other).alarm("diverged", text));
         }
     }
     let differ = |one: HostId, other: HostId| states.contains(&(one.min(other), one.max(other))).then_some(1);
-    alarms.extend(odd_ones(&hosts, differ).into_keys().map(|odd| {
-        odd.alarm(
+    alarms.extend(outliers(&hosts, differ).into_keys().map(|outlier| {
+        outlier.alarm(
             "diverged",
-            match odd {
-                Odd::One(host) => {
+            match outlier {
+                Outlier::One(host) => {
                     format!("{host} has diverged from the other hosts, although it holds the same entries: {REPAIRING}")
                 }
-                Odd::Pair(one, other) => {
+                Outlier::Pair(one, other) => {
                     format!("{one} and {other} hold the same entries but different state: {REPAIRING}")
                 }
             },

@@ -1,6 +1,7 @@
-//! Finds cloned machines: two that run with the keys of one host.
+//! Detects cloned machines: two that run with the keys of one host.
 //!
-//! A process draws a boot id at each start, so its ids follow each other. If two are heard side by side, it runs twice.
+//! A process draws a new boot id at each start, so after a restart the old id disappears. If heartbeats with two ids
+//! overlap for `CLONE_OVERLAP`, which late packets do not explain, the process is running twice.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +14,10 @@ use gaggle_base::time::Instant;
 
 /// The code of the alarm.
 pub(crate) const CLONED: &str = "cloned_machine";
-/// The starts that are remembered of one process. The one that was heard least recently is dropped.
+/// The most boot ids that are remembered for one process. The least recently seen one is dropped.
 const STARTS_MAX: usize = 4;
 
-/// When one start of a process was heard.
+/// When the first and the last heartbeat with one boot id arrived.
 #[derive(Debug, Clone, Copy)]
 struct Start {
     boot_id: u64,
@@ -24,11 +25,11 @@ struct Start {
     last: Instant,
 }
 
-/// The other hosts' relays, as this relay hears them.
+/// The boot ids that this relay has seen from the other hosts' relays.
 #[derive(Debug, Default)]
 pub(crate) struct Clones {
     starts: BTreeMap<ProcessId, Vec<Start>>,
-    /// When both machines of a host were last heard.
+    /// The cloned hosts, each with the last time at which both machines were seen.
     cloned: BTreeMap<HostId, Instant>,
 }
 
@@ -69,8 +70,8 @@ mod tests {
     use super::*;
     use crate::core::testing::{at, id};
 
-    /// Hears these boot ids, one a second. Returns the number of events, and that of the alarms at the end.
-    fn hear(boot_ids: &[u64]) -> (usize, usize) {
+    /// Receives these boot ids, one per second. Returns the number of events, and the number of alarms at the end.
+    fn receive(boot_ids: &[u64]) -> (usize, usize) {
         let (mut clones, mut out, mut alarms) = (Clones::default(), Outputs::new(), 0);
         for (second, boot_id) in (0..).zip(boot_ids) {
             clones.on_heard(at(second * 1_000).mono, (id("W2"), "b".parse().unwrap()), *boot_id, &mut out);
@@ -81,13 +82,13 @@ mod tests {
 
     #[test]
     fn restarts_and_late_packets_are_no_clone() {
-        assert_eq!(hear(&[1, 1, 1, 1, 2, 1, 2, 2, 2, 2, 3, 4, 5, 6, 7, 7]), (0, 0));
+        assert_eq!(receive(&[1, 1, 1, 1, 2, 1, 2, 2, 2, 2, 3, 4, 5, 6, 7, 7]), (0, 0));
     }
 
     #[test]
     fn two_starts_side_by_side_are_a_clone_until_one_stops() {
         let both = [1, 2].repeat(6);
-        assert_eq!(hear(&both), (1, 1));
-        assert_eq!(hear(&[both, vec![1; 11]].concat()), (1, 0));
+        assert_eq!(receive(&both), (1, 1));
+        assert_eq!(receive(&[both, vec![1; 11]].concat()), (1, 0));
     }
 }

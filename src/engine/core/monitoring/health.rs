@@ -1,8 +1,8 @@
-//! How this host is, as its primary notices: its disk, its commits, what it has not got. It goes into the host's report, so
-//! that every process of the cluster gives the same answer to `gaggle status`.
+//! Measures this host's health at its primary: free space, commit latency and missing entries.
 //!
-//! An alarm that comes and goes is as bad as none. So each limit is lower for an alarm to end than to begin, and what may
-//! happen for a moment on a busy machine must last before it counts.
+//! The result goes into the host's report, so every process of the cluster gives the same response to `gaggle status`.
+//! An alarm that flaps is useless. So the thresholds have hysteresis, and a condition that is briefly normal on a busy
+//! machine must last before it counts.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -13,30 +13,30 @@ use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, micros};
 
-/// Commits of which the median counts.
+/// The number of recent commits whose median latency is reported.
 const COMMITS: usize = 9;
-/// With fewer, a single bad moment would count.
+/// The fewest commits that give a median. With fewer, a single slow one could raise an alarm.
 const COMMITS_MIN: usize = 3;
 
-/// What was noticed.
+/// The recent measurements of this host.
 #[derive(Debug)]
 pub(crate) struct Monitor {
     disk_free: u64,
     disk: DiskSpace,
-    /// A write found no room a moment ago.
+    /// Until when the disk is reported as full, after a write failed for lack of space.
     full_until: Option<Instant>,
-    /// The last write that is at the store, and since when the store has finished none.
+    /// The newest unfinished write, and since when the store has made no progress.
     busy: Option<(WriteId, Instant)>,
     /// Since when the probe of the disk is overdue.
     probe_late: Option<Instant>,
-    /// When the last commits ended, and what they took.
+    /// The end time and the sync duration of each recent commit.
     commits: VecDeque<(Instant, Duration)>,
     is_slow: bool,
-    /// What there was, and how much, at a time when this host lacked nothing, or caught up with an earlier goal.
+    /// The cluster's entries and their number at `reached_at`, when this host reached its previous goal.
     goal: (VersionVector, u64),
     reached_at: Instant,
     missing: u64,
-    /// How the relay hears other hosts, and when it said so.
+    /// The relay's last report on its links to other hosts, and when it arrived.
     heard: (Instant, Vec<HeardHost>),
 }
 
@@ -57,20 +57,21 @@ impl Monitor {
         }
     }
 
-    /// The disk was looked at.
+    /// Records the disk's free space and capacity.
     pub(crate) fn on_disk(&mut self, free: u64, size: u64) {
         (self.disk_free, self.disk) = (free, disk_space(self.disk, free, size));
     }
 
-    /// A write is on its way to the store.
+    /// Records that a write was passed to the store.
     pub(crate) fn on_persist(&mut self, now: Instant, id: WriteId) {
         self.busy = Some((id, self.busy.map_or(now, |(_, since)| since)));
     }
 
-    /// These writes came back. If they were stored, the disk took so long for it: what the machine did besides does not count.
+    /// Records finished writes. `sync` is the time that the disk took if they were stored, which excludes other load on
+    /// the machine.
     pub(crate) fn on_persisted(&mut self, now: Instant, writes: &[WriteId], sync: Option<Duration>) {
         self.busy = self.busy.filter(|(last, _)| !writes.contains(last)).map(|(last, _)| (last, now));
-        // A slow host is sent much twice, and the second time writes nothing.
+        // Skip commits that wrote nothing. A slow host receives many duplicates, which would make its disk seem fast.
         if let Some(sync) = sync.filter(|sync| !sync.is_zero()) {
             if self.commits.len() == COMMITS {
                 self.commits.pop_front();
@@ -93,17 +94,20 @@ impl Monitor {
         since.map_or(Duration::ZERO, |since| now.since(since))
     }
 
-    /// Whether the store has been busy with one commit for so long that nobody should wait for it.
+    /// Whether a commit or the disk probe has taken so long that clients should stop waiting.
     pub(crate) fn has_hung(&self, now: Instant) -> bool {
         self.busy_for(now) > limits::COMMIT_PATIENCE
     }
 
-    /// A write found no room.
+    /// Records that a write failed for lack of space.
     pub(crate) fn on_full(&mut self, now: Instant) {
         self.full_until = Some(now + limits::DISK_FULL_MEMORY);
     }
 
-    /// Of what all hosts hold that are up, this one holds so much.
+    /// Compares this host's entries with those of all reachable hosts, each given as a vector and a count.
+    ///
+    /// A busy host always lacks the newest entries. So they count as missing only if it takes longer than
+    /// `MISSING_PATIENCE` to reach what the cluster held earlier.
     pub(crate) fn on_entries(&mut self, now: Instant, held: (&VersionVector, u64), everything: (VersionVector, u64)) {
         let missing = everything.1.saturating_sub(held.1);
         self.goal = (self.goal.0.common(&everything.0), self.goal.1.min(everything.1));
@@ -114,13 +118,13 @@ impl Monitor {
         self.missing = if is_late { missing } else { 0 };
     }
 
-    /// The relay tells how it hears other hosts.
+    /// Records the relay's report on its links to other hosts.
     pub(crate) fn on_heard(&mut self, now: Instant, mut heard: Vec<HeardHost>) {
         heard.truncate(limits::HOSTS_MAX);
         self.heard = (now, heard);
     }
 
-    /// What the report says.
+    /// The host's current health, for its report.
     pub(crate) fn report(&mut self, now: Instant, drained: Vec<ProcessId>) -> HostHealth {
         self.full_until.take_if(|until| now >= *until);
         let commit = self.commit_time(now);
@@ -149,7 +153,7 @@ impl Monitor {
     }
 }
 
-/// Whether so many free bytes are enough on a disk of this size.
+/// Classifies the free space. Leaving the state `before` needs a quarter more space than its threshold.
 fn disk_space(before: DiskSpace, free: u64, size: u64) -> DiskSpace {
     let is_below = |min: u64, was: bool| free < if was { min + min / 4 } else { min };
     if is_below(limits::DISK_FULL_BYTES.min(size / 100), before == DiskSpace::Full) {
@@ -167,7 +171,7 @@ mod tests {
     use crate::core::testing::at;
     use gaggle_base::id::{Origin, Seq};
 
-    /// Commits that begin every second and take so long, in milliseconds; what is reported after each.
+    /// Runs one commit per second with these durations in milliseconds. Returns whether the disk is slow after each.
     fn slow_after(monitor: &mut Monitor, begin: u64, times: &[u64]) -> Vec<bool> {
         let of = |(place, took): (usize, &u64)| {
             let (id, start) = (WriteId(begin + place as u64), begin + 1_000 * place as u64);
@@ -190,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_that_hangs_is_told_before_it_ends() {
+    fn a_hanging_commit_is_reported_before_it_ends() {
         let mut monitor = Monitor::new(at(0).mono);
         monitor.on_persist(at(0).mono, WriteId(1));
         assert!(!monitor.report(at(1_000).mono, Vec::new()).is_slow);
@@ -208,17 +212,17 @@ mod tests {
     fn a_disk_is_low_before_it_is_full_and_neither_flickers() {
         let (gib, mib) = (1 << 30, 1 << 20);
         let mut space = DiskSpace::Enough;
-        let mut look = |free, size| {
+        let mut measure = |free, size| {
             space = disk_space(space, free, size);
             space
         };
-        assert_eq!(look(3 * gib, 100 * gib), DiskSpace::Enough);
-        assert_eq!(look(2 * gib - 1, 100 * gib), DiskSpace::Low);
-        assert_eq!(look(2 * gib + mib, 100 * gib), DiskSpace::Low);
-        assert_eq!(look(0, 100 * gib), DiskSpace::Full);
-        assert_eq!(look(3 * gib, 100 * gib), DiskSpace::Enough);
-        assert_eq!(look(15 * mib, 16 * mib), DiskSpace::Enough, "a small disk may be as empty as it can");
-        assert_eq!(look(0, 0), DiskSpace::Enough, "not known");
+        assert_eq!(measure(3 * gib, 100 * gib), DiskSpace::Enough);
+        assert_eq!(measure(2 * gib - 1, 100 * gib), DiskSpace::Low);
+        assert_eq!(measure(2 * gib + mib, 100 * gib), DiskSpace::Low);
+        assert_eq!(measure(0, 100 * gib), DiskSpace::Full);
+        assert_eq!(measure(3 * gib, 100 * gib), DiskSpace::Enough);
+        assert_eq!(measure(15 * mib, 16 * mib), DiskSpace::Enough, "a small disk may be as empty as it can");
+        assert_eq!(measure(0, 0), DiskSpace::Enough, "not known");
     }
 
     #[test]
@@ -234,30 +238,30 @@ mod tests {
     fn entries_are_missing_if_they_do_not_come_for_seconds() {
         let mut monitor = Monitor::new(at(0).mono);
         let of = |seq| (Origin { host: "a".parse().unwrap(), incarnation: 1 }, Seq(seq));
-        let mut look = |ms, held, everything| {
+        let mut measure = |ms, held, everything| {
             let [held_vector, all] = [held, everything].map(|seq| [of(seq)].into_iter().collect());
             monitor.on_entries(at(ms).mono, (&held_vector, held), (all, everything));
             monitor.report(at(ms).mono, Vec::new()).missing
         };
         for second in 0..20 {
-            assert_eq!(look(1_000 * second, 100 * second, 100 * second + 90), 0, "many posts, a second late");
+            assert_eq!(measure(1_000 * second, 100 * second, 100 * second + 90), 0, "many posts, a second late");
         }
-        assert_eq!(look(25_000, 1_900, 2_000), 100, "it stays where it was");
-        assert_eq!(look(26_000, 1_900, 1_900), 0, "whoever held more is down");
-        assert_eq!(look(27_000, 1_900, 2_000), 0);
+        assert_eq!(measure(25_000, 1_900, 2_000), 100, "it stays where it was");
+        assert_eq!(measure(26_000, 1_900, 1_900), 0, "the host that held more is down");
+        assert_eq!(measure(27_000, 1_900, 2_000), 0);
     }
 
     #[test]
     fn a_single_entry_is_missing_though_others_come_all_the_time() {
         let mut monitor = Monitor::new(at(0).mono);
         let [a, b] = ["a", "b"].map(|host| Origin { host: host.parse().unwrap(), incarnation: 1 });
-        let mut look = |second: u64| {
+        let mut measure = |second: u64| {
             let held = [(a, Seq(4)), (b, Seq(100 * second))].into_iter().collect();
             let everything = [(a, Seq(5)), (b, Seq(100 * second))].into_iter().collect();
             monitor.on_entries(at(1_000 * second).mono, (&held, 4 + 100 * second), (everything, 5 + 100 * second));
             monitor.report(at(1_000 * second).mono, Vec::new()).missing
         };
-        let missing: Vec<u64> = (1..20).map(&mut look).collect();
+        let missing: Vec<u64> = (1..20).map(&mut measure).collect();
         assert_eq!((missing[0], missing[18]), (0, 1), "{missing:?}");
     }
 }

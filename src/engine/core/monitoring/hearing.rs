@@ -1,7 +1,8 @@
-//! How a host's relay hears those of other hosts: what is lost on the way, and what their clocks say.
+//! Measures packet loss and clock offsets from the heartbeats of other hosts' relays.
 //!
-//! Heartbeats are numbered, and nobody repeats a lost one. Windows of some seconds are judged, two in a row, because a
-//! process that did not run for a moment has lost heartbeats as well.
+//! Heartbeats are numbered and never resent, so gaps in the numbers show the loss. It is measured in windows of a few
+//! seconds. A link becomes lossy, or recovers, only after two windows in a row, because a process that was paused for a
+//! moment also misses heartbeats.
 
 use std::collections::BTreeMap;
 
@@ -10,21 +11,21 @@ use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, Wall};
 
-/// A longer gap is a silence, or another sender. Whether a host is down is not judged here.
+/// A larger jump in the numbers means an outage or a new sender, and restarts the window instead of counting as loss.
 const GAP_MAX: u64 = 40;
 
-/// So many heartbeats make a window: of fewer, one that is lost would count too much.
+/// The fewest heartbeats that a window spans. With fewer, a single lost one would weigh too much.
 const WINDOW_MIN: u64 = 25;
 
-/// What was heard of one host since a certain time.
+/// The heartbeats from one host in one period.
 #[derive(Debug, Clone, Copy)]
 struct Window {
     since: Instant,
-    /// The first number that belongs here, and the highest that came.
+    /// The first heartbeat number of the window. `last` is the highest that has arrived.
     first: u64,
     last: u64,
     heard: u64,
-    /// Their clock less ours. A packet that takes long makes it seem lower, so the highest is the best.
+    /// The sender's clock minus ours. Network delay lowers each sample, so the highest is the most accurate.
     clock_us: i64,
 }
 
@@ -43,34 +44,35 @@ impl Window {
     }
 }
 
+/// The measurements of the link from one host.
 #[derive(Debug)]
-struct Heard {
+struct Link {
     last: Instant,
-    now: Window,
-    /// The window before, and the one before that.
+    current: Window,
+    /// The last two complete windows, newest first.
     before: [Option<Window>; 2],
     is_lossy: bool,
 }
 
-impl Heard {
+impl Link {
     fn on_heartbeat(&mut self, now: Now, number: u64, theirs: Option<Wall>) {
-        if number > self.now.last.saturating_add(GAP_MAX) || number.saturating_add(GAP_MAX) < self.now.last {
-            self.now = Window::new(now.mono, number);
+        if number > self.current.last.saturating_add(GAP_MAX) || number.saturating_add(GAP_MAX) < self.current.last {
+            self.current = Window::new(now.mono, number);
         }
-        self.now.last = self.now.last.max(number);
-        self.now.heard += 1;
+        self.current.last = self.current.last.max(number);
+        self.current.heard += 1;
         self.last = now.mono;
         let micros = |wall: Wall| i64::try_from(wall.0).unwrap_or(i64::MAX);
         let ahead = theirs.map(|theirs| micros(theirs).saturating_sub(micros(now.wall)));
-        self.now.clock_us = ahead.map_or(self.now.clock_us, |ahead| ahead.max(self.now.clock_us));
-        if now.mono.since(self.now.since) >= limits::HEARING_WINDOW && self.now.sent() >= WINDOW_MIN {
-            self.before = [Some(self.now), self.before[0]];
-            self.now = Window::new(now.mono, self.now.last + 1);
-            self.judge();
+        self.current.clock_us = ahead.map_or(self.current.clock_us, |ahead| ahead.max(self.current.clock_us));
+        if now.mono.since(self.current.since) >= limits::HEARING_WINDOW && self.current.sent() >= WINDOW_MIN {
+            self.before = [Some(self.current), self.before[0]];
+            self.current = Window::new(now.mono, self.current.last + 1);
+            self.update_lossy();
         }
     }
 
-    fn judge(&mut self) {
+    fn update_lossy(&mut self) {
         let [Some(last), Some(before)] = self.before.map(|window| window.map(|window| window.lost_percent())) else {
             return;
         };
@@ -84,23 +86,24 @@ impl Heard {
     fn report(&self, host: HostId) -> Option<HeardHost> {
         let last = self.before[0]?;
         let lost_percent = if self.is_lossy { last.lost_percent().max(1) } else { 0 };
-        let clock_us = last.clock_us.max(self.now.clock_us);
+        let clock_us = last.clock_us.max(self.current.clock_us);
         Some(HeardHost { host, clock_us: if clock_us == i64::MIN { 0 } else { clock_us }, lost_percent })
     }
 }
 
-/// All other hosts, as this relay hears them.
+/// The measurements of this relay's links from all other hosts.
 #[derive(Debug, Default)]
-pub(crate) struct Hearing(BTreeMap<HostId, Heard>);
+pub(crate) struct Hearing(BTreeMap<HostId, Link>);
 
 impl Hearing {
-    /// A heartbeat of that host's relay, with its number, and its clock unless there was no room for that.
+    /// Records a heartbeat or pulse from a host's relay. `theirs` is the sender's wall time, if it was included.
     pub(crate) fn on_heartbeat(&mut self, now: Now, host: HostId, number: u64, theirs: Option<Wall>) {
-        let new = || Heard { last: now.mono, now: Window::new(now.mono, number), before: [None; 2], is_lossy: false };
+        let new =
+            || Link { last: now.mono, current: Window::new(now.mono, number), before: [None; 2], is_lossy: false };
         self.0.entry(host).or_insert_with(new).on_heartbeat(now, number, theirs);
     }
 
-    /// What is known of those that were heard lately.
+    /// The measurements of the hosts that have sent heartbeats recently.
     pub(crate) fn report(&mut self, now: Instant) -> Vec<HeardHost> {
         self.0.retain(|_, heard| now.since(heard.last) <= limits::HEARING_WINDOW * 2);
         self.0.iter().filter_map(|(host, heard)| heard.report(*host)).collect()
@@ -112,11 +115,12 @@ mod tests {
     use super::*;
     use crate::core::testing::at;
 
-    /// Hears a host whose clock is off for ten seconds, but not the heartbeats of these numbers.
-    fn hear(hearing: &mut Hearing, begin: u64, ahead: i64, is_lost: impl Fn(u64) -> bool) -> Option<HeardHost> {
+    /// Receives ten seconds of heartbeats, except the lost ones, from a host whose clock is `ahead` by that many
+    /// microseconds.
+    fn receive(hearing: &mut Hearing, begin: u64, ahead: i64, is_lost: impl Fn(u64) -> bool) -> Option<HeardHost> {
         for number in (begin..begin + 400).filter(|number| !is_lost(*number)) {
             let sent = number * 25;
-            // Every other one is on its way for 300 ms.
+            // Every second heartbeat is delayed by 300 ms.
             let theirs = Wall(u64::try_from(i64::try_from(sent * 1_000).unwrap() + ahead).unwrap());
             hearing.on_heartbeat(at(sent + number % 2 * 300), "b".parse().unwrap(), number, Some(theirs));
         }
@@ -124,23 +128,23 @@ mod tests {
     }
 
     #[test]
-    fn lost_heartbeats_count_if_they_go_on() {
+    fn only_sustained_loss_is_reported() {
         let lost = |found: Option<HeardHost>| found.unwrap().lost_percent;
         let mut hearing = Hearing::default();
-        assert_eq!(lost(hear(&mut hearing, 1_000, 0, |_| false)), 0);
-        assert_eq!(lost(hear(&mut hearing, 1_400, 0, |number| (1_500..1_530).contains(&number))), 0, "for a moment");
-        let third = lost(hear(&mut hearing, 1_800, 0, |number| number % 3 == 0));
+        assert_eq!(lost(receive(&mut hearing, 1_000, 0, |_| false)), 0);
+        assert_eq!(lost(receive(&mut hearing, 1_400, 0, |number| (1_500..1_530).contains(&number))), 0, "for a moment");
+        let third = lost(receive(&mut hearing, 1_800, 0, |number| number % 3 == 0));
         assert!((30..=36).contains(&third), "{third}");
-        assert_eq!(lost(hear(&mut hearing, 2_200, 0, |_| false)), 0);
-        assert_eq!(lost(hear(&mut hearing, 5, 0, |_| false)), 0, "another relay begins to count");
+        assert_eq!(lost(receive(&mut hearing, 2_200, 0, |_| false)), 0);
+        assert_eq!(lost(receive(&mut hearing, 5, 0, |_| false)), 0, "another relay begins to count");
     }
 
     #[test]
-    fn a_clock_is_compared_without_the_time_on_the_way() {
+    fn the_clock_offset_ignores_delayed_heartbeats() {
         let (mut hearing, day) = (Hearing::default(), 86_400_000_000);
-        assert_eq!(hear(&mut hearing, 1_000, 0, |_| false).unwrap().clock_us, 0);
-        assert_eq!(hear(&mut hearing, 1_400, day, |_| false).unwrap().clock_us, day);
-        assert_eq!(hear(&mut hearing, 1_800, -5_000_000, |_| false).unwrap().clock_us, -5_000_000);
+        assert_eq!(receive(&mut hearing, 1_000, 0, |_| false).unwrap().clock_us, 0);
+        assert_eq!(receive(&mut hearing, 1_400, day, |_| false).unwrap().clock_us, day);
+        assert_eq!(receive(&mut hearing, 1_800, -5_000_000, |_| false).unwrap().clock_us, -5_000_000);
         assert_eq!(hearing.report(at(900_000).mono), [], "not heard any more");
     }
 }

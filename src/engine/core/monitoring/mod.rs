@@ -1,4 +1,8 @@
 //! What processes report about themselves, and the status and alarms that follow.
+//!
+//! [`health`] measures this host, while [`hearing`] and [`clones`] examine other hosts' heartbeats. [`reports`] and
+//! [`process_reports`] spread the findings to every process. From those, [`status`] and [`alarms`] build the response
+//! to `gaggle status`. [`transitions`] records elections and outages as events.
 
 pub(crate) mod alarms;
 pub(crate) mod clones;

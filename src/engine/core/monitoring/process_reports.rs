@@ -20,7 +20,7 @@ use gaggle_base::time::Instant;
 use gaggle_base::topology::Topology;
 use gaggle_protocol::model::cluster::alert::ActiveAlarm;
 
-/// The alarms and the gauges of one process. More are dropped.
+/// The most alarms, and the most gauges, that are kept for one process.
 const ITEMS_MAX: usize = 32;
 /// The code for a gateway whose process or host is down. That has an alarm of its own.
 const DOWN: &str = "down";
@@ -33,12 +33,12 @@ const VERSION_GAUGE: &str = "cluster_version";
 #[derive(Debug)]
 pub(crate) struct ProcessReports {
     host: HostId,
-    /// `None` if this node runs without a gateway's surroundings, as in the simulator.
+    /// This process's report. It is `None` if the shell supplies none, as in the simulator.
     own: Option<ProcessReport>,
     others: BTreeMap<ProcessId, (Instant, ProcessReport)>,
     /// The version of the store, while this process is the primary.
     store_version: Option<u16>,
-    /// The alarms about cloned machines that this process hears.
+    /// The alarms about cloned machines that this process has detected.
     clones: Vec<Alarm>,
 }
 
@@ -90,7 +90,7 @@ impl ProcessReports {
         }
     }
 
-    /// Whether any process hears a cloned machine.
+    /// Whether any process has detected a cloned machine.
     pub(crate) fn has_clone(&self, now: Instant) -> bool {
         let others = self.others.keys().filter_map(|process| self.get(now, *process));
         others.flat_map(|report| &report.alarms).chain(&self.clones).any(|alarm| alarm.code == CLONED)
@@ -180,7 +180,7 @@ impl ProcessReports {
             let text = format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host);
             is_due.then(|| ActiveAlarm { key: format!("gateway {}", problem.code), host: Some(gateway.host), text })
         });
-        // An alarm that several hosts raise does not depend on one of them.
+        // An alarm that several hosts raise is listed once, without a host.
         let mut others: BTreeMap<&Alarm, Option<HostId>> = BTreeMap::new();
         for report in &health.processes {
             let host = status.hosts.iter().find(|host| host.processes.iter().any(|one| one.id == report.process));

@@ -1,8 +1,12 @@
-//! What hosts report of themselves, and which wire version every process has said that it understands.
+//! Spreads each host's report: its health, the version that it supports, and where its replica differs from others.
 //!
-//! Each process states its versions in its `Hello`. A host's primary sends the oldest of its host's in a [`HostReport`] to
-//! its siblings. Their relay sends it to the other hosts' relays, and those to their siblings. A report with a version that
-//! is new to its receiver is sent at once. All reports are repeated at intervals, which repairs losses.
+//! A primary sends its [`HostReport`] to its siblings. The relay forwards it to the other hosts' relays, and those to
+//! their siblings. All reports are repeated at intervals, which makes up for losses, and one with a version that is new
+//! to its recipient is sent at once.
+//!
+//! Each process states its wire versions in its `Hello`, and a report has the newest that all of the host's processes
+//! support. An unknown or expired version counts as the oldest, so missing information never raises the cluster
+//! version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,19 +22,19 @@ use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, ProcessId, Seq, Ve
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant};
 
-/// What peers understand, and what hosts have reported.
+/// The peers' versions, the hosts' reports and the known differences between replicas.
 #[derive(Debug)]
 pub(crate) struct Reports {
     host: HostId,
     ours: Versions,
-    /// The newest version in common with each peer, as it said last. A peer that starts again says it before anything is
-    /// sent to it.
+    /// The newest version in common with each peer, from its last `Hello`. A restarted peer sends a new `Hello` before
+    /// anything is sent to it.
     versions: BTreeMap<ProcessId, u16>,
-    /// Of each host the newest report, and when it came.
+    /// The newest report of each host, and when it arrived.
     known: BTreeMap<HostId, (Instant, HostReport)>,
     /// Where this host's log differs from others', as its primary found.
     differing: BTreeSet<Difference>,
-    /// Those of them that the other host was seen to hold.
+    /// The differing blocks that the other host's record has shown it to hold.
     seen_held: BTreeSet<Difference>,
     /// Hosts whose state differs from this host's.
     state_differs: BTreeMap<HostId, StateDiffers>,
@@ -47,13 +51,13 @@ pub(crate) struct Reports {
 struct StateDiffers {
     /// When that was last seen.
     at: Instant,
-    /// Its epoch, and what it held.
+    /// The other host's epoch at that time.
     epoch: Epoch,
     vector: VersionVector,
 }
 
 impl Reports {
-    /// Nothing is known.
+    /// Starts with no reports and no known peer versions.
     pub(crate) fn new(host: HostId, ours: Versions, now: Instant) -> Self {
         let (versions, known, differing) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         let seen_held = BTreeSet::new();
@@ -73,7 +77,7 @@ impl Reports {
         }
     }
 
-    /// A peer says what it understands.
+    /// Records the versions of a peer that has connected.
     pub(crate) fn on_hello(&mut self, peer: ProcessId, theirs: Versions) {
         self.versions.insert(peer, self.ours.common(theirs).unwrap_or(VERSION_OLDEST));
         self.announced.retain(|(to, _), _| *to != peer);
@@ -84,8 +88,8 @@ impl Reports {
         self.versions.get(&peer).copied().unwrap_or(VERSION_OLDEST)
     }
 
-    /// Digests of this host's log were compared with another's. A difference is remembered until the block is found to be the
-    /// same. It is told to the siblings as well, so that it outlives a failover.
+    /// Records a comparison of log digests with another host. A difference is kept until the block matches or is
+    /// repaired. The report carries it to the siblings, so that it survives a failover.
     pub(crate) fn on_compared(&mut self, with: HostId, compared: Compared) {
         for upto in compared.same {
             self.differing.remove(&Difference { upto, with });
@@ -103,7 +107,7 @@ impl Reports {
         self.differing.iter().filter(|one| one.with == with).map(|one| one.upto).collect()
     }
 
-    /// A repair that began with these mismatches has finished.
+    /// Clears the mismatches that were known when a finished repair began.
     pub(crate) fn on_repaired(&mut self, with: HostId, mismatches: &[EntryId]) {
         for set in [&mut self.differing, &mut self.seen_held] {
             set.retain(|one| one.with != with || !mismatches.contains(&one.upto));
@@ -113,13 +117,15 @@ impl Reports {
         }
     }
 
-    /// A row of this host's data is damaged.
+    /// Records that this host's data is damaged. Reports encode that as a difference from the host itself.
     pub(crate) fn on_damaged(&mut self) {
         self.differing.insert(self.state_difference(self.host));
     }
 
-    /// As the primary: hosts that hold the same entries must have the same state. While people post, they hold the same only at moments.
-    /// So a difference counts until they are seen to be alike, or the other host has begun anew; in the end it is forgotten.
+    /// Checks that hosts with the same entries have the same digest (guarantee P5).
+    ///
+    /// Busy hosts only rarely hold the same entries. So a difference is remembered until the digests match, the other
+    /// host's store is replaced, or `STATE_DIFFERENCE_MEMORY` has passed.
     pub(crate) fn compare_states<'a>(
         &mut self,
         now: Instant,
@@ -130,7 +136,7 @@ impl Reports {
         for other in others {
             self.forget_lost(other);
             if other.vector.is_empty() {
-                // It has just started, and knows nothing yet.
+                // There is nothing to compare, for example because the host has just started.
                 continue;
             }
             let is_comparable = other.vector == own.vector
@@ -157,8 +163,9 @@ impl Reports {
         self.differing.extend(states);
     }
 
-    /// Who has held a block of its log, and then does not, has lost its disk, and does not differ there any more. What is known of a host may be
-    /// older than a difference, and lack its vector.
+    /// Drops differences in blocks that the other host once held and has since lost with its disk.
+    ///
+    /// A record that merely lacks the block proves nothing: it may be older than the difference, or omit its vector.
     fn forget_lost(&mut self, other: &HostRecord) {
         if other.serving.is_none() || (other.vector.is_empty() && other.entries > 0) {
             return;
@@ -173,7 +180,8 @@ impl Reports {
         }
     }
 
-    /// A difference of the whole state, not of a place in the log. Both hosts call it the same.
+    /// The marker for a difference in the whole state instead of a block of the log. Both hosts derive the same entry
+    /// id.
     fn state_difference(&self, with: HostId) -> Difference {
         let origin = Origin { host: self.host.min(with), incarnation: 0 };
         Difference { upto: EntryId { origin, seq: Seq::ZERO }, with }
@@ -187,7 +195,7 @@ impl Reports {
         all.map(|(host, Difference { upto, with })| (host.min(*with), host.max(*with), *upto)).collect()
     }
 
-    /// As the primary: reports on this host. What is new in a report is filled in here.
+    /// Creates this host's report, adding its version and its differences. Only the primary calls this.
     pub(crate) fn report_own(
         &mut self,
         now: Instant,
@@ -197,10 +205,10 @@ impl Reports {
     ) {
         let wire = self.own_version(members);
         let differing = self.differing.iter().copied().collect();
-        self.take(now, HostReport { host: self.host, at, wire, trimmed_before, differing, health });
+        self.store(now, HostReport { host: self.host, at, wire, trimmed_before, differing, health });
     }
 
-    /// A report comes from a process that may tell it.
+    /// Stores a report whose sender the caller has checked.
     pub(crate) fn on_report(&mut self, now: Instant, mut report: HostReport) {
         report.differing.truncate(limits::LOG_DIFFERENCES_MAX);
         report.health.heard.truncate(limits::HOSTS_MAX);
@@ -208,17 +216,17 @@ impl Reports {
         if report.host == self.host {
             self.differing = report.differing.iter().copied().collect();
         }
-        self.take(now, report);
+        self.store(now, report);
     }
 
-    /// Takes a report in, unless it is old.
-    fn take(&mut self, now: Instant, report: HostReport) {
+    /// Stores a report if it is newer than the known one.
+    fn store(&mut self, now: Instant, report: HostReport) {
         if self.known.get(&report.host).is_none_or(|(_, known)| report.at > known.at) {
             self.known.insert(report.host, (now, report));
         }
     }
 
-    /// The last report of a host. One that is out of date says nothing of its health, and only the oldest version is believed.
+    /// The last report of a host. If it has expired, its health is cleared and its version counts as the oldest.
     pub(crate) fn last(&self, now: Instant, host: HostId) -> Option<HostReport> {
         let (at, report) = self.known.get(&host)?;
         let report = report.clone();
@@ -267,11 +275,11 @@ impl Reports {
     ) {
         let version = self.reported_version(now, host);
         if let Some((_, report)) = self.known.get(&host).filter(|_| version > VERSION_OLDEST) {
-            tell(report, peers.filter(|peer| self.announced.insert((*peer, host), version) != Some(version)), out);
+            send(report, peers.filter(|peer| self.announced.insert((*peer, host), version) != Some(version)), out);
         }
     }
 
-    /// Whether reports are to be told now; the next time comes after the interval.
+    /// Returns whether the periodic reports are due, and if so schedules the next ones.
     pub(crate) fn take_due(&mut self, now: Instant) -> bool {
         let is_due = now >= self.due;
         if is_due {
@@ -280,20 +288,20 @@ impl Reports {
         is_due
     }
 
-    /// As the primary: tells the siblings of this host.
-    pub(crate) fn tell_own(&self, members: &Membership, out: &mut Outputs) {
+    /// As the primary, sends this host's report to the siblings.
+    pub(crate) fn send_own(&self, members: &Membership, out: &mut Outputs) {
         if let Some((_, own)) = self.known.get(&self.host) {
-            tell(own, members.living(), out);
+            send(own, members.living(), out);
         }
     }
 
-    /// As the relay: tells other hosts' relays of this host, and the siblings of the others.
+    /// As the relay, forwards this host's report to the other relays, and the other hosts' reports to the siblings.
     pub(crate) fn relay(&self, now: Instant, members: &Membership, out: &mut Outputs) {
         for (_, report) in self.known.values().filter(|(at, _)| is_fresh(now, *at)) {
             if report.host == self.host {
-                tell(report, members.remote_relays(), out);
+                send(report, members.remote_relays(), out);
             } else {
-                tell(report, members.living(), out);
+                send(report, members.living(), out);
             }
         }
     }
@@ -303,7 +311,7 @@ fn is_fresh(now: Instant, at: Instant) -> bool {
     now.since(at) <= limits::REPORT_MEMORY
 }
 
-fn tell(report: &HostReport, to: impl Iterator<Item = ProcessId>, out: &mut Outputs) {
+fn send(report: &HostReport, to: impl Iterator<Item = ProcessId>, out: &mut Outputs) {
     out.extend(to.map(|to| Output::Send { to, message: PeerMessage::Report(report.clone()) }));
 }
 

@@ -1,4 +1,4 @@
-//! The answer to `gaggle status`: the whole cluster as one process knows it. What is wrong with it is found in [`super::alarms`].
+//! Builds the response to `gaggle status`: the whole cluster as one process knows it, with its [`super::alarms`].
 
 use crate::core::cluster::membership::ClusterView;
 use crate::core::monitoring::alarms::alarms;
@@ -10,7 +10,7 @@ use gaggle_base::time::Instant;
 use gaggle_base::topology::HostSpec;
 use gaggle_protocol::model::cluster::alert::ActiveAlarm;
 
-/// The status of everything, and its alarms with their keys.
+/// The cluster's status, and its alarms with their keys.
 pub(crate) fn cluster_status(
     now: Instant,
     cluster: &ClusterView,
@@ -27,8 +27,8 @@ pub(crate) fn cluster_status(
     (ClusterStatus { cluster: cluster.topology.cluster.clone(), alarms: texts, hosts }, alarms)
 }
 
-/// Leaves out what is of use only on the machines themselves.
-pub(crate) fn for_strangers(mut status: ClusterStatus) -> ClusterStatus {
+/// Removes addresses and pids, for a client that is not an operator.
+pub(crate) fn without_machine_details(mut status: ClusterStatus) -> ClusterStatus {
     for process in status.hosts.iter_mut().flat_map(|host| &mut host.processes) {
         (process.addr, process.pid) = (None, 0);
     }
@@ -40,18 +40,18 @@ fn host_status(spec: &HostSpec, view: Option<&HostView>, everything: u64) -> Hos
     let live = view.filter(|view| view.up).map(|view| &view.record);
     let (serving, relaying, directing) =
         live.map_or((None, None, None), |record| (record.serving, record.relaying, record.directing));
-    // A heartbeat of a host with many lost disks has no room for the list: then nobody is known to be dead.
-    let untold = if live.is_some_and(|record| record.processes.is_empty()) { Life::Up } else { Life::Dead };
+    // A heartbeat may omit the list of processes to save space. None of them is known to be dead then.
+    let unlisted = if live.is_some_and(|record| record.processes.is_empty()) { Life::Up } else { Life::Dead };
     let processes = spec.processes.iter().map(|process| {
-        let told = live.and_then(|record| record.processes.iter().find(|told| told.id == process.id));
+        let listed = live.and_then(|record| record.processes.iter().find(|listed| listed.id == process.id));
         let holders = [(Duty::Direct, directing), (Duty::Serve, serving), (Duty::Relay, relaying)];
         let held = holders.into_iter().filter(|(_, holder)| *holder == Some(process.id));
         ProcessStatus {
             id: process.id,
             role: process.role,
             addr: Some(process.addr),
-            life: told.map_or(untold, |told| told.life),
-            pid: told.map_or(0, |told| told.pid),
+            life: listed.map_or(unlisted, |listed| listed.life),
+            pid: listed.map_or(0, |listed| listed.pid),
             duties: held.map(|(duty, _)| duty).collect(),
         }
     });
@@ -73,7 +73,7 @@ fn host_status(spec: &HostSpec, view: Option<&HostView>, everything: u64) -> Hos
     }
 }
 
-/// All entries that there are, as far as is known, and how many. Heartbeats leave out long vectors, but not the count.
+/// The entries that any of these hosts holds, and their number. Heartbeats omit long vectors, but never the count.
 pub(crate) fn all_entries<'a>(records: impl Iterator<Item = &'a HostRecord> + Clone) -> (VersionVector, u64) {
     let named = |vector: &VersionVector| vector.iter().fold(0, |sum: u64, (_, seq)| sum.saturating_add(seq.0));
     let mut everything = VersionVector::new();
@@ -89,7 +89,7 @@ mod tests {
     use gaggle_base::id::{Origin, Seq};
 
     #[test]
-    fn entries_whose_vector_was_left_out_are_not_lacked() {
+    fn entries_are_counted_even_if_a_vector_is_omitted() {
         let of = |named: &[(u32, u64)], entries| {
             let origin = |incarnation| Origin { host: "a".parse().unwrap(), incarnation };
             let vector = named.iter().map(|(incarnation, seq)| (origin(*incarnation), Seq(*seq))).collect();
@@ -100,7 +100,7 @@ mod tests {
         assert_eq!(all(&[whole.clone(), whole.clone()]), 12);
         assert_eq!(all(&[short.clone(), short.clone()]), 12);
         assert_eq!(all(&[whole.clone(), short]), 12);
-        assert_eq!(all(&[whole, empty]), 12, "and who has lost its disk");
+        assert_eq!(all(&[whole, empty]), 12, "one host has lost its disk");
         assert_eq!(all(&[]), 0);
     }
 }

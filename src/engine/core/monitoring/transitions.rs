@@ -14,7 +14,7 @@ use gaggle_base::id::{HostId, ProcessId};
 #[derive(Debug, Default)]
 pub(crate) struct Transitions {
     duties: Vec<Duty>,
-    /// Whether each host is up, from the first time that it was.
+    /// Whether each host is up. A host is added when it is first up, so that starting a cluster records no outage.
     hosts: BTreeMap<HostId, bool>,
     running: BTreeSet<ProcessId>,
 }

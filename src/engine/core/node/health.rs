@@ -3,7 +3,7 @@
 use super::Node;
 use crate::core::io::{Output, Outputs, Rank};
 use crate::core::monitoring::process_reports::redact;
-use crate::core::monitoring::status::{cluster_status, for_strangers};
+use crate::core::monitoring::status::{cluster_status, without_machine_details};
 use crate::wire::client::ClusterStatus;
 use crate::wire::health::{ClusterHealth, ProcessReport};
 use crate::wire::heartbeat::Duty;
@@ -28,7 +28,7 @@ impl Node {
         health.starting = self.is_starting(now, &status).then_some(true);
         if rank != Rank::Operator {
             redact(&mut health);
-            status = for_strangers(status);
+            status = without_machine_details(status);
         }
         let alarms = self.process_reports.alarms(&status, &health);
         status.alarms.extend(alarms.iter().map(|alarm| alarm.text.clone()));

@@ -204,7 +204,7 @@ impl Node {
             self.monitor.on_entries(now.mono, (&own.vector, own.entries), all_entries(others.chain([&own])));
             self.start_repairs(now.mono, out);
             self.report_own(now);
-            self.reports.tell_own(&self.members, out);
+            self.reports.send_own(&self.members, out);
             let hosts = self.config.topology.hosts.iter().map(|spec| spec.id);
             let version = self.reports.common_version(now.mono, hosts);
             if let Some(primary) = self.serving.open_primary() {

@@ -1,4 +1,4 @@
-//! Who is named when hosts disagree, and that each problem has a line.
+//! Tests that each problem raises one alarm, and that it names the right host.
 
 use super::*;
 use crate::core::testing::{id, record, two_hosts};
@@ -21,7 +21,7 @@ fn host(name: &str) -> HostId {
     name.parse().unwrap()
 }
 
-/// A host that is up and well but for this.
+/// The status of a host that is up and reports this health.
 fn status(name: &str, health: HostHealth) -> HostStatus {
     let worker = Some(id("W1"));
     let process =
@@ -65,13 +65,13 @@ fn heard(of: &[(&str, i64, u8)]) -> HostHealth {
     HostHealth { heard: of.iter().map(heard).collect(), ..HostHealth::default() }
 }
 
-/// The only alarm begins so, and names a command.
+/// Asserts that there is exactly one alarm, that it has this prefix and that it names a command.
 fn only(alarms: &[String], begins: &str) {
     assert!(alarms.len() == 1 && alarms[0].starts_with(begins) && alarms[0].contains('`'), "{alarms:?}");
 }
 
 #[test]
-fn each_trouble_of_a_host_has_a_line_that_names_a_command() {
+fn each_problem_of_a_host_has_an_alarm_that_names_a_command() {
     let of = |health| alarms_of(&[status("a", HostHealth::default()), status("b", health)], &[7, 7]);
     assert_eq!(of(HostHealth::default()), [""; 0]);
     let well = HostHealth::default;
@@ -93,7 +93,7 @@ fn each_trouble_of_a_host_has_a_line_that_names_a_command() {
 }
 
 #[test]
-fn browsers_that_find_no_door_are_told_of() {
+fn an_alarm_is_raised_when_no_gateway_runs() {
     let process = |host, id, http| {
         format!(
             "[[host]]\nname = \"{host}\"\n[[host.process]]\nid = \"{id}\"\nrole = \"worker\"\naddr = \"127.0.0.1:70{http}\"\n"
@@ -111,7 +111,7 @@ fn browsers_that_find_no_door_are_told_of() {
 }
 
 #[test]
-fn a_host_with_damaged_data_is_told_what_to_do() {
+fn the_alarm_for_damaged_data_explains_the_recovery() {
     let topology: Topology = two_hosts();
     let upto = EntryId {
         origin: gaggle_base::id::Origin { host: host("b"), incarnation: 0 },
@@ -124,7 +124,7 @@ fn a_host_with_damaged_data_is_told_what_to_do() {
 }
 
 #[test]
-fn a_host_with_another_state_is_told_from_two_of_which_nobody_knows() {
+fn divergence_is_attributed_to_one_host_only_by_a_majority() {
     let (topology, hosts) = (two_hosts(), ["a", "b", "c"].map(|name| status(name, HostHealth::default())));
     let view = ClusterView { topology: &topology, hosts: vec![], director: None };
     let state = EntryId { origin: gaggle_base::id::Origin { host: host("a"), incarnation: 0 }, seq: Seq::ZERO };
@@ -150,11 +150,11 @@ fn the_host_that_differs_from_most_others_is_named() {
     only(&alarms_of(&clocks, &[7; 3]), "the clock of c is 24h 1s ahead");
     only(&alarms_of(&clocks[1..], &[7; 2]), "the clocks of b and c differ");
     let far = [status("a", heard(&[("b", -2_000_000, 0)])), status("b", heard(&[("a", -2_000_000, 0)]))];
-    assert_eq!(alarms_of(&far, &[7; 2]), [""; 0], "the way is long, and the clocks are right");
+    assert_eq!(alarms_of(&far, &[7; 2]), [""; 0], "latency is high, and the clocks are right");
 }
 
 #[test]
-fn posts_with_a_wrong_date_are_told_of_unless_half_of_all_clocks_say_that_it_is_right() {
+fn wrong_dates_raise_an_alarm_unless_half_of_the_clocks_agree_with_them() {
     const DAYS: u64 = 86_400_000_000;
     let of = |clocks: &[u64]| {
         let view = |(name, days): (&str, &u64)| {
@@ -178,7 +178,7 @@ fn posts_with_a_wrong_date_are_told_of_unless_half_of_all_clocks_say_that_it_is_
 }
 
 #[test]
-fn a_host_that_loses_packets_is_told_from_a_broken_link() {
+fn a_lossy_host_is_distinguished_from_a_lossy_link() {
     let host_c = [status("a", heard(&[("c", 0, 28)])), status("b", heard(&[])), status("c", heard(&[("b", 0, 31)]))];
     only(&alarms_of(&host_c, &[7; 3]), "the network of c loses 31 %");
     let link = [status("a", heard(&[("c", 0, 28)])), status("b", heard(&[])), status("c", heard(&[]))];
@@ -187,7 +187,7 @@ fn a_host_that_loses_packets_is_told_from_a_broken_link() {
 }
 
 #[test]
-fn a_cut_link_is_told_from_a_host_that_is_down() {
+fn a_cut_link_is_distinguished_from_a_host_that_is_down() {
     let all = |of: [&[(&str, i64, u8)]; 3]| {
         let [a, b, c] = of.map(heard);
         [status("a", a), status("b", b), status("c", c)]

@@ -1,4 +1,4 @@
-//! What a host reports, and what is believed of it.
+//! Tests of the versions and differences in host reports, and of when they expire.
 
 use super::*;
 use crate::core::testing::{at, id, pair};
@@ -9,7 +9,7 @@ fn host(name: &str) -> HostId {
     name.parse().unwrap()
 }
 
-/// Of W1, whose sibling is W2.
+/// The state of W1, whose sibling is W2.
 fn reports() -> (Reports, Membership) {
     let members = Membership::new(&pair(), id("W1"), host("a"), at(0).mono);
     (Reports::new(host("a"), Versions::OURS, at(0).mono), members)
@@ -31,7 +31,7 @@ fn upto(seq: u64) -> EntryId {
 }
 
 #[test]
-fn a_host_understands_what_all_its_processes_have_said_they_do() {
+fn a_host_reports_the_version_that_all_its_processes_support() {
     let (mut reports, members) = reports();
     let mut at_ms = 0;
     let mut own = |reports: &mut Reports| {
@@ -47,7 +47,7 @@ fn a_host_understands_what_all_its_processes_have_said_they_do() {
 }
 
 #[test]
-fn a_report_that_is_not_repeated_says_nothing_of_versions_any_more() {
+fn an_expired_report_counts_as_the_oldest_version() {
     let (mut reports, _) = reports();
     reports.on_report(at(100).mono, report("b", 2, vec![]));
     reports.on_report(at(4_000).mono, report("b", 1, vec![]));
@@ -79,14 +79,14 @@ fn a_host_with_damaged_data_differs_from_itself() {
 }
 
 #[test]
-fn a_difference_that_both_hosts_found_is_one_and_outlives_the_primary_that_found_it() {
+fn a_difference_is_listed_once_and_survives_a_failover() {
     let (mut reports, _) = reports();
     reports.on_report(at(1).mono, report("a", 1, vec![Difference { upto: upto(8), with: host("b") }]));
     reports.on_report(at(1).mono, report("b", 1, vec![Difference { upto: upto(8), with: host("a") }]));
     assert_eq!(reports.differences().into_iter().collect::<Vec<_>>(), [(host("a"), host("b"), upto(8))]);
 }
 
-/// Its operator has emptied its data, as the alarm says.
+/// This happens when an operator empties that host's data folder.
 #[test]
 fn a_difference_is_over_when_the_other_host_has_lost_its_log() {
     let (mut reports, _) = reports();
@@ -101,7 +101,7 @@ fn a_difference_is_over_when_the_other_host_has_lost_its_log() {
 }
 
 #[test]
-fn a_state_that_differed_counts_until_it_is_the_same_or_the_host_has_begun_anew() {
+fn a_state_difference_lasts_until_the_digests_match_or_the_store_is_replaced() {
     let (mut reports, _) = reports();
     let record = |name: &str, epoch: u64, seq: u64, digest: u128| HostRecord {
         epoch: Epoch(epoch),
@@ -117,12 +117,12 @@ fn a_state_that_differed_counts_until_it_is_the_same_or_the_host_has_begun_anew(
     assert_eq!(compare(0, (1, 7), (2, 2, 8)), 0, "one has more");
     assert_eq!(compare(1, (2, 7), (2, 2, 0)), 0, "one has rows of entries that it does not hold");
     assert_eq!(compare(2, (2, 7), (2, 2, 8)), 1);
-    assert_eq!(compare(60, (4, 9), (2, 3, 8)), 1, "somebody posts");
+    assert_eq!(compare(60, (4, 9), (2, 3, 8)), 1, "the vectors differ again");
     assert_eq!(compare(61, (4, 9), (2, 4, 9)), 0);
     assert_eq!(compare(62, (4, 9), (2, 4, 8)), 1);
     assert_eq!(compare(63, (5, 9), (2, 3, 8)), 0, "it has lost what it held");
     assert_eq!(compare(64, (4, 9), (2, 4, 8)), 1);
     assert_eq!(compare(65, (6, 9), (1, 5, 8)), 0, "it has another store");
     assert_eq!(compare(66, (4, 9), (2, 4, 8)), 1);
-    assert_eq!(compare(700, (6, 9), (2, 5, 8)), 0, "nobody has seen it for long");
+    assert_eq!(compare(700, (6, 9), (2, 5, 8)), 0, "it has expired");
 }
