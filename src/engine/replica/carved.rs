@@ -1,8 +1,8 @@
-//! Rebuilds requests from the loose rows that were carved out of a damaged store.
+//! Rebuilds requests from rows that were *carved* out of a damaged store, by scanning its file for intact ones.
 //!
 //! The rows come in any order, and free pages add outdated versions of them. Those are harmless, because versions of a
-//! request merge like those of two replicas. A request survives if its entry is intact, or its row and that of its effect.
-//! The tests are in `service/tests/salvage.rs`.
+//! request merge like those of two replicas. A request survives if its log entry is intact, or if both its own row and
+//! the row of its effect are. To bound memory, one [`Carved`] covers only a range of keys.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -15,7 +15,7 @@ use crate::replica::snapshot::{self, Chunk, Part};
 use crate::replica::{cutoff, entry, erasure, keys, meta, request_age};
 use gaggle_base::id::VersionVector;
 
-/// Gets the table, the key and the value of a row.
+/// A callback that receives the table, the key and the value of a row.
 pub type VisitRow<'a> = dyn FnMut(Table, &[u8], &[u8]) + 'a;
 
 /// Which requests to rebuild.
@@ -71,7 +71,8 @@ impl<P: Payload> Carved<P> {
         *self.from <= *key && self.next.as_deref().is_none_or(|next| key < next)
     }
 
-    /// The chunk at a key in its range, without the requests that `replica` has. The next one may be in another range.
+    /// The snapshot chunk that begins at `at`, without the requests that `replica` has. `at` must be in this range, but
+    /// the next chunk may begin outside it.
     pub fn chunk(&self, at: &[u8], bytes_max: usize, replica: Option<&dyn Rows>) -> Chunk {
         let trim = meta::trim(&self.rows);
         let chunk = snapshot::read_range::<P>(&self.rows, (at, &[]), bytes_max, |key, value| {
@@ -130,7 +131,7 @@ impl<P: Payload> Carved<P> {
 
     fn add_effect(&mut self, key: &[u8], effect: &[u8]) {
         let Some(mut row) = self.get(key) else { return };
-        // Another version of the effect may be revised.
+        // The file may also have edited versions of the effect. Only the original matches the entry's hash.
         let is_original = |payload: &P| row.entries.first().map(|first| first.content) == Some(entry::content(payload));
         if let Some(payload) = P::from_row(row.kind, effect).filter(is_original) {
             row.payload = Some(payload);
@@ -165,7 +166,7 @@ fn is_lacked<P: Payload>(replica: &dyn Rows, key: &[u8], row: &RequestRow<P>) ->
         if old.lifetime() != lifetime {
             return old.lifetime() < lifetime;
         }
-        // Not by timestamp, which a collision moves.
+        // Compare ids and content, because resolving a collision changes timestamps.
         let is_known = |new: &Carrier| old.carriers().any(|old| (old.id(), old.content) == (new.id(), new.content));
         !old.clone().union(row.clone()).without_gone(trim).carriers().all(is_known)
     });

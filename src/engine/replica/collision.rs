@@ -1,4 +1,5 @@
-//! Two requests of one account with the same timestamp, whose effects would overwrite each other.
+//! Separates two requests of one account that have the same timestamp. The timestamp is part of an effect's key, so
+//! their effects would overwrite each other.
 
 use crate::replica::meta;
 use crate::replica::payload::{Carrier, Cause, Payload};

@@ -1,15 +1,14 @@
-//! Cutoffs: how requests are removed, identically at every host, without remembering each id.
+//! Range tombstones (*cutoffs*): remove many requests, identically at every host, without remembering each id.
 //!
-//! A cutoff is an ordinary request with a UUIDv7 id. It makes every request *void* that is in its [`Scope`] and whose id is
-//! a UUIDv7 up to its own. The highest cutoff of a scope replaces the others, so merges still commute (P5).
+//! A cutoff is an ordinary request with a UUIDv7 id. It makes every request *void* that is in its [`Scope`] and whose
+//! id is a UUIDv7 up to its own. The highest cutoff of a scope replaces the others, so merges still commute (P5).
 //!
-//! The id decides, because all entries that carry a request agree on it. Their timestamps differ, and so a retry that a
-//! distant host accepted could pass a cutoff by timestamp and undo a later write (P2).
+//! Ids are compared because all entries that carry a request have the same one. Their timestamps differ, so a retry
+//! that another host accepted later could escape a cutoff by timestamp, and undo a newer write (P2).
 //!
-//! A cutoff of [entries](super::erasure) names them itself. Its id only decides between equal ones.
+//! A cutoff of [entries](super::erasure) lists them explicitly. Its id only breaks ties between equal lists.
 //!
-//! Which cutoffs are harmless is decided by the host that creates them, and is no part of the merge. The tests are in
-//! `social/compaction/tests.rs`.
+//! The host that creates a cutoff decides whether it is safe. The merge applies it unconditionally.
 
 use uuid::Uuid;
 
@@ -53,7 +52,7 @@ pub(super) fn is_void<P: Payload>(
     (user, id): (UserId, &RequestId),
     row: &RequestRow<P>,
 ) -> bool {
-    // The trim has forgotten all earlier milliseconds, and no cutoff is in a later one.
+    // Only ids in the millisecond at the trim need the lookup. Earlier ones are forgotten, and no cutoff is later.
     let is_next_to_trim = row.is_forgettable() && trim > Hlc::ZERO && last_trim_keeping(id) == Some(trim);
     if is_next_to_trim && Scope::Forgettable.has_passed::<P>(rows, id) {
         return true;
@@ -67,6 +66,7 @@ pub(super) fn is_void<P: Payload>(
     }
 }
 
+/// Whether the first set supersedes the second: it is a superset, or is equal and has the higher id.
 fn replaces((id, set): (&RequestId, &EntrySet), (other_id, other): (&RequestId, &EntrySet)) -> bool {
     set.covers(other) && (!other.covers(set) || id > other_id)
 }

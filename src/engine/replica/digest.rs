@@ -1,10 +1,11 @@
-//! Rows that keep the digest of the merged tables up to date with every change.
+//! The digest of the merged tables, by which hosts check that the same entries have led to the same state.
 //!
-//! The digest is a wrapping sum of row hashes: the order of changes leaves no trace in it, and one change costs two
-//! hashes whatever the size of the tables. The sum is written once, at the end of a transaction.
+//! The digest is a wrapping sum of row hashes. It is therefore independent of the order of changes, and one change
+//! costs two hashes whatever the size of the tables. [`Digested`] tracks it during a transaction, and it is written
+//! once at the end.
 //!
-//! From cluster version 10, the digest that hosts compare omits the [`LOCAL_LISTS`]. A store keeps their sum in a row of
-//! its own and subtracts it, so a check of its rows against its digest still covers them.
+//! From cluster version 10, the digest that hosts compare omits the [`LOCAL_LISTS`]. A store keeps their sum in a row
+//! of its own and subtracts it, so a check of its rows against its digest still covers them.
 
 use std::ops::Range;
 
@@ -29,7 +30,7 @@ const SCOPE_BITS: u128 = (1 << 40) - 1;
 #[derive(Debug, Serialize, Deserialize)]
 struct LocalSum {
     sum: u128,
-    /// While it is incomplete, the key from which rows are missing from it.
+    /// The first key that the sum does not include yet, or `None` once it is complete.
     next: Option<Vec<u8>>,
 }
 
@@ -101,7 +102,7 @@ impl DigestSum {
     }
 }
 
-/// A view whose changes to merged tables are summed up.
+/// Wraps a write transaction, and tracks how its writes change the digest. It can also undo them to a savepoint.
 pub struct Digested<'a> {
     rows: &'a mut dyn RowsMut,
     delta: u128,
@@ -166,7 +167,7 @@ impl<'a> Digested<'a> {
         std::mem::take(&mut self.erased)
     }
 
-    /// A row is about to change.
+    /// Records a row that is about to change in the undo log and, if its table is watched, in `touched`.
     fn note(&mut self, table: Table, key: &[u8]) {
         if let Some(undo) = &mut self.undo {
             undo.rows.push((table, key.to_vec(), self.rows.get(table, key)));

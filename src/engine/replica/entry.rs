@@ -25,8 +25,9 @@ pub struct Entry<P> {
     pub user: UserId,
     /// The idempotency key of the request.
     pub request: RequestId,
-    /// What its host held of other origins, where that had grown since its last entry. No host applies this entry before
-    /// those (P4). It is exact, so two hosts' entries never wait for each other.
+    /// Its causal dependencies: the parts of its host's version vector that have grown since that host's previous
+    /// entry. No host applies this entry before them (P4). They name only entries that the host really held, so two
+    /// entries never wait for each other.
     pub after: VersionVector,
     /// What it does.
     pub payload: P,

@@ -4,11 +4,11 @@
 //! through, such as other servers' posts. Their entries are instead named in an [`EntrySet`], one bit each, which is
 //! stored as a [cutoff](super::cutoff). An entry in a stored set has no effect, whenever and however it arrives.
 //!
-//! A set replaces those that it covers, and stands beside all others, so merges still commute (P5). The payload says which
+//! A set replaces those that it covers, and coexists with all others, so merges still commute (P5). The payload says which
 //! requests [may be erased](Payload::is_erasable). A local index finds them by their entries.
 //!
 //! A set covers a block of 4,096 entries of one origin, and only up to its newest timestamp, because a fork can reuse a
-//! sequence number. A new entry with an erased request's id counts. A set cannot name an entry that the merge had
+//! sequence number. A new entry with an erased request's id has effect. A set cannot name an entry that the merge had
 //! dropped before, so an old replica can bring back the edit of a deleted post. No read shows that, and the next pass
 //! erases it.
 
@@ -101,7 +101,8 @@ pub(super) fn remainder<P: Payload>(rows: &dyn Rows, id: &RequestId, row: Reques
     if row.carriers().all(is_kept) {
         return Some(row);
     }
-    // If what a later entry holds is unknown here, the log or a repair brings that entry again.
+    // If the payload of the remaining entry is unknown here, keep only the revisions. The log or a repair brings that
+    // entry again.
     let revisions = RequestRow::of_revisions(row.revisions.clone());
     row.retained(rows, is_kept).or_else(|_| revisions.retained(rows, is_kept)).ok()?
 }
@@ -166,7 +167,7 @@ pub(super) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
         return;
     }
     let mut missing = Vec::new();
-    // An unfinished snapshot may lack the rows that would tell.
+    // During a snapshot, `may_have_erasable` could be wrong, because the rows that it checks may not have arrived.
     if P::may_have_erasable(rows) || meta::has_unheld(rows) {
         rows.ascend(Table::Requests, &[], &[], &mut |key, value| {
             if let Some((user, id)) = keys::parse_request(key) {

@@ -1,4 +1,4 @@
-//! Finds the requests that a trim forgets.
+//! Finds the requests that a trim *forgets*: their ids are too old to be retried, so their rows can be removed.
 
 use uuid::Uuid;
 
@@ -9,8 +9,9 @@ use crate::replica::{keys, request_age};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
-/// Visits the requests with ids of this form that a trim to `trims.end` forgets and one to `trims.start` did not, each
-/// with the smallest trim that forgets it. Their ids start with their times, so they are one range.
+/// Visits the requests that are forgotten when the trim rises from `trims.start` to `trims.end`, each with the smallest
+/// trim that forgets it. `form` selects one spelling of UUIDs as ids. Those start with their time, so they are one
+/// range of keys.
 pub(crate) fn each_forgotten<P: Payload>(
     rows: &dyn Rows,
     form: fn(Uuid) -> RequestId,

@@ -2,6 +2,9 @@
 //!
 //! A machine that is reverted or cloned together with its memory does that. The tables can hold both branches, because
 //! they are keyed by request. A log holds only one, so it is truncated past the fork.
+//!
+//! Streams and jobs follow the log, so they would miss the other branch. This module merges a chunk of rows and reports
+//! what it has added ([`Gained`]), so that the caller can deliver that to them.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +22,7 @@ use gaggle_base::id::{RequestId, UserId, VersionVector};
 /// An entry that has reached the tables after the vector had passed its id, so that readers of the log have missed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Missed {
-    /// The key of the row that has it.
+    /// With `request`, the key of the request row that has the entry.
     pub(crate) user: UserId,
     pub(crate) request: RequestId,
     pub(crate) carrier: Carrier,
@@ -73,9 +76,9 @@ impl Conflict {
 /// What a replica has gained from a chunk or a batch.
 #[derive(Debug, Default)]
 pub(crate) struct Gained {
-    /// The requests that have gained an entry or their payload. A [move](super::collision) does not count.
+    /// The number of requests that have gained an entry or their payload. A [move](super::collision) does not count.
     pub(crate) requests: u64,
-    /// In the order of their timestamps.
+    /// The entries that readers of the log have missed, ordered by timestamp.
     pub(crate) missed: Vec<Missed>,
     pub(crate) prerequisites: Vec<Prerequisite>,
     pub(crate) conflicts: Vec<Conflict>,
@@ -83,7 +86,8 @@ pub(crate) struct Gained {
     pub(super) unlogged: VersionVector,
 }
 
-/// Merges a chunk. Returns what the requests with a carrier that `is_watched` have gained.
+/// Merges a chunk, and returns what has changed. Only requests with a carrier that `is_watched` are checked for missed
+/// entries.
 pub(super) fn merge<P: Payload>(
     rows: &mut Digested<'_>,
     meta: &mut Meta,

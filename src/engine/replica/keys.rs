@@ -1,17 +1,17 @@
-//! The keys of rows: fixed in width and big-endian, so that the order of bytes is the order of what they mean.
+//! Encodes and parses the keys of rows. Numbers are big-endian and of fixed width, so keys sort like their values.
 //!
-//! A change here is a change of the disk format and of the digest; the golden bytes in `service/tests` guard it.
+//! A change here changes the disk format and the digest. Tests with golden bytes guard against that.
 
 pub(crate) use gaggle_base::convert::join;
 use gaggle_base::id::{EntryId, HostId, Origin, RequestId, UserId};
 use gaggle_base::time::Hlc;
 pub use gaggle_protocol::order::Timestamp;
 
-/// Bytes of a user in a key.
+/// The length of a user id in a key.
 pub(crate) const USER: usize = 16;
-/// Bytes of a timestamp in a key.
+/// The length of a timestamp in a key.
 pub(crate) const TIMESTAMP: usize = 28;
-/// Bytes of an origin in a key.
+/// The length of an origin in a key.
 pub(crate) const ORIGIN: usize = 20;
 
 /// An origin: the host padded with zeros, then the incarnation.
@@ -30,7 +30,7 @@ pub fn timestamp(timestamp: Timestamp) -> [u8; TIMESTAMP] {
     key
 }
 
-/// A place of the log.
+/// The key of a log entry: its origin, then its sequence number.
 pub fn log(entry: EntryId) -> Vec<u8> {
     join([&origin(entry.origin), &entry.seq.0.to_be_bytes()])
 }
@@ -45,12 +45,12 @@ pub fn timestamp_of(hlc: Hlc) -> [u8; 8] {
     hlc.0.to_be_bytes()
 }
 
-/// A request of a user.
+/// The key of a request: its id, a zero byte, then its user.
 pub(crate) fn request(user: UserId, request: &RequestId) -> Vec<u8> {
     request_key(request, &user.0)
 }
 
-/// The beginning of the keys of all requests with this id, whoever asked.
+/// The key prefix of the requests with this id, from any user.
 pub(crate) fn all_requests(request: &RequestId) -> Vec<u8> {
     request_key(request, &[])
 }
@@ -87,7 +87,7 @@ fn number(bytes: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(bytes.try_into().ok()?))
 }
 
-/// Reads the clock with which these bytes begin.
+/// Reads the hybrid clock value at the start of these bytes.
 pub fn clock(bytes: &[u8]) -> Option<Hlc> {
     number(bytes.get(..8)?).map(Hlc)
 }
@@ -115,7 +115,7 @@ pub(crate) fn parse_listed(key: &[u8]) -> Option<(Timestamp, UserId)> {
     Some((parse_timestamp(at)?, parse_user(user)?))
 }
 
-/// Reads the key of Requests.
+/// Reads a key of the table of requests.
 pub(crate) fn parse_request(key: &[u8]) -> Option<(UserId, RequestId)> {
     let (id, user) = key.split_at_checked(key.len().checked_sub(USER + 1)?)?;
     Some((parse_user(&user[1..])?, std::str::from_utf8(id).ok()?.parse().ok()?))

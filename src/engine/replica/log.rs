@@ -1,7 +1,7 @@
-//! Reading the log: the entries of several origins as one stream in causal order.
+//! Reads the log, merging the entries of several origins into one stream in causal order.
 //!
-//! An entry's timestamp is above those of all entries that its host held when it made it. So the order of timestamps is
-//! causal, and whoever takes such a stream in never has to wait within it.
+//! Timestamps come from a hybrid logical clock, so an entry's timestamp is above those of all entries that its host
+//! held when creating it. Timestamp order is therefore a causal order: no entry of the stream depends on a later one.
 
 use std::collections::VecDeque;
 
@@ -16,9 +16,9 @@ use gaggle_base::id::{EntryId, Origin, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
-/// Entries read ahead from one origin's log.
+/// The number of entries that are buffered from each origin's log.
 const READ_AHEAD: usize = 64;
-/// Effects that are scanned for one of a given origin: more than another host makes in one commit.
+/// How many effects a search scans to find one of a given origin. This is more than another host creates in one commit.
 const NEIGHBOURS: usize = 2 * limits::COMMIT_WRITES_MAX;
 
 /// Consecutive entries of one origin, as their canonical bytes.
@@ -69,7 +69,7 @@ pub(crate) struct LogRecord {
     pub(crate) bytes: Vec<u8>,
 }
 
-/// One origin's log from a place on.
+/// A buffered reader of one origin's log, from after `read` up to `upto`.
 struct OriginReader {
     origin: Origin,
     read: Seq,
@@ -89,7 +89,7 @@ impl OriginReader {
             if seq > self.upto || self.ready.len() >= READ_AHEAD || key != keys::log(id) {
                 return Walk::Stop;
             }
-            // An entry begins with its name and time. A damaged one ends this reader; the store has noticed it.
+            // An entry begins with its id and timestamp. A damaged one ends this reader, and the store reports it.
             let Ok(((_, hlc), _)) = postcard::take_from_bytes::<(EntryId, Hlc)>(bytes) else { return Walk::Stop };
             self.ready.push_back(LogRecord { id, hlc, bytes: bytes.to_vec() });
             (self.read, seq) = (seq, Seq(seq.0.saturating_add(1)));
@@ -108,10 +108,10 @@ pub(crate) struct LogReader<'a> {
 }
 
 impl<'a> LogReader<'a> {
-    /// Reads the entries between two places of each origin.
-    fn new(rows: &'a dyn Rows, places: impl Iterator<Item = (Origin, Seq, Seq)>) -> Self {
+    /// Reads each origin after its first sequence number and up to its second.
+    fn new(rows: &'a dyn Rows, positions: impl Iterator<Item = (Origin, Seq, Seq)>) -> Self {
         let reader = |(origin, read, upto)| OriginReader { origin, read, upto, ready: VecDeque::new() };
-        Self { rows, origins: places.map(reader).collect() }
+        Self { rows, origins: positions.map(reader).collect() }
     }
 
     /// Reads the entries between two version vectors.
@@ -131,7 +131,7 @@ impl Iterator for LogReader<'_> {
     }
 }
 
-/// The clock of the last entry that the log has of an origin.
+/// The timestamp of an origin's last entry in the log.
 pub(crate) fn last_hlc(rows: &dyn Rows, origin: Origin) -> Option<Hlc> {
     let (prefix, mut last) = (keys::origin(origin), None);
     rows.descend(Table::Log, &prefix, &keys::end(&prefix), &mut |_, bytes| {
@@ -141,19 +141,20 @@ pub(crate) fn last_hlc(rows: &dyn Rows, origin: Origin) -> Option<Hlc> {
     last
 }
 
-/// An entry and its clock, if the log still has it.
+/// An entry's timestamp and bytes, if the log still has it.
 fn stored(rows: &dyn Rows, id: EntryId) -> Option<(Hlc, Vec<u8>)> {
     let bytes = rows.get(Table::Log, &keys::log(id))?;
     let (_, hlc) = rows::decode_first::<(EntryId, Hlc)>(&bytes)?;
     Some((hlc, bytes))
 }
 
-/// No entry that a cursor lacks has an earlier clock than this, whether readers are shown it yet or not.
+/// A lower bound for the timestamps of the held entries that a cursor lacks, whether they are visible yet or not.
 pub(crate) fn first_clock_after<P: Payload>(rows: &dyn Rows, cursor: &VersionVector) -> Hlc {
     first_clock_with::<P>(rows, cursor, &VersionVector::new())
 }
 
-/// [`first_clock_after`], also within a commit. That stores its vector only at its end, so `applied` names its entries.
+/// [`first_clock_after`] for use within a commit, which stores its vector only at its end. `applied` names the entries
+/// that it has applied so far.
 pub(crate) fn first_clock_with<P: Payload>(rows: &dyn Rows, cursor: &VersionVector, applied: &VersionVector) -> Hlc {
     if meta::has_unheld(rows) {
         return Hlc::ZERO;
@@ -161,27 +162,29 @@ pub(crate) fn first_clock_with<P: Payload>(rows: &dyn Rows, cursor: &VersionVect
     let lacks = |(origin, last): (Origin, Seq)| (cursor.get(origin) < last).then(|| (origin, cursor.get(origin)));
     let clock = |(origin, held): (Origin, Seq)| {
         let next = EntryId { origin, seq: Seq(held.0.saturating_add(1)) };
-        stored(rows, next).map_or_else(|| clock_of_held::<P>(rows, origin, held), |(clock, _)| clock)
+        stored(rows, next).map_or_else(|| bound_from_effects::<P>(rows, origin, held), |(clock, _)| clock)
     };
     let mut held = meta::held(rows);
     held.merge(applied);
     held.iter().filter_map(lacks).map(clock).min().unwrap_or(Hlc(u64::MAX))
 }
 
-/// The same for one origin whose log is truncated, by binary search over its expiring effects: timestamps rise with
-/// sequence numbers. The search may miss an origin with few effects; a result that is too early is correct, but slower.
-fn clock_of_held<P: Payload>(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc {
+/// A lower bound for the timestamps of an origin's entries after `held`, when its log is truncated.
+///
+/// This is a binary search over the expiring effects, since timestamps rise with sequence numbers. It may miss an
+/// origin with few effects. The bound is then too early, which is correct but makes the caller scan more.
+fn bound_from_effects<P: Payload>(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc {
     let held_between = |from: u64, to: u64| {
-        let (mut looks, mut found) = (0, None);
+        let (mut scanned, mut found) = (0, None);
         rows.ascend(
             P::EXPIRING_TABLE,
             &keys::timestamp_of(Hlc(from)),
             &keys::timestamp_of(Hlc(to)),
             &mut |key, value| {
-                looks += 1;
+                scanned += 1;
                 let at = keys::parse_listed(key).map(|(at, _)| at).filter(|at| at.origin == origin);
                 found = at.zip(rows::decode_first::<Carriers>(value)).map(|(at, entries)| (at.hlc, entries.seq));
-                if found.is_some() || looks == NEIGHBOURS { Walk::Stop } else { Walk::On }
+                if found.is_some() || scanned == NEIGHBOURS { Walk::Stop } else { Walk::On }
             },
         );
         found.filter(|(_, seq)| *seq <= held).map(|(hlc, _)| hlc)
@@ -197,7 +200,7 @@ fn clock_of_held<P: Payload>(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc 
     Hlc(clocks.start)
 }
 
-/// The entry of this clock, if the log still has it. Clocks rise within an origin, whose lane they name.
+/// The entry with this timestamp, if the log still has it. The timestamp's lane shows which origins to search.
 pub fn find<P: Payload>(rows: &dyn Rows, upto: &VersionVector, hlc: Hlc) -> Option<Entry<P>> {
     let cut = meta::cut(rows);
     let lane = hlc.0 % u64::from(Origin::LANES);
@@ -208,21 +211,23 @@ pub fn find<P: Payload>(rows: &dyn Rows, upto: &VersionVector, hlc: Hlc) -> Opti
     })
 }
 
-/// The first entry after `cut` whose clock is not before this one: by halving, because clocks rise with sequence numbers.
+/// The first entry after `cut` with a timestamp of at least `clock`. Timestamps rise with sequence numbers, so this is
+/// a binary search.
 fn first_from(rows: &dyn Rows, origin: Origin, (cut, last): (Seq, Seq), clock: Hlc) -> Seq {
-    let mut places = cut.0 + 1..last.0 + 1;
-    while !places.is_empty() {
+    let mut positions = cut.0 + 1..last.0 + 1;
+    while !positions.is_empty() {
         // The first entry is tried first, because the times of an import usually precede the whole log.
-        let middle = if places.start == cut.0 + 1 { places.start } else { places.start.midpoint(places.end) };
+        let middle =
+            if positions.start == cut.0 + 1 { positions.start } else { positions.start.midpoint(positions.end) };
         match stored(rows, EntryId { origin, seq: Seq(middle) }).is_some_and(|(found, _)| found < clock) {
-            true => places.start = middle + 1,
-            false => places.end = middle,
+            true => positions.start = middle + 1,
+            false => positions.end = middle,
         }
     }
-    Seq(places.start)
+    Seq(positions.start)
 }
 
-/// How much of an origin's log is before a clock, unless that is cut.
+/// The sequence number of an origin's last entry before `clock`, or `None` if that part of the log is truncated.
 pub(crate) fn held_before(rows: &dyn Rows, origin: Origin, last: Seq, clock: Hlc) -> Option<Seq> {
     let cut = meta::cut(rows).get(origin);
     let next = first_from(rows, origin, (cut, last), clock);
@@ -250,8 +255,8 @@ pub fn missing_entries(rows: &dyn Rows) -> u64 {
     meta::held(rows).iter().map(missing).fold(0, u64::saturating_add)
 }
 
-/// Reads entries after each of these places, in causal order: at most so many bytes and `BATCH_PARTS_MAX` batches, but at
-/// least one entry.
+/// Reads the entries after these sequence numbers, in causal order. The result has at most `bytes_max` bytes and
+/// `BATCH_PARTS_MAX` batches, but always includes the first entry.
 pub fn read_log<P: Payload>(rows: &dyn Rows, after: &[(Origin, Seq)], bytes_max: usize) -> LogRead {
     let mut store_state = Meta::load(rows).store_state::<P>(rows);
     for (origin, seq) in after.iter().copied().filter(|(origin, seq)| *seq < store_state.vector.get(*origin)) {
@@ -262,10 +267,10 @@ pub fn read_log<P: Payload>(rows: &dyn Rows, after: &[(Origin, Seq)], bytes_max:
     }
     let (cut, whole): (Vec<_>, Vec<_>) =
         after.iter().copied().partition(|(origin, seq)| *seq < store_state.cut.get(*origin));
-    let places = whole.into_iter().map(|(origin, seq)| (origin, seq, store_state.vector.get(origin)));
+    let positions = whole.into_iter().map(|(origin, seq)| (origin, seq, store_state.vector.get(origin)));
     let mut batches: Vec<EntryBatch> = Vec::new();
     let (mut bytes, mut newest) = (0, Hlc::ZERO);
-    for LogRecord { id, hlc, bytes: entry } in LogReader::new(rows, places) {
+    for LogRecord { id, hlc, bytes: entry } in LogReader::new(rows, positions) {
         if bytes > 0 && bytes + entry.len() > bytes_max {
             break;
         }

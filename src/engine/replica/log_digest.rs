@@ -1,11 +1,10 @@
-//! Digests of the log, by which hosts compare what they hold at any time, not only when they hold the same.
+//! Digests of blocks of the log. Unlike the digest of the tables, hosts can compare them while their vectors differ.
 //!
-//! Each origin's log is divided into blocks of 1,024 entries. The digest of a block is the sum of its entries' hashes. It
-//! is summed up as entries are appended, in the same transaction, and kept for the last `LOG_BLOCKS_KEPT` blocks.
+//! Each origin's log is divided into blocks of 1,024 entries. The digest of a block is the sum of its entries' hashes.
+//! It is updated in the transaction that appends an entry, and kept for the last `LOG_BLOCKS_KEPT` blocks.
 //!
-//! A host has a digest only of blocks whose entries it appended one after the other. It has none of a block that came partly
-//! by a snapshot, and then compares nothing. For that reason a running sum names the entry up to which it goes: a sum with a
-//! gap after it is never continued.
+//! A host has a digest only if it appended every entry of the block, so a block that came partly in a snapshot is never
+//! compared. To detect that, a running sum records its last entry, and is not continued across a gap.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +54,7 @@ pub(crate) struct RunningSums {
 }
 
 impl RunningSums {
-    /// Sums for blocks of so many entries.
+    /// Starts a transaction's sums, for blocks of `block` entries.
     pub(crate) fn new(block: u64) -> Self {
         Self { block, by_origin: BTreeMap::new() }
     }
@@ -107,7 +106,7 @@ fn block_key(upto: EntryId) -> Vec<u8> {
     [BLOCK, &keys::log(upto)].concat()
 }
 
-/// The digests of all whole blocks after each of these places.
+/// The digests of each origin's complete blocks that end after the given sequence number.
 pub fn digests(rows: &dyn Rows, after: &[(Origin, Seq)]) -> Vec<LogDigest> {
     let mut found = Vec::new();
     for (origin, seq) in after {

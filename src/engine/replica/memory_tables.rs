@@ -1,4 +1,4 @@
-//! Rows in memory: each table a sorted map.
+//! An implementation of [`Rows`] in memory, with a sorted map for each table.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -6,10 +6,10 @@ use std::ops::Bound;
 use crate::replica::memory_key::Key;
 use crate::replica::rows::{KEY_BYTES_MAX, Rows, RowsMut, Table, Walk, key_range};
 
-/// Rows that were changed, the oldest change first; None: taken out.
+/// A list of row changes, oldest first. A value of `None` means that the row is absent.
 pub type Changes = Vec<(Table, Vec<u8>, Option<Vec<u8>>)>;
 
-/// All tables.
+/// All tables of a replica, in memory.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Tables {
     maps: [BTreeMap<Key, Vec<u8>>; Table::ALL.len()],
@@ -24,7 +24,7 @@ impl Tables {
         self.bytes
     }
 
-    /// Does what a transaction did that was undone.
+    /// Applies the changes that [`Transaction::undo`] has returned.
     pub fn redo(&mut self, changes: Changes) {
         self.redo_with_keys(changes);
     }
@@ -102,7 +102,7 @@ impl RowsMut for Tables {
     }
 }
 
-/// A write transaction. Its changes take effect at once, and can be undone at the cost of its own rows.
+/// A write transaction. Its changes take effect at once, and undoing them touches only the changed rows.
 #[derive(Debug)]
 pub struct Transaction<'a> {
     tables: &'a mut Tables,
@@ -111,12 +111,12 @@ pub struct Transaction<'a> {
 }
 
 impl<'a> Transaction<'a> {
-    /// One that has changed nothing yet.
+    /// Begins a transaction.
     pub fn new(tables: &'a mut Tables) -> Self {
         Self { tables, before: Changes::new() }
     }
 
-    /// Takes all back, and returns it.
+    /// Reverts all changes, and returns them for [`Tables::redo`].
     pub fn undo(mut self) -> Changes {
         for (table, key, value) in self.before.iter_mut().rev() {
             *value = self.tables.replace(*table, key, value.take());

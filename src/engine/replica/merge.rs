@@ -1,9 +1,12 @@
-//! Merging: how an entry changes the rows.
+//! The merge: how an entry changes the tables, and why replicas converge.
 //!
-//! The state is a function of the *set* of entries. For each request it holds the ids of all entries that carry it, and
-//! the effect of the one with the smallest timestamp. A union and a minimum commute, associate and absorb repeats (P5).
-//! Revisions are a union too, and everything else derives from the effects. Applying an entry and merging a row of a
-//! snapshot are the same function. The property tests are in `service/tests/merge.rs`.
+//! The state depends only on the *set* of entries, not on their order. For each request it holds the ids of all entries
+//! that carry it, and the effect of the one with the smallest timestamp, so a retry has no second effect (guarantee
+//! P2). Revisions are a set too, and everything else derives from the effects.
+//!
+//! Set union and minimum are commutative, associative and idempotent, which makes a request's row a state-based CRDT
+//! (Shapiro et al. 2011). Hosts can therefore merge in any order, and any number of times, without coordination (P5).
+//! An entry is first turned into such a row, so replication, snapshots and repairs all use the same function.
 
 use crate::replica::cutoff::{self, Scope};
 use crate::replica::digest::Digested;
@@ -89,7 +92,7 @@ fn erase<P: Payload>(rows: &mut Digested<'_>, trim: Hlc, set: &EntrySet) {
     }
 }
 
-/// Writes the row of a request in place of the old one, and its effect.
+/// Replaces the row of a request, and updates its effect and the indexes.
 fn replace<P: Payload>(
     rows: &mut Digested<'_>,
     user: UserId,

@@ -1,4 +1,7 @@
-//! What a host knows about itself, as rows of the table Meta: read once by a transaction, written once at its end.
+//! A replica's metadata, such as its epoch and version vector, in the table `Meta`.
+//!
+//! These rows are local to the host, and outside the digest. A transaction loads them once, and saves the changed ones
+//! at its end.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,9 +23,9 @@ const SNAPSHOT: &[u8] = b"snapshot";
 pub(super) const TRIM: &[u8] = b"trim";
 const UNHELD: &[u8] = b"unheld";
 const VERSION: &[u8] = b"kinds";
-/// Before the origins of the vector; no single key begins with it.
+/// The key prefix of the version vector, which has a row for each origin. No other key begins with it.
 const VECTOR: &[u8] = b"v";
-/// Before the origins of the cut; no single key begins with it.
+/// The key prefix of the log's truncation points, with a row for each origin. No other key begins with it.
 const CUT: &[u8] = b"c";
 
 /// The state after a commit, read in its own transaction.
@@ -32,27 +35,27 @@ pub struct StoreState {
     pub epoch: Epoch,
     /// The origin of this host's entries; none before the first `SetOrigin`.
     pub origin: Option<Origin>,
-    /// What is held without a gap.
+    /// The version vector: how far each origin's entries are held without a gap.
     pub vector: VersionVector,
     /// The highest timestamp held.
     pub hlc: Hlc,
-    /// The sum over the merged rows.
+    /// The digest of the merged tables.
     pub digest: Digest,
     /// Entries ever applied (those that came in a snapshot count too).
     pub entries: u64,
-    /// The log holds each origin from after this place on.
+    /// How far each origin's log is truncated. It has only the later entries.
     pub cut: VersionVector,
-    /// How far a snapshot is merged in that is not whole yet.
+    /// The progress of an unfinished snapshot.
     pub snapshot: Option<Cursor>,
     /// Expiring effects before this timestamp are not kept.
     pub trim: Hlc,
-    /// Snapshots brought rows of entries up to here. Empty once all of these are held.
+    /// The entries whose rows may have arrived in a snapshot. This is empty once `vector` covers them all.
     pub unheld: VersionVector,
     /// The version that every process of the cluster understands.
     pub version: u16,
     /// Whether background indexing has work.
     pub is_index_due: bool,
-    /// Filled in by the store.
+    /// The disk usage, which the store fills in.
     pub disk: StoreDisk,
 }
 
@@ -61,7 +64,7 @@ pub struct StoreState {
 pub struct Cursor {
     /// The rows below this key are merged.
     pub at: Vec<u8>,
-    /// What every store held that they were read from.
+    /// The entries that the senders of all parts so far held.
     pub vector: VersionVector,
 }
 
@@ -92,7 +95,7 @@ impl Unheld {
 /// The disk usage of a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoreDisk {
-    /// Bytes that it takes.
+    /// The size of the store in bytes.
     pub used: u64,
     /// Bytes by which its rows can still grow.
     pub free: u64,
@@ -106,12 +109,12 @@ impl Default for StoreDisk {
     }
 }
 
-/// The writer that took an epoch, so that a successor can tell whom to suspect of holding the lock.
+/// The writer that took an epoch. It shows a successor which process may be holding the lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WriterMark {
     /// Its process.
     pub process: ProcessId,
-    /// Its operating system's number.
+    /// Its process id in the operating system.
     pub pid: u32,
     /// The version that it understands.
     pub version: u16,
@@ -126,9 +129,9 @@ pub struct Meta {
     pub hlc: Hlc,
     pub digest: Digest,
     pub cut: VersionVector,
-    /// What was taken in of other origins since this host's last entry: the next one names it.
+    /// The entries of other origins that have arrived since this host's last entry. Its next entry depends on them.
     pub news: VersionVector,
-    /// How far a snapshot is merged in that is not whole yet.
+    /// The progress of an unfinished snapshot.
     pub snapshot: Option<Cursor>,
     /// Expiring effects before this timestamp are not kept.
     pub trim: Hlc,
@@ -158,12 +161,12 @@ pub fn epoch(rows: &dyn Rows) -> Epoch {
     single(rows, EPOCH).unwrap_or_default()
 }
 
-/// How far the log was cut.
+/// How far each origin's log is truncated.
 pub(crate) fn cut(rows: &dyn Rows) -> VersionVector {
     vector(rows, CUT)
 }
 
-/// What is held without a gap.
+/// The replica's version vector.
 pub(crate) fn held(rows: &dyn Rows) -> VersionVector {
     vector(rows, VECTOR)
 }
@@ -188,16 +191,16 @@ pub fn version(rows: &dyn Rows) -> u16 {
     single(rows, VERSION).unwrap_or_default()
 }
 
-/// The version of a new store. Its host may join an older cluster, so every released program must understand what may be said in it.
-const VERSION_AT_FIRST: u16 = 2;
+/// The cluster version of a new store. Its host may join an older cluster, so every release must support this version.
+const INITIAL_VERSION: u16 = 2;
 
-/// Adds one to the epoch and records the writer.
+/// Increments the epoch, which fences off all earlier writers, and records the new writer.
 pub fn take_epoch<P: Payload>(rows: &mut dyn RowsMut, writer: &WriterMark) -> StoreState {
     let before = Meta::load(rows);
     let mut after = before.clone();
     after.epoch = before.epoch.next();
     if before.epoch == Epoch::ZERO {
-        after.version = writer.version.min(VERSION_AT_FIRST);
+        after.version = writer.version.min(INITIAL_VERSION);
     }
     after.save(&before, rows);
     rows.put(Table::Meta, WRITER, &encode(writer));
@@ -263,7 +266,7 @@ impl Meta {
                 false => rows.put(Table::Meta, UNHELD, &encode(&self.unheld)),
             }
         }
-        // Neither vector ever falls, so no row is ever taken away.
+        // Neither vector ever decreases, so no row needs to be deleted.
         for (prefix, now, then) in [(VECTOR, &self.vector, &before.vector), (CUT, &self.cut, &before.cut)] {
             for (origin, seq) in now.iter().filter(|(origin, seq)| then.get(*origin) != *seq) {
                 rows.put(Table::Meta, &[prefix, &keys::origin(origin)].concat(), &encode(&seq));
@@ -271,7 +274,7 @@ impl Meta {
         }
     }
 
-    /// Entries ever applied. Seqs have no gap, so the vector counts them.
+    /// The number of entries ever applied. Sequence numbers have no gaps, so this is the sum of the vector.
     pub fn entries(&self) -> u64 {
         self.vector.iter().fold(0, |sum: u64, (_, seq)| sum.saturating_add(seq.0))
     }

@@ -1,8 +1,23 @@
-//! The replication engine: a log of entries, and tables that are a function of the set of entries (P5).
+//! One host's replica: a log of entries, and tables that depend only on the set of entries (guarantee P5).
 //!
-//! It is pure, and generic over what an entry holds ([`payload::Payload`]), so it does not know what a post is. State is
-//! rows in ordered tables ([`rows::Rows`]); the same code runs on LMDB, in memory and in the simulator. Its tests run
-//! it together with the microblog, in `service/tests`.
+//! The code is pure, and generic over what an entry holds ([`payload::Payload`]), so it does not know what a post is.
+//! All state is rows in ordered tables ([`rows::Rows`]), and the same code runs on LMDB, in memory and in the
+//! simulator. Its tests run it together with the microblog.
+//!
+//! # Terms
+//!
+//! - A *request* is one write of a user, identified by the user and a request id.
+//! - An [`entry`] *carries* a request. If a client retries at another host, several entries may carry the same one.
+//! - A request has one *effect*, a row such as a post. A *revision* edits or deletes it.
+//! - An *origin* identifies one log of one host. An entry is *held* if the replica's version vector covers it.
+//! - The *cut* is the point up to which a log is truncated. The *trim* is the timestamp before which posts have
+//!   expired.
+//!
+//! # Where to start
+//!
+//! [`commit`] is the write path, and [`merge`] explains why replicas converge. [`log`] and [`snapshot`] read data for
+//! other hosts. [`digest`] and [`log_digest`] detect divergence, and [`repair`] finds the rows that differ. [`trim`],
+//! [`cutoff`] and [`erasure`] remove data in the same way on every host.
 
 pub mod carved;
 mod collision;

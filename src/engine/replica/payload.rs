@@ -47,7 +47,8 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
     #[must_use]
     fn revised(self, change: &Self::Change) -> Self;
 
-    /// Rejects what no admission creates, for an entry of this user and timestamp. A peer may send anything.
+    /// Validates the payload for an entry of this user and timestamp. A peer may send anything, so this must reject
+    /// what no primary would create.
     fn check(&self, user: UserId, hlc: Hlc) -> Result<(), &'static str>;
     /// The cluster version since which every process understands this payload.
     fn since(&self) -> u16;
@@ -98,7 +99,7 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
         old: Known<'_, Self>,
         new: Known<'_, Self>,
     );
-    /// Whether background indexing has work, in a cluster of this version with so many entries.
+    /// Whether background indexing has work, given the cluster version and the number of entries.
     fn is_index_due(rows: &dyn Rows, version: u16, entries: u64) -> bool;
 }
 
@@ -117,7 +118,7 @@ pub enum Action<'a, C> {
 pub enum Scope {
     /// A user's [overwriting](Payload::OVERWRITING) requests with one subject.
     Writes(UserId, #[serde(with = "serde_bytes")] Vec<u8>),
-    /// The requests that trims forget. A trim cannot stop within one millisecond of ids, however many there are.
+    /// The requests that trims forget. A trim covers whole milliseconds of ids, so this splits one that has too many.
     Forgettable,
     /// The [erasable](Payload::is_erasable) requests' entries in this set, whatever their ids.
     Entries(EntrySet),

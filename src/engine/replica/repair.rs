@@ -5,7 +5,7 @@
 //! differ. Those are chunks of a snapshot and merge like any other, so deletes and cutoffs stay in force.
 //!
 //! Both replicas keep committing meanwhile. A request with an entry that only one of them holds is left to the log.
-//! Each read is bounded and keeps no state; `core/repair.rs` decides their order.
+//! Each read is bounded and keeps no state; `core::replication::repair` decides their order.
 //!
 //! Ranges of 256 requests are compared first, and those that differ again in ranges of 8. Hashes are computed on
 //! demand, 4,096 requests per read: a stored Merkle tree would make the rare repair faster, and every commit slower. A
@@ -51,7 +51,7 @@ pub struct SpanHash {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub enum RepairQuery {
-    /// Divides the start of a span into parts of so many requests, and hashes each.
+    /// Divides the start of a span into parts with this number of requests, and hashes each.
     #[n(0)]
     Summarize(#[n(0)] Span, #[n(1)] usize),
     /// Finds the spans whose hashes differ here.
@@ -60,10 +60,10 @@ pub enum RepairQuery {
     /// Reads the requests at the start of a span.
     #[n(2)]
     Fetch(#[n(0)] Span),
-    /// The same for the requests that never expire. They include all that decide who may read the others.
+    /// Like `Fetch`, but only for requests that never expire. Those include all that decide who may read the others.
     #[n(3)]
     FetchPermanent(#[n(0)] Span),
-    /// Fingerprints so many of each origin's last common entries, the oldest first. Each span has one request.
+    /// Fingerprints this number of each origin's last common entries, oldest first. Each span has one request.
     #[n(4)]
     Fingerprint(#[n(0)] u64),
     /// Finds the fingerprints whose entries are not in the tables here.
@@ -93,7 +93,7 @@ pub enum Finding {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct RepairRequest {
-    /// The response repeats it.
+    /// Matches the response to this request.
     #[n(0)]
     pub id: u64,
     /// The entries that both replicas hold.
@@ -159,8 +159,9 @@ struct Replica<'a> {
 }
 
 impl Replica<'_> {
-    /// A request, unless the log is still bringing one of its entries to the other replica. No log brings an entry that
-    /// is not held here: a sweep could not remove it, so only a repair can spread it.
+    /// Decodes a request, unless replication has yet to deliver one of its entries to the other replica. An entry that
+    /// is in the tables but not held does not count as such: a sweep could not remove it, so only a repair can spread
+    /// it.
     ///
     /// An invalid request counts as missing, because the other replica would reject its whole chunk.
     fn settled<P: Payload>(&self, key: &[u8], value: &[u8]) -> Option<KnownRequest<P>> {
@@ -170,7 +171,7 @@ impl Replica<'_> {
         (is_settled && snapshot::check(&known).is_ok()).then_some(known)
     }
 
-    /// Reads the requests at the start of a span that are kept at least so long.
+    /// Reads the requests at the start of a span whose lifetime is at least `shortest`.
     fn fetch<P: Payload>(&self, span: &Span, shortest: Lifetime) -> Finding {
         let read =
             |key: &[u8], value: &[u8]| self.settled::<P>(key, value).filter(|one| one.row.lifetime() >= shortest);
@@ -207,7 +208,8 @@ impl Replica<'_> {
         Finding::Summary(parts, rest)
     }
 
-    /// This replica may have far more requests in the spans. Those that it does not reach count as differing.
+    /// Finds the spans whose hashes differ here. This replica may have far more requests in them, so the work is
+    /// limited, and spans beyond the limit count as differing.
     fn compare<P: Payload>(&self, theirs: &[SpanHash]) -> Finding {
         let mut left = 2 * limits::REPAIR_ROWS_MAX;
         let mut differing: Vec<Span> = Vec::new();

@@ -1,4 +1,7 @@
-//! How long ids of requests are remembered.
+//! Decides how long request ids are remembered.
+//!
+//! A host recognises a retry by its id, but cannot keep every id forever. A UUIDv7 contains its creation time, so hosts
+//! can reject one that is too old, and then safely *forget* it. Other ids have no time, and are never forgotten.
 
 use uuid::Uuid;
 
@@ -6,7 +9,8 @@ use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 
-/// Whether an id is older than ids are remembered, with a margin for clocks that differ. Expiring entries with it have no effect.
+/// Whether this trim has forgotten an id, allowing a margin for clock skew. Expiring entries with such an id have no
+/// effect.
 pub(crate) fn forgotten(id: &RequestId, trim: Hlc) -> bool {
     forgotten_at(id).is_some_and(|at| at <= trim)
 }
@@ -14,7 +18,7 @@ pub(crate) fn forgotten(id: &RequestId, trim: Hlc) -> bool {
 /// The smallest trim that forgets an id.
 pub(crate) fn forgotten_at(id: &RequestId) -> Option<Hlc> {
     let micros = made_at(id)?.0.saturating_add(micros(limits::REQUEST_MEMORY + limits::REQUEST_MEMORY_MARGIN));
-    // Later than all clocks: never.
+    // An id whose expiry is beyond the range of timestamps is never forgotten.
     (micros <= Hlc(u64::MAX).wall().0).then_some(Hlc::at(Wall(micros)))
 }
 
@@ -34,8 +38,10 @@ pub(crate) fn made_at(id: &RequestId) -> Option<Wall> {
     Some(Wall(seconds.saturating_mul(1_000_000) + u64::from(nanos / 1_000)))
 }
 
-/// The id here of what has this one in another cluster: a UUID in plain hexadecimal, whose time no trim looks at. What is imported is as
-/// new as the import, however old its id is. What is known with its time, because it was made here, keeps it.
+/// The local id for a request that is imported from another cluster.
+///
+/// A UUID is rewritten in plain hexadecimal, whose time trims ignore, so that an old id is not forgotten on arrival. If
+/// the request `is_known` here under its original id, it keeps that and is not duplicated.
 pub(crate) fn imported(id: &RequestId, is_known: impl Fn(&RequestId) -> bool) -> RequestId {
     let plain = |uuid: &Uuid| uuid.simple().to_string();
     let of_import = || Uuid::try_parse(id.as_str()).ok().filter(|uuid| plain(uuid) == id.as_str());

@@ -89,7 +89,8 @@ impl<P: Payload> RequestRow<P> {
         self
     }
 
-    /// All that two rows of one request know.
+    /// Merges two rows of one request: the union of their entries and revisions, with the payload of the earliest
+    /// entry.
     pub(crate) fn union(mut self, other: Self) -> Self {
         let is_first = match (self.entries.first(), other.entries.first()) {
             (Some(own), Some(others)) => own <= others,

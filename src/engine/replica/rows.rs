@@ -1,9 +1,10 @@
-//! What a replica needs of a store: ordered tables of bytes.
+//! The interface between a replica and its store: ordered tables of byte strings.
 //!
-//! A store implements [`Rows`] for a read transaction and [`RowsMut`] for a write transaction; it knows nothing of what
-//! the rows mean. Values are handed over without the store's own checksum. An implementation never fails here: a store
-//! that meets an I/O error or a bad checksum keeps it aside, answers as if there were no row, and fails the whole
-//! transaction at its end, so that nothing is committed or answered from it.
+//! A store implements [`Rows`] for a read transaction and [`RowsMut`] for a write transaction, without knowing what the
+//! rows mean. Values exclude the store's own checksum.
+//!
+//! No method returns an error. On an I/O error or a bad checksum, the store remembers the failure, acts as if the row
+//! were absent, and fails the whole transaction at its end. Nothing that was computed from it is committed or returned.
 
 use std::cell::Cell;
 use std::ops::Bound;
@@ -19,7 +20,7 @@ pub use gaggle_base::convert::encode;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
-    /// Epoch, writer, own origin, vector, clock, digests: what the host knows about itself.
+    /// The host's own metadata: its epoch, writer, origin, vector, newest timestamp and digests.
     Meta = 0,
     /// origin, seq -> entry: what relays read.
     Log = 1,
@@ -31,11 +32,11 @@ pub enum Table {
     Requests = 4,
     /// timestamp, author -> post.
     Posts = 5,
-    /// topic, timestamp, person -> an effect that appears there.
+    /// topic, timestamp, user -> an effect that appears under that topic.
     Topics = 6,
-    /// person, setting, subject, timestamp -> a value; the last one counts.
+    /// user, collection, subject, timestamp -> a record's value; the latest wins.
     Settings = 7,
-    /// setting, subject, person -> (): the settings that are on.
+    /// collection, subject, user -> (): the toggles that are on.
     SettingsBySubject = 8,
 }
 
@@ -68,7 +69,7 @@ impl Table {
     }
 }
 
-/// Whether a walk goes on.
+/// Whether a scan of rows continues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Walk {
     /// Visit the next row.
@@ -77,16 +78,16 @@ pub enum Walk {
     Stop,
 }
 
-/// Names what a store holds at one moment. It rises with each commit, and means something only to that store.
+/// Identifies a store's contents at one moment. It rises with each commit, and is meaningful only to that store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RowsVersion(pub u64, pub u64);
 
-/// Whether a store could tell which rows have changed.
+/// Whether a store could list the rows that have changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Changed {
-    /// All of them were visited.
+    /// Every changed row was visited.
     Told,
-    /// Any may have.
+    /// The store does not know, so any row may have changed.
     Unknown,
 }
 
@@ -121,12 +122,12 @@ pub trait Rows {
     /// Visits the rows with `from <= key < to` in descending order (`to` empty: from the end of the table).
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk);
 
-    /// The version of these rows. None if the store has no versions, or from the moment in which a row was withheld.
+    /// The version of these rows. It is `None` if the store has no versions, or once a read has omitted a row.
     fn version(&self) -> Option<RowsVersion> {
         None
     }
 
-    /// Visits the key of each row that has come, gone or changed since an earlier version.
+    /// Visits the key of each row that was added, removed or changed since an earlier version.
     fn changed(&self, _since: RowsVersion, _visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
         Changed::Unknown
     }
@@ -138,8 +139,8 @@ pub trait Rows {
     }
 }
 
-/// Reading a long row counts as one more lookup for each so many bytes.
-const LOOK_BYTES: usize = 1 << 10;
+/// A long row costs one extra lookup for each multiple of this size.
+const LOOKUP_BYTES: usize = 1 << 10;
 
 /// Rows that appear empty after a number of lookups, for a result that is only wanted if it is cheap.
 pub struct Limited<'a> {
@@ -149,8 +150,8 @@ pub struct Limited<'a> {
 
 impl<'a> Limited<'a> {
     /// Allows this many lookups.
-    pub fn new(rows: &'a dyn Rows, looks: usize) -> Self {
-        Self { rows, left: Cell::new(looks) }
+    pub fn new(rows: &'a dyn Rows, lookups: usize) -> Self {
+        Self { rows, left: Cell::new(lookups) }
     }
 
     /// Whether the limit was reached. A result that was computed from the rows is then invalid.
@@ -163,23 +164,23 @@ impl<'a> Limited<'a> {
         self.left.get()
     }
 
-    fn count(&self, looks: usize) -> bool {
-        self.left.set(self.left.get().saturating_sub(looks));
+    fn count(&self, lookups: usize) -> bool {
+        self.left.set(self.left.get().saturating_sub(lookups));
         !self.is_spent()
     }
 
-    fn look(&self) -> bool {
+    fn charge(&self) -> bool {
         self.count(1)
     }
 
-    fn look_at(&self, value: &[u8]) -> bool {
-        self.count(1 + value.len() / LOOK_BYTES)
+    fn charge_row(&self, value: &[u8]) -> bool {
+        self.count(1 + value.len() / LOOKUP_BYTES)
     }
 }
 
 impl Rows for Limited<'_> {
     fn count(&self, table: Table) -> u64 {
-        if self.look() { self.rows.count(table) } else { 0 }
+        if self.charge() { self.rows.count(table) } else { 0 }
     }
 
     fn unlimited(&self) -> Option<&dyn Rows> {
@@ -187,21 +188,25 @@ impl Rows for Limited<'_> {
     }
 
     fn get(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
-        if self.look() { self.rows.get(table, key).filter(|value| self.count(value.len() / LOOK_BYTES)) } else { None }
+        if self.charge() {
+            self.rows.get(table, key).filter(|value| self.count(value.len() / LOOKUP_BYTES))
+        } else {
+            None
+        }
     }
 
     fn ascend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
-        if self.look() {
+        if self.charge() {
             let visit =
-                &mut |key: &[u8], value: &[u8]| if self.look_at(value) { visit(key, value) } else { Walk::Stop };
+                &mut |key: &[u8], value: &[u8]| if self.charge_row(value) { visit(key, value) } else { Walk::Stop };
             self.rows.ascend(table, from, to, visit);
         }
     }
 
     fn descend(&self, table: Table, from: &[u8], to: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk) {
-        if self.look() {
+        if self.charge() {
             let visit =
-                &mut |key: &[u8], value: &[u8]| if self.look_at(value) { visit(key, value) } else { Walk::Stop };
+                &mut |key: &[u8], value: &[u8]| if self.charge_row(value) { visit(key, value) } else { Walk::Stop };
             self.rows.descend(table, from, to, visit);
         }
     }
@@ -217,14 +222,14 @@ impl Rows for Limited<'_> {
 
 /// A view that can be changed, and sees its own changes.
 pub trait RowsMut: Rows {
-    /// Writes a row, in place of the one that is there.
+    /// Inserts or replaces a row.
     fn put(&mut self, table: Table, key: &[u8], value: &[u8]);
 
-    /// Takes a row out, if it is there.
+    /// Removes a row if it exists.
     fn delete(&mut self, table: Table, key: &[u8]);
 }
 
-/// Takes out the rows with `from <= key < to` (`to` empty: to the end of the table).
+/// Removes the rows with `from <= key < to` (`to` empty: to the end of the table).
 pub(crate) fn delete_range(rows: &mut dyn RowsMut, table: Table, from: &[u8], to: &[u8]) {
     let mut keys = Vec::new();
     rows.ascend(table, from, to, &mut |key, _| {

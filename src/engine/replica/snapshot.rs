@@ -1,11 +1,12 @@
-//! Snapshots: the merged state as a stream of requests.
+//! Snapshots: the merged state as a stream of requests, for a host that is too far behind for the log.
 //!
 //! A chunk holds consecutive rows of the table of requests, each with the effect of its first entry. That is the whole
-//! merged state, because every other row is derived from it (see [`super::merge`]). A chunk is merged by the same function
-//! as an entry, so chunks and entries may come in any order, and chunks may be read at different moments.
+//! merged state, because every other row is derived from it (see [`super::merge`]). A chunk is merged by the same
+//! function as an entry, so chunks and entries may come in any order, and the sender needs no long transaction.
 //!
-//! A whole snapshot is sure to hold what each of its chunks held: the common part of the vectors at which they were read.
-//! It does not matter who read them. A broken snapshot continues at its [`Cursor`], from any host.
+//! Chunks are read at different moments, so a finished snapshot guarantees only the entries that were held at all of
+//! them: the minimum of the chunks' vectors. The chunks may even come from different hosts, so an interrupted snapshot
+//! can resume at its [`Cursor`] from another one.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +43,7 @@ pub(crate) enum ChunkError {
 /// A part of a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chunk {
-    /// The rows, encoded; at most `SNAPSHOT_BYTES_MAX` and one row.
+    /// The encoded rows. They exceed `SNAPSHOT_BYTES_MAX` by at most one row.
     pub bytes: Vec<u8>,
     /// The number of requests in it.
     pub rows: u64,
@@ -53,19 +54,20 @@ pub struct Chunk {
 /// A chunk with its place in the snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {
-    /// Where the chunk begins; empty: at the first key, and an unfinished snapshot is forgotten.
+    /// The key at which the chunk begins. An empty key starts a new snapshot, and abandons any unfinished one.
     pub at: Vec<u8>,
     /// The rows, as in [`Chunk`].
     #[serde(with = "serde_bytes")]
     pub bytes: Vec<u8>,
-    /// Where the next one begins; none: this is the last, and the host now holds what all parts held.
+    /// The key at which the next part begins, or `None` if this part completes the snapshot.
     pub next: Option<Vec<u8>>,
     /// What the store held in the transaction that read the chunk.
     pub vector: VersionVector,
 }
 
 impl Part {
-    /// What all parts up to this one held, if this is a first part or follows the cursor.
+    /// The minimum of the vectors of all parts up to this one. Fails unless this part is the first or continues the
+    /// cursor.
     pub(crate) fn vector_after(&self, cursor: Option<&Cursor>) -> Result<VersionVector, ChunkError> {
         if self.next.as_ref().is_some_and(|next| *next <= self.at || next.len() > limits::SNAPSHOT_KEY_BYTES_MAX) {
             return Err(ChunkError::NoProgress);
@@ -111,15 +113,15 @@ pub(super) fn read_range<P: Payload>(
 ) -> Chunk {
     let trim = meta::trim(rows);
     let mut requests: Vec<KnownRequest<P>> = Vec::new();
-    let (mut bytes, mut looked) = (0, 0);
+    let (mut bytes, mut scanned) = (0, 0);
     let mut next = None;
     rows.ascend(Table::Requests, from, to, &mut |key, value| {
-        // Many rows that are left out may stand together.
-        if (bytes >= bytes_max && !requests.is_empty()) || looked == limits::SWEEP_ROWS_MAX {
+        // Limit the scanned rows too, since `read` may skip a long run of them.
+        if (bytes >= bytes_max && !requests.is_empty()) || scanned == limits::SWEEP_ROWS_MAX {
             next = Some(key.to_vec());
             return Walk::Stop;
         }
-        looked += 1;
+        scanned += 1;
         if let Some(known) = read(key, value) {
             bytes += key.len() + rows::encode(&known.row).len();
             requests.push(known);
@@ -130,7 +132,7 @@ pub(super) fn read_range<P: Payload>(
     Chunk { bytes: rows::encode(&ChunkRows { trim, requests }), rows: count, next }
 }
 
-/// Reads what is known of a request. `held` is given if there may be rows of entries that are not held: these are left out.
+/// Decodes a request with its payload. If `held` is given, entries beyond that vector are left out.
 pub(super) fn read_request<P: Payload>(
     rows: &dyn Rows,
     held: Option<&VersionVector>,
@@ -166,14 +168,14 @@ impl<P: Payload> ChunkRows<P> {
         self.requests.iter().filter_map(|known| Some((known.user, &known.request, known.row.payload.as_ref()?)))
     }
 
-    /// The requests that have such a row.
+    /// The keys of the requests whose rows match.
     pub(super) fn requests_with(&self, is_wanted: impl Fn(&RequestRow<P>) -> bool) -> Vec<(UserId, RequestId)> {
         let wanted = self.requests.iter().filter(|known| is_wanted(&known.row));
         wanted.map(|known| (known.user, known.request.clone())).collect()
     }
 }
 
-/// Reads a chunk and checks all of it.
+/// Decodes a chunk, and validates every request in it.
 pub(crate) fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, ChunkError> {
     if bytes.len() > limits::FRAME_BYTES_MAX {
         return Err(ChunkError::TooLong(bytes.len()));
@@ -191,7 +193,7 @@ pub(crate) fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, Chu
     Ok(chunk)
 }
 
-/// Rejects a request that no set of valid entries gives.
+/// Rejects a request that no set of valid entries could produce.
 pub(super) fn check<P: Payload>(known: &KnownRequest<P>) -> Result<(), &'static str> {
     let KnownRequest { user, row, .. } = known;
     if !row.entries.is_sorted_by(|one, next| one < next) || !row.revisions.is_sorted_by(|one, next| one < next) {

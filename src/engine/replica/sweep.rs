@@ -1,11 +1,11 @@
-//! Orphans: rows of entries that no host holds any more.
+//! Removes *orphans*: rows of entries that no host holds any more.
 //!
 //! A part of a snapshot brings rows of everything that its sender held. The receiver gets the newest of those entries
 //! later, from the sender's log, and hides their rows until then. If the sender loses its disk first, with the only
 //! replica, the rows are orphans, and this host would differ from all others for ever (P5). So when no host holds such
 //! entries, the receiver walks its requests, a few at a time, and removes what it does not hold.
 //!
-//! A sweep at the wrong time costs work but no data: the entries arrive again from whoever holds them.
+//! A sweep at the wrong time costs work but no data: the entries arrive again from any host that holds them.
 
 use crate::replica::digest::Digested;
 use crate::replica::meta::{Meta, Unheld};
@@ -20,7 +20,8 @@ use gaggle_base::time::Hlc;
 /// A delete or cutoff that only an orphan carried: its user, its request id and its payload.
 type LostDelete<P> = (UserId, RequestId, P);
 
-/// Removes orphans from the next `SWEEP_ROWS_MAX` requests, so that one step takes a few milliseconds.
+/// Removes orphans from the next `SWEEP_ROWS_MAX` requests, so that one step takes a few milliseconds. Returns the lost
+/// deletes, which the caller must create again because their targets are already gone here.
 pub(crate) fn step<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta) -> Vec<LostDelete<P>> {
     let held = &meta.vector;
     let mut found = Vec::new();

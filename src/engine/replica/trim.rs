@@ -27,7 +27,7 @@ pub use gaggle_protocol::order::Trim;
 pub struct RetentionLimits {
     /// Keep what has this timestamp or a later one; zero keeps any age.
     pub since: Hlc,
-    /// Keep the newest so many expiring effects; `None` keeps any number.
+    /// Keep this number of the newest expiring effects; `None` keeps any number.
     pub posts: Option<u64>,
     /// Do nothing if fewer rows than this would be removed.
     pub rows_min: usize,
@@ -58,7 +58,7 @@ pub(crate) fn due<P: Payload>(rows: &dyn Rows, trim: Hlc, keep: &RetentionLimits
         return None;
     }
     for form in RequestId::FORMS {
-        // They come in the order of their times, so no later one can belong to this trim.
+        // Requests are visited in order of time, so those beyond the limit cannot belong to this trim.
         let most = times.len() + limits::TRIM_ROWS_MAX;
         each_forgotten::<P>(rows, form, trim..cutoff, &mut |_, _, _, at| {
             times.push(Hlc(at.0.saturating_sub(1)));
