@@ -1,25 +1,27 @@
-//! What a client decides, as a pure state machine: no clock, no sockets, no async.
+//! The client's routing, retry and failover logic, as a pure state machine without clocks, sockets or async.
 //!
-//! The driver feeds it an [`Input`] at a time, performs the [`Output`]s in order, and calls [`Session::handle_timeout`]
-//! when [`Session::poll_timeout`] says so. Inside, each duty is a machine with its own state:
+//! The driver passes in one [`Input`] at a time, performs the [`Output`]s in order, and calls
+//! [`Session::handle_timeout`] at the time that [`Session::poll_timeout`] returns.
 //!
-//! | machine | what it does |
+//! A session asks a *director* for an *assignment*, which lists each host's primary. It makes one primary its *server*,
+//! and sends calls and *feeds* (live streams) there. If the server fails, it picks another and resends what is pending.
+//!
+//! | module | responsibility |
 //! |---|---|
-//! | `connections` | greets, numbers requests, notices silence |
-//! | `cluster` | knows where the processes are, who serves, whom to avoid |
-//! | `directors`, `search` | find somebody who says where to go |
-//! | `server`, `home` | choose the connection to which requests go |
-//! | `calls` | keep requests until they are answered |
-//! | `feeds` | keep live feeds until they are dropped |
-//! | `seen` | remembers what has been seen, and writes that may be lost |
+//! | `connections` | handshakes, request numbers, and detection of silent processes |
+//! | `cluster` | addresses, each host's primary, and backoff from failed processes |
+//! | `directors`, `search` | finding a director |
+//! | `server`, `home` | choosing the server, and returning to the preferred host |
+//! | `calls`, `feeds` | keeping requests and streams alive across failovers |
+//! | `seen` | the session token, and writes that may need to be repeated |
 //!
-//! None knows another, but for `connections` and `cluster`, which all reach through `context`. This file joins them: it
-//! decides what an answer to one means for the others.
+//! They share `connections` and `cluster` through `context`. This file dispatches inputs and coordinates the rest.
 //!
-//! Invariants: a call is answered exactly once, and keeps its id over however many servers; a server that is only silent is
-//! kept until another one has answered. [`Session::settle`] alone chooses connections, from what is known at the end of an
-//! input, so that the order of events does not matter. Tests: `session/tests.rs`, and `session/tests/chaos.rs` against servers
-//! that do anything.
+//! Invariants, tested by the scripts in `session/tests.rs` and against random servers in `session/tests/chaos.rs`:
+//! - Every call completes exactly once, and a write keeps its request id across servers.
+//! - A server that is merely silent is kept until another one has responded.
+//! - Only [`Session::settle`] chooses the server, from the state after an input, so the order of events does not
+//!   matter.
 
 mod calls;
 mod cluster;
@@ -58,10 +60,10 @@ pub(crate) use io::{
     Ask, CallId, ConnId, FeedKey, Input, Login, Outputs, SessionConfig, StreamId, Trouble, TroubleKind,
 };
 
-/// How long a call of the session's own may take, such as a lost write that is repeated.
+/// The timeout of an internal call, such as the repetition of a lost write.
 const OWN_CALL_WAIT: Duration = Duration::from_secs(30);
 
-/// One client's decisions.
+/// The state of one client.
 #[derive(Debug)]
 pub(crate) struct Session {
     login: Login,
@@ -71,23 +73,23 @@ pub(crate) struct Session {
     calls: Calls,
     feeds: Feeds,
     seen: Seen,
-    /// The last failure, for messages.
+    /// The last connection failure, for error messages.
     trouble: Option<(ProcessId, Trouble)>,
     /// The last process that did not prove its key.
     wrong_key: Option<ProcessId>,
 }
 
-/// Where a request goes next whose answer was that something is missing.
+/// Where to retry a request after a `Missing` response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum AskNext {
     Here,
     Elsewhere,
-    /// Here or elsewhere, once others have said where that could be.
+    /// Retry after a pause, because a search for further hosts is under way.
     Later,
 }
 
 impl Session {
-    /// A session that has done nothing yet; [`Input::Start`] begins it.
+    /// Creates an idle session. [`Input::Start`] starts it.
     pub(crate) fn new(config: SessionConfig) -> Self {
         let servers = config.director.into_iter().chain(config.servers.iter().map(|(process, _)| *process)).collect();
         Self {
@@ -103,7 +105,7 @@ impl Session {
         }
     }
 
-    /// Takes an input.
+    /// Handles one input, and appends the resulting actions to `out`.
     pub(crate) fn handle_input(&mut self, now: Now, input: Input, out: &mut Outputs) {
         self.cx.at = now.mono;
         match input {
@@ -142,13 +144,13 @@ impl Session {
         out.append(&mut self.cx.out);
     }
 
-    /// Does what is due.
+    /// Handles all timers that have expired.
     pub(crate) fn handle_timeout(&mut self, now: Now, out: &mut Outputs) {
         let at = now.mono;
         self.cx.at = at;
         self.calls.expire(&mut self.cx, self.trouble.as_ref());
         self.watch_connections();
-        if self.server.end_patience(&mut self.cx) {
+        if self.server.handle_timeout(&mut self.cx) {
             self.directors.search();
         }
         self.calls.end_pauses(at);
@@ -160,7 +162,7 @@ impl Session {
         out.append(&mut self.cx.out);
     }
 
-    /// When something is due next; early calls of `handle_timeout` do nothing.
+    /// When the next timer expires. Calling `handle_timeout` earlier is harmless.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         let due = [
             self.cx.connections.next_timeout(self.feeds_on()),
@@ -173,28 +175,28 @@ impl Session {
         due.into_iter().flatten().min()
     }
 
-    /// What has been seen by the calls that were answered, for the next session.
+    /// The session token, which covers all responses so far. A later session can continue from it.
     pub(crate) fn token(&self) -> &SessionToken {
         self.seen.token()
     }
 
-    /// Whom to ask first next time.
+    /// The director that a later session should ask first.
     pub(crate) fn director(&self) -> Option<ProcessId> {
         self.cx.cluster.director().or(self.directors.last())
     }
 
-    /// Who answers requests now.
+    /// The current server and its host.
     pub(crate) fn served_by(&self) -> Option<(HostId, ProcessId)> {
         let id = self.server.current()?;
         Some((self.cx.host(id)?, self.cx.process(id)?))
     }
 
-    /// Makes the connections be what they should be, and sends what waits.
+    /// Chooses the director, the server and the standby from the current state, then sends waiting calls and feeds.
     fn settle(&mut self) {
         while self.directors.poll(&mut self.cx) == Polled::Renewed {
             self.close_unused();
         }
-        if self.directors.is_doubted() {
+        if self.directors.awaits_second_opinion() {
             return;
         }
         if self.login == Login::Person {
@@ -206,10 +208,10 @@ impl Session {
                 self.calls.on_server_left(left);
                 self.feeds.leave(left, &mut self.cx.out);
             }
-            // A connection that was left may be dead: the standby must be a new one.
+            // The previous server's connection may be dead, so close it before it can be chosen as the standby.
             self.close_unused();
             self.server.settle_standby(&mut self.cx);
-            if self.server.may_keep_more(&self.cx) {
+            if self.server.may_open_spares(&self.cx) {
                 self.directors.settle_better(&mut self.cx, self.server.last_host());
             }
             match self.server.is_lost(&self.cx) {
@@ -220,7 +222,7 @@ impl Session {
         let targets = targets(&self.cx, &self.directors, &self.server, &self.seen);
         self.calls.send_waiting(&mut self.cx, &targets);
         self.open_feeds();
-        // What was decided here is not news.
+        // Changes made here must not trigger another call of `settle`.
         self.cx.connections.take_changed();
         self.cx.cluster.take_changed();
     }
@@ -230,14 +232,14 @@ impl Session {
             && let Some(server) = self.server.good(&self.cx)
         {
             self.feeds.open_waiting(&mut self.cx, server, self.seen.token());
-            // A feed goes on without a word if nobody has what was seen. Only a request finds that out, so there must be one.
+            // A feed silently skips seen entries that no host holds. Only a request reports them, so send one.
             if self.feeds.move_to(server) && !self.calls.asks().any(|ask| Route::of(&ask.body) == Route::Server) {
                 self.begin_own(RequestBody::PROBE.into());
             }
         }
     }
 
-    /// Begins a call for which no caller waits.
+    /// Starts an internal call, for which no caller waits.
     fn begin_own(&mut self, ask: Ask) {
         let key = self.calls.own_key();
         self.calls.begin(key, ask, self.cx.at + OWN_CALL_WAIT);
@@ -271,16 +273,16 @@ impl Session {
     fn on_disconnected(&mut self, id: ConnId, trouble: Trouble) {
         let Some(process) = self.cx.process(id) else { return };
         tracing::debug!(%process, why = %trouble.why, "a connection ended");
-        // A process that has too many clients hangs up after the handshake: to dial again at once would only keep it busy.
+        // A process with too many clients disconnects after the handshake. Redialling at once would add to its load.
         if self.cx.host(id).is_none() {
             self.cx.cluster.avoid(self.cx.at, process);
             self.calls.on_unreachable(&mut self.cx, process, &trouble);
         }
         self.note_trouble(process, trouble);
         if self.server.is(id) {
-            // The process is gone or leaving. If it comes back, somebody says so with a newer epoch.
+            // The process has died or is leaving. If it becomes primary again, its newer epoch ends the backoff.
             self.cx.cluster.avoid(self.cx.at, process);
-            self.server.tell_lost(&mut self.cx);
+            self.server.notify_lost(&mut self.cx);
             self.directors.search();
         }
         self.cx.connections.remove(id);
@@ -290,7 +292,7 @@ impl Session {
         self.feeds.leave(id, &mut self.cx.out);
     }
 
-    /// A wrong key is also told with the silence of another process, which is still worth waiting for.
+    /// Records a failure. It also mentions another process's wrong key, which a later timeout would otherwise hide.
     fn note_trouble(&mut self, process: ProcessId, mut trouble: Trouble) {
         self.wrong_key.take_if(|of| *of == process);
         if trouble.kind == TroubleKind::Identity {
@@ -301,7 +303,7 @@ impl Session {
         self.trouble = Some((process, trouble));
     }
 
-    /// Looks at every silence that has lasted.
+    /// Probes connections that have become silent, and starts a search if one that is in use stays silent.
     fn watch_connections(&mut self) {
         for (id, silence) in self.cx.connections.watch(self.cx.at, self.feeds_on()) {
             let Silence::Suspicious(silent) = silence else {
@@ -313,10 +315,10 @@ impl Session {
                 self.note_trouble(process, Trouble { kind: TroubleKind::Network, why });
             }
             if self.server.is(id) {
-                self.server.tell_lost(&mut self.cx);
+                self.server.notify_lost(&mut self.cx);
             }
             self.directors.give_up(id);
-            // An attempt that nobody needs is no reason to look for another way.
+            // The silence of an unused connection is no reason to search.
             if self.uses(id) {
                 self.directors.search();
             }
@@ -332,7 +334,7 @@ impl Session {
             ServerFrame::Hello { versions, process: named, host } => {
                 match self.cx.connections.on_hello(at, id, versions, (named, host)) {
                     Ok(()) if self.cx.connections.get(id).is_some_and(|conn| conn.is_late()) => {
-                        self.cx.cluster.forgive(process);
+                        self.cx.cluster.clear_failures(process);
                     }
                     Ok(()) => {}
                     Err(trouble) => {
@@ -372,7 +374,7 @@ impl Session {
         }
     }
 
-    /// Somebody tells of a change of the assignment.
+    /// Handles a pushed assignment. Only the current director's is adopted; others may reveal a new director.
     fn on_assigned(&mut self, id: ConnId, assignment: Assignment) {
         if self.directors.current() == Some(id) {
             self.cx.cluster.adopt_from(self.cx.process(id), assignment);
@@ -382,8 +384,8 @@ impl Session {
         }
     }
 
-    /// There is a new assignment. If it calls the host of a feed's server down, the server is probed: nothing is asked of
-    /// it, and its death would be noticed a second later.
+    /// Reacts to a new assignment. If it reports the host of the feeds' server as down, an idle server is probed now.
+    /// Otherwise its death would go unnoticed for another second.
     fn on_assignment(&mut self) {
         let Some(assignment) = self.cx.cluster.assignment().cloned() else { return };
         if let Some(id) = self.feeds_on()
@@ -420,7 +422,7 @@ impl Session {
     }
 
     fn send(&mut self, key: CallKey) {
-        if self.directors.is_doubted() {
+        if self.directors.awaits_second_opinion() {
             return;
         }
         if self.is_home_ready() {
@@ -450,7 +452,7 @@ impl Session {
                 self.seen.note_written(ask, &response, &token.vector);
                 self.seen.merge(&token);
                 self.seen.on_satisfied();
-                self.cx.cluster.forgive(process);
+                self.cx.cluster.clear_failures(process);
                 self.calls.finish(&mut self.cx, key, Ok(response));
             }
             Ok(_) => {
@@ -479,7 +481,7 @@ impl Session {
         if refusal.code == ErrorCode::DiskFull {
             let full = self.calls.note_full(key, host);
             if !self.cx.cluster.has_other_host(&full) {
-                if self.directors.ask_called_down(&self.cx, &full) {
+                if self.directors.ask_hosts_reported_down(&self.cx, &full) {
                     return self.calls.pause(at, key);
                 }
                 return self.calls.refuse(&mut self.cx, key, refusal);
@@ -488,7 +490,7 @@ impl Session {
         if refusal.code == ErrorCode::NotServing {
             self.cx.cluster.avoid(at, process);
             self.directors.search();
-            // Who no longer serves may have it at the store.
+            // A primary that stepped down may already have passed the write to its store.
             return self.calls.take_back(key);
         } else if self.cx.cluster.has_other_host(host.as_slice()) {
             if refusal.code == ErrorCode::Behind {
@@ -501,17 +503,17 @@ impl Session {
         self.calls.wait(key);
     }
 
-    /// The server lacks what was seen, and knows nobody who has it. A host that it does not reach may have it, so all that
-    /// can be tried are asked. It is missing only when the last one lacks it, or this one does again.
+    /// The server lacks entries of the session token, and knows no host that has them. A host that it cannot reach may,
+    /// so try the others. Give the entries up only when the last host lacks them, or one host reports them twice.
     fn on_missing(&mut self, id: ConnId, gaps: Vec<(EntryId, EntryId)>) -> AskNext {
         let Some(process) = self.cx.process(id).filter(|process| !self.cx.cluster.is_avoided(*process)) else {
-            // It is being left, for this or for something else.
+            // The session is already leaving this server.
             return AskNext::Elsewhere;
         };
         let host = self.cx.host(id);
         let lacking = self.seen.lacking_with(host);
         let has_other = self.cx.cluster.has_other_host(&lacking);
-        if !has_other && self.directors.ask_called_down(&self.cx, &lacking) {
+        if !has_other && self.directors.ask_hosts_reported_down(&self.cx, &lacking) {
             return AskNext::Later;
         }
         if host.is_some_and(|host| self.seen.note_lacking(host)) && has_other {
@@ -519,13 +521,12 @@ impl Session {
             self.cx.cluster.avoid_host_of(self.cx.at, process);
             return AskNext::Elsewhere;
         }
-        self.go_on_without(gaps);
+        self.give_up_entries(gaps);
         AskNext::Here
     }
 
-    /// Nobody in reach has all that was seen. From now on only what can be had is asked for. Own writes among the lost are
-    /// repeated.
-    fn go_on_without(&mut self, gaps: Vec<(EntryId, EntryId)>) {
+    /// Removes entries that no reachable host holds from the token, and repeats this client's own writes among them.
+    fn give_up_entries(&mut self, gaps: Vec<(EntryId, EntryId)>) {
         let news = self.seen.forget(&gaps);
         for lost in self.seen.doubtful_in(&gaps) {
             let is_same = |ask: &Ask| ask.key == lost.key && ask.body.write_id() == Some(&lost.id);
@@ -547,7 +548,7 @@ impl Session {
             FeedFrame::Ended(refusal) => return self.on_feed_ended(key, id, refusal),
         };
         self.seen.merge(&token);
-        self.seen.note_told(&events);
+        self.seen.note_deletes(&events);
         self.feeds.on_items(&mut self.cx, key, events, &cursor);
     }
 
@@ -558,12 +559,12 @@ impl Session {
                 self.feeds.end(key, &mut self.cx.out);
                 return self.cx.out.push(Output::FeedRefused { feed: key, error: refusal.into() });
             }
-            Advice::Retry if self.feeds.begins_to_last(key) => {
+            Advice::Retry if self.feeds.needs_notice(key) => {
                 self.cx.out.push(Output::Notice(Notice::FeedWaits { why: refusal.message }));
             }
             Advice::Retry => {}
             Advice::Elsewhere if refusal.code == ErrorCode::Behind => {
-                // A request learns what is missing, if anything is, where a feed can only wait.
+                // A feed can only wait, so send a request to learn whether entries are missing.
                 self.cx.send(id, Purpose::Token, self.seen.token().clone(), RequestBody::PROBE);
                 if self.cx.cluster.has_other_host(self.cx.host(id).as_slice()) {
                     self.server.on_lacking();
@@ -578,7 +579,7 @@ impl Session {
         self.feeds.pause(self.cx.at, key);
     }
 
-    /// Fails a test when what the session believes of itself does not hold together.
+    /// Panics if the session's state is inconsistent.
     #[cfg(test)]
     fn check_invariants(&self) {
         self.directors.check_invariants(&self.cx);
@@ -587,7 +588,7 @@ impl Session {
     }
 }
 
-/// Where calls may go now. A function, not a method: the result must not borrow the calls.
+/// Where calls may be sent now. This is not a method, because the result must not borrow the session's calls.
 fn targets<'a>(cx: &Context, directors: &Directors, server: &Server, seen: &'a Seen) -> Targets<'a> {
     Targets { director: directors.current(), server: server.good(cx), token: seen.token() }
 }

@@ -1,4 +1,14 @@
-//! Calls: each is kept until it is answered, over however many servers.
+//! Pending calls. Each is retried, at as many servers as necessary, until it completes or its deadline passes.
+//!
+//! A call is in one of three states:
+//!
+//! - `Waiting` for a connection that suits its [`Route`]. It becomes `Sent` once there is one.
+//! - `Sent` on a connection. A result or a final error completes it. It returns to `Waiting` if the session loses or
+//!   leaves that connection, and becomes `Paused` after a temporary error.
+//! - `Paused` for an exponential backoff, after which it is `Waiting` again.
+//!
+//! Every call has one deadline and completes once. A write keeps its request id, so hosts recognise a retry (P2). If a
+//! write times out after an attempt that may have been stored, its error is `OutcomeUnknown`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,25 +28,25 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::rejection::needs_upgrade;
 use gaggle_protocol::wire::client::{Assignment, Attempt, RequestBody, Response};
 
-/// The pause before a request is repeated at the same server; it doubles.
+/// The first pause before a request is retried. Each further pause is twice as long.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
-/// It doubles at most this many times, to 0.64 s.
+/// The pause doubles at most this many times, to 0.64 s.
 const RETRY_DOUBLINGS_MAX: u32 = 6;
-/// A process that was named and cannot be reached is given up after so many attempts.
+/// A call for a specific process fails after this many attempts to reach it.
 const PROCESS_TRIES_MAX: u32 = 3;
-/// After so many answers that something is missing, the request waits before it is repeated.
+/// How often a request is retried without a pause after a `Missing` response.
 const MISSING_AT_ONCE_MAX: u32 = 3;
 
-/// Who may answer.
+/// Where a request must be sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Route {
-    /// The session itself, once it has an assignment.
+    /// Nowhere: the session responds itself, once it has an assignment.
     Session,
     /// Any process.
     Any,
     /// This process.
     Process(ProcessId),
-    /// The server.
+    /// The primary that currently serves the session.
     Server,
 }
 
@@ -63,7 +73,7 @@ impl Route {
 pub(super) struct Targets<'a> {
     pub(super) director: Option<ConnId>,
     pub(super) server: Option<ConnId>,
-    /// What was seen; sent along to the server.
+    /// The session token, which accompanies requests to the server.
     pub(super) token: &'a SessionToken,
 }
 
@@ -90,7 +100,7 @@ struct Call {
     outcome: Outcome,
     tries: u32,
     refusal: Option<Refusal>,
-    /// Hosts whose disk is full.
+    /// The hosts that have rejected this call because their disk is full.
     full: Vec<HostId>,
 }
 
@@ -108,22 +118,22 @@ impl Call {
     }
 }
 
-/// All calls that are not answered yet.
+/// All pending calls, with their timers.
 #[derive(Debug, Default)]
 pub(super) struct Calls {
     all: BTreeMap<CallKey, Call>,
     deadlines: BTreeSet<(Instant, CallKey)>,
     pauses: BTreeSet<(Instant, CallKey)>,
     last_own: u64,
-    /// A server that has calls with a token which it cannot satisfy. Until all of them are back, callers send nothing there: so they
-    /// keep their order.
+    /// A server that cannot satisfy the token with which its pending calls were sent. No caller's request goes there
+    /// until it has responded to all of those, so that the calls are resent in their original order.
     recalled: Option<ConnId>,
     /// Whether callers' requests for the server wait for the next [`Self::send_waiting`].
     is_holding: bool,
 }
 
 impl Calls {
-    /// A number for a call of the session's own.
+    /// Allocates the key of an internal call.
     pub(super) fn own_key(&mut self) -> CallKey {
         self.last_own += 1;
         CallKey::Own(self.last_own)
@@ -152,7 +162,7 @@ impl Calls {
         self.all.values().map(|call| &call.ask)
     }
 
-    /// Whether the call is now asked on this connection, and not elsewhere.
+    /// Whether the call's current attempt is on this connection.
     pub(super) fn is_sent_to(&self, key: CallKey, id: ConnId) -> bool {
         self.all.get(&key).is_some_and(|call| call.state == CallState::Sent(id))
     }
@@ -180,14 +190,14 @@ impl Calls {
         self.deadlines.first().into_iter().chain(self.pauses.first()).map(|(at, _)| *at).min()
     }
 
-    /// Sends a call, if it waits and there is somebody to send it to.
+    /// Sends a waiting call if its route has a usable connection. An older server gets it in the version 1 protocol.
     pub(super) fn send(&mut self, cx: &mut Context, key: CallKey, targets: &Targets<'_>) {
         let Some(call) = self.all.get_mut(&key).filter(|call| call.state == CallState::Waiting) else { return };
         let is_good =
             |cx: &Context, id: ConnId| cx.connections.get(id).is_some_and(|conn| conn.is_open() && conn.is_trusted());
         let to = match call.route {
             Route::Session => None,
-            // Its host is known once somebody has told who is in the cluster.
+            // The caller chose a host. Its processes are known once an assignment has arrived.
             Route::Any if cx.cluster.via().is_some() => {
                 let processes: Vec<_> = cx.cluster.chosen().filter(|one| !cx.cluster.is_avoided(*one)).collect();
                 let found: Vec<ConnId> = processes.into_iter().filter_map(|process| cx.connect(process)).collect();
@@ -220,7 +230,7 @@ impl Calls {
         cx.send(id, Purpose::Call(key), token, Ask { key: asker, body, terms });
     }
 
-    /// Sends all that wait.
+    /// Tries to send all waiting calls in order, including those that were held back.
     pub(super) fn send_waiting(&mut self, cx: &mut Context, targets: &Targets<'_>) {
         self.is_holding = false;
         let waiting = self.all.iter().filter(|(_, call)| call.state == CallState::Waiting).map(|(key, _)| *key);
@@ -229,7 +239,7 @@ impl Calls {
         }
     }
 
-    /// Whether a write was sent, and is not answered yet.
+    /// Whether any write has been sent and has not completed.
     pub(super) fn has_write_under_way(&self) -> bool {
         let was_sent = |call: &&Call| call.state != CallState::Waiting || call.outcome == Outcome::Unknown;
         self.all.values().filter(was_sent).any(|call| call.ask.body.write_id().is_some())
@@ -240,7 +250,7 @@ impl Calls {
         self.is_holding |= self.has_write_at_server();
     }
 
-    /// Whether calls are held back for writes that have been answered.
+    /// Whether calls are still held back although no write is at a server any more.
     pub(super) fn may_release(&self) -> bool {
         self.is_holding && !self.has_write_at_server()
     }
@@ -249,7 +259,7 @@ impl Calls {
         self.all.values().any(|call| matches!(call.state, CallState::Sent(_)) && call.ask.body.write_id().is_some())
     }
 
-    /// All calls that this server has will come back, and are then sent again.
+    /// Stops sending callers' requests to this server until it has responded to those that it has.
     pub(super) fn recall(&mut self, id: ConnId) {
         self.recalled = Some(id);
     }
@@ -258,7 +268,7 @@ impl Calls {
         self.recalled == Some(id)
     }
 
-    /// Says whether all of them have just become ready to go again.
+    /// Ends a recall if all affected calls are ready to be resent. Returns whether it did.
     pub(super) fn end_recall(&mut self) -> bool {
         let holds_up = |id: ConnId, (key, call): (&CallKey, &Call)| match call.state {
             CallState::Sent(to) => to == id && matches!(key, CallKey::Caller(_)),
@@ -268,19 +278,19 @@ impl Calls {
         self.recalled.take_if(|id| !self.all.iter().any(|call| holds_up(*id, call))).is_some()
     }
 
-    /// The call goes to whoever becomes the server.
+    /// Makes a call wait to be sent again, after an attempt that had no effect.
     pub(super) fn wait(&mut self, key: CallKey) {
         if let Some(call) = self.all.get_mut(&key) {
             call.state = CallState::Waiting;
         }
     }
 
-    /// The same, though it may have had its effect.
+    /// Makes a call wait to be sent again, after an attempt that may have taken effect.
     pub(super) fn take_back(&mut self, key: CallKey) {
         self.all.get_mut(&key).into_iter().for_each(Call::take_back);
     }
 
-    /// The call is repeated after a pause.
+    /// Retries a call after its next backoff.
     pub(super) fn pause(&mut self, at: Instant, key: CallKey) {
         let Some(call) = self.all.get_mut(&key) else { return };
         let until = at + RETRY_PAUSE * (1 << call.tries.min(RETRY_DOUBLINGS_MAX));
@@ -289,7 +299,7 @@ impl Calls {
         self.pauses.insert((until, key));
     }
 
-    /// The call is repeated at once, or after a pause when that has not helped before.
+    /// Retries a call at once for the first few attempts, and with a backoff after that.
     pub(super) fn repeat(&mut self, at: Instant, key: CallKey) {
         match self.all.get_mut(&key) {
             Some(call) if call.tries < MISSING_AT_ONCE_MAX => {
@@ -308,21 +318,21 @@ impl Calls {
         }
     }
 
-    /// Remembers why a call was refused, in case no better answer comes.
+    /// Remembers why a call was rejected, for the error that it gets if it times out.
     pub(super) fn note_refusal(&mut self, key: CallKey, refusal: &Refusal) {
         if let Some(call) = self.all.get_mut(&key) {
             call.refusal = Some(refusal.clone());
         }
     }
 
-    /// This host's disk is full. Returns all of which the call has learned that.
+    /// Records that a host's disk is full. Returns all hosts that have rejected this call for that reason.
     pub(super) fn note_full(&mut self, key: CallKey, host: Option<HostId>) -> Vec<HostId> {
         let Some(call) = self.all.get_mut(&key) else { return Vec::new() };
         call.full.extend(host);
         call.full.clone()
     }
 
-    /// Answers the call.
+    /// Removes a call and passes its result to the caller.
     pub(super) fn finish(&mut self, cx: &mut Context, key: CallKey, result: Result<Response, ClientError>) {
         let Some(call) = self.all.remove(&key) else { return };
         self.deadlines.remove(&(call.deadline, key));
@@ -335,7 +345,8 @@ impl Calls {
         }
     }
 
-    /// Fails a call for good. Who refuses it for want of room has not looked whether an earlier attempt was stored.
+    /// Fails a call with a final error. A host that rejects it for a full disk or a quota has not checked whether an
+    /// earlier attempt was stored, so the outcome may remain unknown.
     pub(super) fn refuse(&mut self, cx: &mut Context, key: CallKey, refusal: Refusal) {
         self.wait(key);
         let has_not_looked = matches!(refusal.code, ErrorCode::DiskFull | ErrorCode::OverBudget);
@@ -344,7 +355,7 @@ impl Calls {
         self.finish(cx, key, Err(unknown.unwrap_or_else(|| refusal.into())));
     }
 
-    /// Answers the callers who wait for an assignment.
+    /// Completes the calls that wait for an assignment.
     pub(super) fn on_assignment(&mut self, cx: &mut Context, assignment: &Assignment) {
         let waiting = self.all.iter().filter(|(_, call)| call.route == Route::Session).map(|(key, _)| *key);
         for key in waiting.collect::<Vec<_>>() {
@@ -352,18 +363,18 @@ impl Calls {
         }
     }
 
-    /// A connection is gone: what was sent on it waits for another.
+    /// Makes the calls on a lost connection wait for another.
     pub(super) fn on_disconnected(&mut self, id: ConnId) {
         self.all.values_mut().filter(|call| call.state == CallState::Sent(id)).for_each(Call::take_back);
     }
 
-    /// This is not the server any more: its calls wait for the next one. Until the connection is closed, late answers count.
+    /// Makes the calls at the previous server wait for the next. A late result counts until that connection is closed.
     pub(super) fn on_server_left(&mut self, id: ConnId) {
         let of_server = |call: &&mut Call| call.state == CallState::Sent(id) && call.route == Route::Server;
         self.all.values_mut().filter(of_server).for_each(Call::take_back);
     }
 
-    /// What any process may answer is not left with a silent one.
+    /// Takes calls that any process can handle away from suspect connections.
     pub(super) fn take_back_from_silent(&mut self, cx: &Context) {
         for call in self.all.values_mut().filter(|call| call.route == Route::Any) {
             if let CallState::Sent(id) = call.state
@@ -374,7 +385,7 @@ impl Calls {
         }
     }
 
-    /// This process cannot be reached: calls to it are repeated, and fail in the end.
+    /// Backs off the calls for an unreachable process, or fails those that have used up their attempts.
     pub(super) fn on_unreachable(&mut self, cx: &mut Context, process: ProcessId, trouble: &Trouble) {
         let to_it = |call: &Call| call.route == Route::Process(process) && call.state == CallState::Waiting;
         let waiting: Vec<_> =
@@ -389,7 +400,7 @@ impl Calls {
         }
     }
 
-    /// Fails the calls whose time is up.
+    /// Fails the calls whose deadline has passed.
     pub(super) fn expire(&mut self, cx: &mut Context, trouble: Option<&(ProcessId, Trouble)>) {
         while let Some((_, key)) = self.deadlines.first().copied().filter(|(deadline, _)| *deadline <= cx.at) {
             let Some(call) = self.all.get(&key) else { return };
@@ -425,6 +436,7 @@ fn without_version_2(body: &RequestBody, seen: &SessionToken) -> Result<Response
     }))
 }
 
+/// Chooses the most informative error for a call that has timed out.
 fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<HostId>) -> ClientError {
     let refused = call.refusal.as_ref().map(|refusal| refusal.message.clone());
     let failed = || trouble.map(|(process, trouble)| format!("{process}: {}", trouble.why));
@@ -440,7 +452,7 @@ fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<
         return unknown;
     }
     match (&call.refusal, trouble) {
-        // It stored nothing and says why: a full disk, or no room in a queue.
+        // The server stored nothing and gave a reason: its disk or a queue is full.
         (Some(refusal), _) if matches!(refusal.code, ErrorCode::DiskFull | ErrorCode::Busy) => {
             ClientError::Refused(refusal.clone())
         }
@@ -452,7 +464,7 @@ fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<
     }
 }
 
-/// Whether this is an answer to that question.
+/// Whether a response has the type that the request expects.
 pub(super) fn is_answer(body: &RequestBody, response: &Response) -> bool {
     match response {
         Response::Assigned(_) => matches!(body, RequestBody::Assign),

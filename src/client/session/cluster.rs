@@ -1,4 +1,4 @@
-//! What the session knows of the cluster: where the processes are, which one serves on each host, and which to avoid.
+//! The session's view of the cluster: each process's address, each host's primary, and the processes to avoid for now.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -8,16 +8,16 @@ use gaggle_base::id::{Epoch, HostId, ProcessId};
 use gaggle_base::time::Instant;
 use gaggle_protocol::wire::client::{AssignedHost, Assignment};
 
-/// A process that failed is avoided for this long; it doubles each time.
+/// How long a process is avoided after its first failure. Each further failure doubles the time.
 const AVOID: Duration = Duration::from_millis(25);
-/// It doubles at most this many times, to 0.8 s.
+/// The time doubles at most this many times, to 0.8 s.
 const AVOID_DOUBLINGS_MAX: u32 = 5;
-/// A host that lacks something, or is full, is avoided for this long if there is another. That may be on another continent, and
-/// takes two round trips to answer.
+/// How long a host that lags or is full is avoided, if there is another. The other host may be on another continent,
+/// and needs two round trips to respond.
 const AVOID_HOST: Duration = Duration::from_secs(1);
 
-/// The primary of a host, as far as known. The newest epoch is believed, unless its primary is gone: a host that has lost
-/// its disk counts epochs anew.
+/// The last known primary of a host. The highest epoch wins unless its primary has failed, because a host that has lost
+/// its disk restarts its epochs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Primary {
     epoch: Epoch,
@@ -31,25 +31,26 @@ struct Failures {
     avoid_until: Option<Instant>,
 }
 
-/// Where a process is. What the cluster says is newer than one's own file, unless it is wrong or meant for another network.
+/// The addresses of a process. The one that the cluster advertises is usually newer than the configured one, but it may
+/// be wrong or belong to another network.
 #[derive(Debug, Clone, Copy)]
 struct Address {
-    own: SocketAddr,
-    told: Option<SocketAddr>,
-    /// The one of them that is used now.
+    configured: SocketAddr,
+    advertised: Option<SocketAddr>,
+    /// The address for the next connection attempt.
     used: SocketAddr,
 }
 
 impl Address {
-    fn own(own: SocketAddr) -> Self {
-        Self { own, told: None, used: own }
+    fn new(configured: SocketAddr) -> Self {
+        Self { configured, advertised: None, used: configured }
     }
 }
 
 /// What is known of the cluster.
 #[derive(Debug)]
 pub(super) struct Cluster {
-    /// Only these processes are ever connected to: their keys are known.
+    /// The processes whose keys are known. The session connects to no others.
     addrs: BTreeMap<ProcessId, Address>,
     via: Option<HostId>,
     assignment: Option<Assignment>,
@@ -61,7 +62,7 @@ pub(super) struct Cluster {
 impl Cluster {
     pub(super) fn new(servers: &[(ProcessId, SocketAddr)], via: Option<HostId>) -> Self {
         Self {
-            addrs: servers.iter().map(|(process, addr)| (*process, Address::own(*addr))).collect(),
+            addrs: servers.iter().map(|(process, addr)| (*process, Address::new(*addr))).collect(),
             via,
             assignment: None,
             primaries: BTreeMap::new(),
@@ -70,9 +71,9 @@ impl Cluster {
         }
     }
 
-    /// Only these processes are connected to from now on. What the cluster itself says of their addresses is newer.
+    /// Replaces the configured processes. The addresses of the current assignment still take precedence.
     pub(super) fn set_servers(&mut self, servers: &[(ProcessId, SocketAddr)]) {
-        self.addrs = servers.iter().map(|(process, addr)| (*process, Address::own(*addr))).collect();
+        self.addrs = servers.iter().map(|(process, addr)| (*process, Address::new(*addr))).collect();
         if let Some(assignment) = self.assignment.take() {
             self.adopt(assignment);
         }
@@ -102,57 +103,57 @@ impl Cluster {
         self.hosts().filter(|one| self.via == Some(one.host)).flat_map(|one| &one.processes).map(|one| one.id)
     }
 
-    /// How many processes of the own file are at hosts that serve by this assignment.
+    /// Counts the configured processes on hosts that have a primary in this assignment.
     fn reach(&self, assignment: &Assignment) -> usize {
         let serving = assignment.hosts.iter().filter(|one| one.serving.is_some());
         serving.flat_map(|one| &one.processes).filter(|one| self.addrs.contains_key(&one.id)).count()
     }
 
-    /// Whether the last assignment reaches less than half of the cluster.
-    pub(super) fn reaches_few(&self) -> bool {
+    /// Whether the hosts that serve in the current assignment have fewer than half of the configured processes.
+    pub(super) fn reaches_minority(&self) -> bool {
         self.assignment.as_ref().is_some_and(|known| self.reach(known) * 2 < self.addrs.len())
     }
 
-    /// Whether this assignment reaches more than the last one.
+    /// Whether this assignment covers more configured processes than the current one.
     pub(super) fn is_wider(&self, assignment: &Assignment) -> bool {
         self.assignment.as_ref().is_none_or(|known| self.reach(assignment) > self.reach(known))
     }
 
-    /// Who directs, by the last assignment.
+    /// The elected director, according to the current assignment.
     pub(super) fn director(&self) -> Option<ProcessId> {
         self.assignment.as_ref()?.director
     }
 
-    /// Corrects who directs; returns who did before.
+    /// Replaces the assignment's director, and returns the previous one.
     pub(super) fn replace_director(&mut self, director: ProcessId) -> Option<ProcessId> {
         self.assignment.as_mut()?.director.replace(director)
     }
 
-    /// Whether anything changed since this was last asked.
+    /// Returns whether anything has changed since the last call.
     pub(super) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
     }
 
-    /// Adopts what a process tells that has answered. If it tells another address for itself than the one at which it
-    /// answers, this client reaches the cluster by other addresses than its own: public ones, say, of machines that know
-    /// only their private ones. What is told is then used only for processes that do not answer where they are looked for.
-    pub(super) fn adopt_from(&mut self, teller: Option<ProcessId>, assignment: Assignment) {
-        let told = || assignment.hosts.iter().flat_map(|host| &host.processes);
-        if told().any(|one| Some(one.id) == teller && Some(one.addr) != self.addr(one.id)) {
-            for one in told() {
-                self.addrs.entry(one.id).and_modify(|addr| addr.told = Some(one.addr));
+    /// Adopts an assignment from `sender`. If the sender advertises an address other than the one at which it was
+    /// reached, the client is on another network: for example, it uses the public addresses of machines that know only
+    /// their private ones. Advertised addresses are then only a fallback for processes that cannot be reached.
+    pub(super) fn adopt_from(&mut self, sender: Option<ProcessId>, assignment: Assignment) {
+        let advertised = || assignment.hosts.iter().flat_map(|host| &host.processes);
+        if advertised().any(|one| Some(one.id) == sender && Some(one.addr) != self.addr(one.id)) {
+            for one in advertised() {
+                self.addrs.entry(one.id).and_modify(|addr| addr.advertised = Some(one.addr));
             }
         }
         self.adopt(assignment);
     }
 
-    /// Takes over an assignment. An address that was not told before is used from now on: the own file may be old.
+    /// Adopts an assignment. A newly advertised address is used from now on, because the configuration may be outdated.
     pub(super) fn adopt(&mut self, assignment: Assignment) {
         for host in &assignment.hosts {
             self.learn_primary(host.host, host.serving, host.epoch);
             for process in &host.processes {
                 if let Some(addr) = self.addrs.get_mut(&process.id)
-                    && addr.told.replace(process.addr) != Some(process.addr)
+                    && addr.advertised.replace(process.addr) != Some(process.addr)
                 {
                     addr.used = process.addr;
                 }
@@ -162,7 +163,7 @@ impl Cluster {
         self.changed = true;
     }
 
-    /// Somebody says who serves on a host. A process that has just taken over is worth a try, whatever it did before.
+    /// Records a report of a host's primary. A process that has just taken over is tried despite earlier failures.
     fn learn_primary(&mut self, host: HostId, process: Option<ProcessId>, epoch: Epoch) {
         let known = self.primaries.entry(host).or_insert(Primary { epoch: Epoch::ZERO, process: None });
         let is_gone = known.process.is_none_or(|process| self.failures.contains_key(&process));
@@ -185,7 +186,7 @@ impl Cluster {
         self.learn_primary(host, Some(process), epoch);
     }
 
-    /// A process says that it does not serve its host, which it knows best.
+    /// Records that a process says it is not its host's primary. That is believed whatever the epoch.
     pub(super) fn on_not_serving(&mut self, host: HostId, process: ProcessId, epoch: Epoch) {
         if let Some(known) = self.primaries.get_mut(&host).filter(|known| known.process == Some(process)) {
             *known = Primary { epoch, process: None };
@@ -193,12 +194,12 @@ impl Cluster {
         }
     }
 
-    /// Nobody answers at an address: the next attempt goes to the other one that is known.
+    /// Switches to a process's other address, if it has one, after a failed connection attempt.
     pub(super) fn on_unreachable(&mut self, process: ProcessId) {
         if let Some(addr) = self.addrs.get_mut(&process)
-            && let Some(told) = addr.told
+            && let Some(advertised) = addr.advertised
         {
-            addr.used = if addr.used == told { addr.own } else { told };
+            addr.used = if addr.used == advertised { addr.configured } else { advertised };
         }
     }
 
@@ -208,7 +209,7 @@ impl Cluster {
         self.avoid_until(process, at + AVOID * (1 << count.min(AVOID_DOUBLINGS_MAX)));
     }
 
-    /// Avoids the primary of a host that cannot help now.
+    /// Avoids the primary of a host that lags or is full.
     pub(super) fn avoid_host_of(&mut self, at: Instant, process: ProcessId) {
         self.avoid_until(process, at + AVOID_HOST);
     }
@@ -220,8 +221,8 @@ impl Cluster {
         self.changed = true;
     }
 
-    /// The process answers well.
-    pub(super) fn forgive(&mut self, process: ProcessId) {
+    /// Clears the failures of a process that has responded.
+    pub(super) fn clear_failures(&mut self, process: ProcessId) {
         self.changed |= self.failures.remove(&process).is_some();
     }
 
@@ -229,7 +230,7 @@ impl Cluster {
         self.failures.get(&process).is_some_and(|failures| failures.avoid_until.is_some())
     }
 
-    /// Processes whose time is up may be tried again; how often they failed is remembered.
+    /// Ends the backoffs that have expired. The failure counts remain, so the next backoff is longer.
     pub(super) fn end_avoidance(&mut self, at: Instant) {
         for failures in self.failures.values_mut() {
             failures.avoid_until.take_if(|until| *until <= at);
@@ -240,7 +241,7 @@ impl Cluster {
         self.failures.values().filter_map(|failures| failures.avoid_until).min()
     }
 
-    /// Whether this process serves its host, as far as known.
+    /// Whether the host may be used, and no other process is known to be its primary.
     pub(super) fn may_serve(&self, host: HostId, process: ProcessId) -> bool {
         let primary = self.primaries.get(&host).and_then(|known| known.process);
         primary.is_none_or(|primary| primary == process) && self.via.is_none_or(|via| via == host)
@@ -252,20 +253,20 @@ impl Cluster {
         (self.addrs.contains_key(&process) && !self.is_avoided(process)).then_some(process)
     }
 
-    /// The primary of the first host that is ready, this one left out.
+    /// The usable primary of the first ready host other than `host`.
     pub(super) fn primary_elsewhere(&self, host: Option<HostId>) -> Option<ProcessId> {
         let hosts = self.assignment.iter().flat_map(|assignment| &assignment.hosts);
         hosts.filter(|one| one.ready && Some(one.host) != host).find_map(|one| self.primary_of(one.host))
     }
 
-    /// Whether a host that is ready could be asked what these refuse.
+    /// Whether a host outside `refusing` is ready and has a primary.
     pub(super) fn has_other_host(&self, refusing: &[HostId]) -> bool {
         let serves = |host| self.primaries.get(&host).is_some_and(|known| known.process.is_some());
         self.hosts().any(|one| one.ready && !refusing.contains(&one.host) && serves(one.host))
     }
 
-    /// The best primary to try. The present host is preferred, because it holds all that was seen there; then the
-    /// assignment's order counts. Hosts that are not ready come last, and before them a server that is silent.
+    /// Chooses the best primary to try. The criteria, in order, are: its host is ready; it is not the `silent` server;
+    /// it is on the `present` host, which holds what the session has seen there; it comes first in the assignment.
     pub(super) fn choose(&self, present: Option<HostId>, silent: Option<ProcessId>) -> Option<ProcessId> {
         let primaries = self.hosts().enumerate().filter_map(|(index, one)| {
             let process = self.primary_of(one.host)?;
@@ -274,7 +275,7 @@ impl Cluster {
         primaries.min().map(|(_, process)| process)
     }
 
-    /// Who would take over from this server: a sibling, else another host's primary.
+    /// The likely successor of this server: a process of the same host, or else another host's primary.
     pub(super) fn next_in_line(&self, (host, process): (HostId, ProcessId)) -> Option<ProcessId> {
         let hosts = &self.assignment.as_ref()?.hosts;
         let siblings = hosts.iter().filter(|one| one.host == host).flat_map(|one| &one.processes).map(|one| one.id);

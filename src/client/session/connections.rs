@@ -1,9 +1,19 @@
-//! The connections: who is greeted, which requests are pending, and whose silence has lasted too long.
+//! The session's connections, their pending requests, and a failure detector for each.
+//!
+//! A connection goes from `Dialing` to `Greeting` when its request stream opens, and to `Open` when the server's
+//! `Hello` arrives. An open connection then has one of three levels of [`Trust`]:
+//!
+//! - `Trusted` becomes `Probed` if a request is pending and nothing arrives for [`PROBE_AFTER`]. A probe is sent, to
+//!   which a live server responds at once.
+//! - `Probed` becomes `Suspect` if the silence continues, and the session looks for another server. This timeout adapts
+//!   to the round-trip time, using its mean plus four deviations as in RFC 6298.
+//! - Anything that arrives makes the connection `Trusted` again. Suspicion alone does not close the server's
+//!   connection.
 //!
 //! A client that has just waited for a late response waits up to three times as long for the next one, and nine seconds
-//! at most. Otherwise the handshakes of clients that look elsewhere would add to the load. Clients that share an
-//! endpoint also run only eight handshakes with a process at a time, and the endpoint empties its socket before their
-//! timeouts run.
+//! at most. Otherwise the handshakes of clients that fail over would add to the load. Clients that share an endpoint
+//! also run only eight handshakes with a process at a time, and the endpoint empties its socket before their timeouts
+//! run.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,20 +26,21 @@ use gaggle_base::time::{Estimate, Instant};
 use gaggle_protocol::wire::client::{ClientFrame, Request};
 use gaggle_protocol::wire::{TAGGED_SINCE, Versions};
 
-/// A server that is silent while a request is pending is probed after this. If it only waits, for copies or for a token,
-/// it answers the probe and is not suspected.
+/// The silence after which a server with a pending request is probed. A server that is only waiting for replication
+/// responds to the probe, and so is not suspected.
 const PROBE_AFTER: Duration = Duration::from_millis(150);
 const _: () = assert!(PROBE_AFTER.as_millis() * 2 <= limits::SERVER_TIMEOUT.as_millis());
-/// A server of feeds that is silent for this long is probed: nobody else would notice its death.
+/// The silence after which a server with only feeds is probed. Without a request, its death would go unnoticed.
 const FEED_PROBE: Duration = Duration::from_secs(1);
-/// A longer silence that ends with a response means overload: a server that only waits would have answered the probe.
+/// The shortest silence before a response that indicates overload. A server that was only waiting would have responded
+/// to the probe by then.
 const LAG_MIN: Duration = Duration::from_millis(200);
-/// The most that counts of such a silence.
+/// The upper bound on a remembered lag.
 const LAG_MAX: Duration = Duration::from_secs(3);
-/// A lag is forgotten after so many times its own length.
+/// A lag is forgotten after this multiple of its own length.
 const LAG_MEMORY: u32 = 8;
 
-/// A call: the session's own come first, so that a lost write is repeated before what was asked after it.
+/// Identifies a call. Internal calls sort first, so that a lost write is repeated before later requests are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum CallKey {
     Own(u64),
@@ -41,9 +52,9 @@ pub(super) enum CallKey {
 pub(super) enum Purpose {
     Call(CallKey),
     Assign,
-    /// To hear from the server at all. Any process answers at once, whatever else it waits for.
+    /// A liveness check. Any process responds at once, whatever else it waits for.
     Probe,
-    /// To learn whether the server holds what was seen.
+    /// A check of whether the server holds all entries of the session token.
     Token,
 }
 
@@ -68,16 +79,17 @@ enum State {
     },
 }
 
+/// The failure detector's view of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Trust {
     Trusted,
-    /// Silent, and probed.
+    /// The server is silent, and has been sent a probe.
     Probed,
-    /// Silent for longer: another server is looked for.
+    /// The server has not responded to the probe in time.
     Suspect,
 }
 
-/// Whether an attempt to connect takes too long to be the only one.
+/// Whether a connection attempt has taken so long that others should run in parallel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Attempt {
     InTime,
@@ -95,9 +107,9 @@ pub(super) struct Connection {
     last_number: u64,
     since: Instant,
     heard: Instant,
-    /// Since when a request is pending and nothing was heard.
+    /// The start of the current silence, while a request is pending.
     waiting_from: Instant,
-    /// How long an answer takes that waits for nothing. Known once the server has greeted.
+    /// The estimated time for a response that waits for nothing. The server's `Hello` gives the first sample.
     round_trip: Option<Estimate>,
     /// How long the handshake or the last response was waited for.
     last_silence: Duration,
@@ -124,7 +136,7 @@ impl Connection {
         self.process
     }
 
-    /// Known once the server has greeted.
+    /// The server's host, which its `Hello` names.
     pub(super) fn host(&self) -> Option<HostId> {
         match self.state {
             State::Open { host, .. } => Some(host),
@@ -137,7 +149,7 @@ impl Connection {
         self.state != State::Dialing
     }
 
-    /// Whether the server has greeted.
+    /// Whether the server's `Hello` has arrived.
     pub(super) fn is_open(&self) -> bool {
         matches!(self.state, State::Open { .. })
     }
@@ -154,12 +166,12 @@ impl Connection {
         self.attempt == Attempt::Late
     }
 
-    /// Whether the server can be believed to answer. A pending probe means little if the server is too far away to have
-    /// answered by now.
-    pub(super) fn answers(&self) -> bool {
+    /// Whether the server appears responsive. A pending probe does not count against a server that is too far away to
+    /// have responded yet.
+    pub(super) fn is_responsive(&self) -> bool {
         match self.trust {
             Trust::Trusted => true,
-            Trust::Probed => self.answers_within() > PROBE_AFTER,
+            Trust::Probed => self.response_time() > PROBE_AFTER,
             Trust::Suspect => false,
         }
     }
@@ -169,8 +181,8 @@ impl Connection {
         (!self.is_open() && self.attempt == Attempt::InTime).then(|| self.since + limits::SERVER_TIMEOUT)
     }
 
-    /// When its silence means something next.
-    fn next_look(&self, id: ConnId, feeds_on: Option<ConnId>) -> Option<Instant> {
+    /// When continued silence will cause a probe or suspicion.
+    fn next_check(&self, id: ConnId, feeds_on: Option<ConnId>) -> Option<Instant> {
         if !self.is_open() {
             return None;
         }
@@ -178,18 +190,19 @@ impl Connection {
             Trust::Suspect => None,
             Trust::Trusted if self.is_idle() => (feeds_on == Some(id)).then(|| self.heard + FEED_PROBE),
             Trust::Trusted => Some(self.waiting_from + PROBE_AFTER),
-            Trust::Probed => Some(self.waiting_from + self.patience()),
+            Trust::Probed => Some(self.waiting_from + self.suspect_after()),
         }
     }
 
-    /// No answer is expected earlier than this (four deviations, as in RFC 6298).
-    fn answers_within(&self) -> Duration {
+    /// The time within which a response should arrive: the mean round trip plus four deviations, as in RFC 6298.
+    fn response_time(&self) -> Duration {
         self.round_trip.map_or(Duration::ZERO, |round_trip| round_trip.above(4))
     }
 
-    /// A longer silence is suspicious. With a fixed bound, clients far away would change servers at each request.
-    fn patience(&self) -> Duration {
-        let usual = (PROBE_AFTER + self.answers_within()).clamp(limits::SERVER_TIMEOUT, limits::SERVER_TIMEOUT_MAX);
+    /// The silence after which the server is suspected. With a fixed value, distant clients would fail over on every
+    /// request.
+    fn suspect_after(&self) -> Duration {
+        let usual = (PROBE_AFTER + self.response_time()).clamp(limits::SERVER_TIMEOUT, limits::SERVER_TIMEOUT_MAX);
         usual.max(3 * self.lag(self.waiting_from))
     }
 
@@ -287,7 +300,7 @@ impl Connections {
         out.push(Output::Send { conn: id, frame });
     }
 
-    /// The request stream is open: greets. Requests need not wait for the server's greeting.
+    /// Sends `Hello` on a newly opened request stream. Requests need not wait for the server's `Hello`.
     pub(super) fn on_connected(&mut self, at: Instant, id: ConnId, out: &mut Outputs) {
         let Some(conn) = self.all.get_mut(&id) else { return };
         conn.state = State::Greeting { from: at };
@@ -295,7 +308,7 @@ impl Connections {
         out.push(Output::Send { conn: id, frame: ClientFrame::Hello { versions: Versions::OURS } });
     }
 
-    /// The server greets: refuses one that is another process, or speaks no common version.
+    /// Handles the server's `Hello`. Fails if the server is not the expected process or has no version in common.
     pub(super) fn on_hello(
         &mut self,
         at: Instant,
@@ -320,7 +333,7 @@ impl Connections {
         Ok(())
     }
 
-    /// Something came from the server: any suspicion was wrong.
+    /// Records that data has arrived from the server, which clears any suspicion.
     pub(super) fn on_heard(&mut self, at: Instant, id: ConnId) {
         let Some(conn) = self.all.get_mut(&id) else { return };
         let silence = match conn.state {
@@ -328,16 +341,17 @@ impl Connections {
             State::Open { .. } => at.since(conn.waiting_from),
             State::Dialing | State::Greeting { .. } => at.since(conn.since),
         };
-        // Halved and not replaced, because a late response and that to its probe arrive together.
+        // Halve the old value instead of replacing it: the probe's response arrives right after the late response.
         conn.last_silence = silence.max(conn.lag(at) / 2);
         (conn.heard, conn.waiting_from) = (at, at);
         self.changed |= conn.trust != Trust::Trusted;
         conn.trust = Trust::Trusted;
     }
 
-    /// The request with this number is answered: says what it was for, and learns how far away the server is. The answer to
-    /// a call may have waited, for copies or a token, so it is only an upper bound; but without it, one slow moment would
-    /// be believed until the next probe.
+    /// Removes a pending request, updates the round-trip estimate, and returns the request's purpose.
+    ///
+    /// A call may have waited for replication, so its duration is only an upper bound on the round trip. It is still
+    /// used, because one slow sample would otherwise persist until the next probe.
     pub(super) fn on_answered(&mut self, at: Instant, id: ConnId, number: u64) -> Option<Purpose> {
         let conn = self.all.get_mut(&id)?;
         let Pending { purpose, from } = conn.pending.remove(&number)?;
@@ -350,27 +364,27 @@ impl Connections {
         Some(purpose)
     }
 
-    /// This attempt to connect takes too long to be the only one.
+    /// Marks a connection attempt as late.
     pub(super) fn note_late(&mut self, id: ConnId) {
         if let Some(conn) = self.all.get_mut(&id) {
             conn.attempt = Attempt::Late;
         }
     }
 
-    /// Looks at every silence that has lasted: says whom to probe, and whom to suspect, and for how long it was silent.
+    /// Advances the failure detectors. Returns the connections to probe and those that have become suspect.
     pub(super) fn watch(&mut self, at: Instant, feeds_on: Option<ConnId>) -> Vec<(ConnId, Silence)> {
         let mut silent = Vec::new();
         for (id, conn) in &mut self.all {
-            if conn.next_look(*id, feeds_on).is_none_or(|look| look > at) {
+            if conn.next_check(*id, feeds_on).is_none_or(|due| due > at) {
                 continue;
             }
             if conn.trust == Trust::Probed {
-                silent.push((*id, Silence::Suspicious(conn.patience())));
+                silent.push((*id, Silence::Suspicious(conn.suspect_after())));
                 conn.trust = Trust::Suspect;
                 self.changed = true;
             } else {
                 silent.push((*id, Silence::Probe));
-                // The wait on an idle connection begins with the probe, on another it goes on.
+                // On an idle connection, the wait only starts with this probe, so it stays trusted for now.
                 if !conn.is_idle() {
                     conn.trust = Trust::Probed;
                     self.changed = true;
@@ -380,9 +394,9 @@ impl Connections {
         silent
     }
 
-    /// When a silence means something next.
+    /// When [`Self::watch`] must run next.
     pub(super) fn next_timeout(&self, feeds_on: Option<ConnId>) -> Option<Instant> {
-        self.iter().filter_map(|(id, conn)| conn.next_look(id, feeds_on)).min()
+        self.iter().filter_map(|(id, conn)| conn.next_check(id, feeds_on)).min()
     }
 
     /// Whether this call is pending on this connection.

@@ -1,4 +1,4 @@
-//! What all machines of a session work with: the time, the connections, what is known of the cluster, and the outputs.
+//! The state that all parts of a session share: the time, the connections, the view of the cluster and the outputs.
 
 use crate::session::cluster::Cluster;
 use crate::session::connections::{Connection, Connections, Purpose};
@@ -13,7 +13,7 @@ pub(super) struct Context {
     pub(super) at: Instant,
     pub(super) connections: Connections,
     pub(super) cluster: Cluster,
-    /// What the present input has brought about so far.
+    /// The outputs of the current input so far.
     pub(super) out: Outputs,
 }
 
@@ -22,7 +22,7 @@ impl Context {
         Self { at: Instant::default(), connections: Connections::default(), cluster, out: Outputs::new() }
     }
 
-    /// The connection to this process, which is dialed if there is none; none if its address is not known.
+    /// Returns a connection to this process, and dials one if necessary. Returns `None` if its address is unknown.
     pub(super) fn connect(&mut self, process: ProcessId) -> Option<ConnId> {
         if let Some(id) = self.connections.to(process) {
             return Some(id);
@@ -45,7 +45,7 @@ impl Context {
         self.send(id, Purpose::Probe, SessionToken::default(), RequestBody::PROBE);
     }
 
-    /// Asks where to go. The server then also tells of changes.
+    /// Requests an assignment, which also subscribes the connection to later changes.
     pub(super) fn ask_assignment(&mut self, id: ConnId) {
         self.send(id, Purpose::Assign, SessionToken::default(), RequestBody::Assign);
     }
@@ -58,7 +58,7 @@ impl Context {
         self.connections.get(id)?.host()
     }
 
-    /// Whether requests may go here, and nowhere better.
+    /// Whether a connection is fit to be the server: open, not suspect or avoided, and to a usable host's primary.
     pub(super) fn is_good_server(&self, id: ConnId) -> bool {
         let Some(conn) = self.connections.get(id) else { return false };
         let Some(host) = conn.host() else { return false };
@@ -68,12 +68,14 @@ impl Context {
             && self.is_ready_enough(host, conn)
     }
 
-    /// Whether clients should use this host, or have no better one. If the director knows no primary there, it may only be
-    /// cut off from the host: a connection that answers proves it wrong. Leaving then would mean moving to a host that is
-    /// cut off, together with the director, from what was seen. If the connection is silent as well, the director is right.
+    /// Whether this host is ready, or the session has no better choice.
+    ///
+    /// A director that knows no primary on the host may just be cut off from it, so a responsive connection overrules
+    /// the director. Leaving would mean moving to the director's side of the partition, which may lack what the session
+    /// has seen. If the connection is silent too, the director is believed.
     fn is_ready_enough(&self, host: HostId, conn: &Connection) -> bool {
         let Some(assignment) = self.cluster.assignment() else { return true };
-        let is_ready = |ready: bool, serving: Option<ProcessId>| ready || serving.is_none() && conn.answers();
+        let is_ready = |ready: bool, serving: Option<ProcessId>| ready || serving.is_none() && conn.is_responsive();
         self.cluster.via().is_some()
             || assignment.hosts.iter().any(|one| one.host == host && is_ready(one.ready, one.serving))
             || self.cluster.primary_elsewhere(None).is_none()

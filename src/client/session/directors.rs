@@ -1,9 +1,13 @@
-//! Who tells the session where to go.
+//! Finds and keeps a director: the process from which the session gets its assignment and later changes to it.
 //!
-//! Every process can direct, but only the connection to one of them is kept, and told of changes. A director knows the
-//! hosts that it reaches, which need not be those that the client reaches: one that is cut off with its host knows no other.
-//! So before "nowhere to go" is believed, the hosts that it calls down are asked as well; and before a new session follows one
-//! that reaches only few.
+//! Any process can act as one. The session starts with a [`Search`], and keeps the connection that first returns an
+//! assignment. It searches again when that connection or the server fails. So there is always a director or a search.
+//!
+//! A director knows only the hosts that it can reach, and the client may reach others. The session therefore asks for a
+//! *second opinion* in two cases:
+//!
+//! - Before it concludes that no host can serve a request, it asks the hosts that the director reports as down.
+//! - Before a new session follows a director that reaches less than half of the cluster, it asks the other processes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -18,10 +22,10 @@ use gaggle_protocol::wire::client::Response;
 
 /// A host that was asked for a second opinion is not asked again for this long, whatever it said.
 const OPINION_LASTS: Duration = Duration::from_secs(2);
-/// A new session waits this long for a second opinion when the first is of a director that reaches only few hosts. When most
-/// hosts are down, each command waits for that.
+/// How long a new session waits for a second opinion if its director reaches only a minority. It must be short, because
+/// every command pays it while most hosts are down.
 const OPINION_WAIT: Duration = Duration::from_millis(150);
-/// While there is nowhere to go, somebody is asked anew this often: a change may have been told to nobody.
+/// The interval between searches while no server is available. The session may have missed a pushed change.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 
 /// The search for a director, and the connection to one.
@@ -29,20 +33,20 @@ const ASK_AGAIN: Duration = Duration::from_millis(500);
 pub(super) struct Directors {
     /// The order in which servers are asked.
     servers: Vec<ProcessId>,
-    /// The connection on which changes of the assignment are told.
+    /// The connection whose pushed assignments the session follows.
     current: Option<ConnId>,
-    /// An attempt at a process that is a better director, and replaces the current one once it has answered: the elected
-    /// director, because only its death is told to everybody; or, if it would die together with the server, a process of
-    /// another host.
+    /// A connection to a preferable director, which replaces the current one once it responds. It leads to the elected
+    /// director, because only that one's death is announced to all clients; or to another host, if the current director
+    /// would die together with the server.
     better: Option<ConnId>,
-    /// Who answered as director last.
+    /// The process that was the session's director last.
     last: Option<ProcessId>,
     search: Option<Search>,
     /// Hosts that were asked for a second opinion, and when.
     opinions: BTreeMap<HostId, Instant>,
-    /// Until when the director is not followed while others are asked who may reach more hosts.
+    /// Until this time, the session waits for a second opinion instead of following the director.
     doubted_until: Option<Instant>,
-    /// When to ask anew, while there is nowhere to go.
+    /// When to search again, while no server is available.
     ask_at: Option<Instant>,
 }
 
@@ -50,12 +54,12 @@ pub(super) struct Directors {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Polled {
     Done,
-    /// Close the connections that nobody uses any more, then poll again.
+    /// A round has ended. The caller must close unused connections and poll again.
     Renewed,
 }
 
 impl Directors {
-    /// Begins with a search.
+    /// Starts with a search among all servers.
     pub(super) fn new(servers: Vec<ProcessId>) -> Self {
         Self {
             servers,
@@ -69,7 +73,7 @@ impl Directors {
         }
     }
 
-    /// Asks these from now on, in this order.
+    /// Sets the processes that later searches ask, in this order.
     pub(super) fn set_servers(&mut self, servers: Vec<ProcessId>) {
         self.servers = servers;
     }
@@ -78,13 +82,13 @@ impl Directors {
         self.current
     }
 
-    /// Who answered as director last.
+    /// The process that was the session's director last.
     pub(super) fn last(&self) -> Option<ProcessId> {
         self.last
     }
 
-    /// Whether a second opinion is awaited before anything is asked of anybody.
-    pub(super) fn is_doubted(&self) -> bool {
+    /// Whether calls must wait for a second opinion.
+    pub(super) fn awaits_second_opinion(&self) -> bool {
         self.doubted_until.is_some() && self.search.as_ref().is_some_and(|search| search.scope() == Scope::Wider)
     }
 
@@ -102,9 +106,9 @@ impl Directors {
         self.search = Some(Search::everybody(asked));
     }
 
-    /// Asks hosts that the director calls down, those that refuse left out, whether they know where to go. Says whether an
-    /// answer is awaited: if not, the director is right.
-    pub(super) fn ask_called_down(&mut self, cx: &Context, refusing: &[HostId]) -> bool {
+    /// Asks for a second opinion from the hosts that the director reports as down, except those in `refusing`. Returns
+    /// whether a search is under way. If none is, the director's view must be accepted.
+    pub(super) fn ask_hosts_reported_down(&mut self, cx: &Context, refusing: &[HostId]) -> bool {
         if self.search.is_some() {
             return true;
         }
@@ -128,10 +132,10 @@ impl Directors {
         self.search.as_ref().map(Search::next_at).into_iter().chain(self.ask_at).chain(self.doubted_until).min()
     }
 
-    /// Asks whoever is due.
+    /// Advances the search, and sends the requests that are due.
     pub(super) fn poll(&mut self, cx: &mut Context) -> Polled {
         self.doubted_until.take_if(|until| *until <= cx.at);
-        if self.ask_at.take_if(|ask_at| *ask_at <= cx.at).is_some() && !self.ask_called_down(cx, &[]) {
+        if self.ask_at.take_if(|ask_at| *ask_at <= cx.at).is_some() && !self.ask_hosts_reported_down(cx, &[]) {
             self.search();
         }
         while let Some(search) = &mut self.search {
@@ -155,7 +159,7 @@ impl Directors {
         Polled::Done
     }
 
-    /// The current director is asked first, then who directs as far as known, who answered last, and all servers.
+    /// Starts a round. It asks the current director first, then the elected one, the previous one, and all others.
     fn begin_round(&mut self, cx: &mut Context) {
         let Some(search) = &mut self.search else { return };
         let mut order = VecDeque::new();
@@ -172,15 +176,15 @@ impl Directors {
         }
     }
 
-    /// Asks without waiting for the server's greeting: that saves a round trip.
+    /// Requests an assignment without waiting for the server's `Hello`, which saves a round trip.
     pub(super) fn on_connected(&self, cx: &mut Context, id: ConnId) {
         if self.better == Some(id) || self.search.as_ref().is_some_and(|search| search.asks(id)) {
             cx.ask_assignment(id);
         }
     }
 
-    /// Takes in the answer of somebody who was asked where to go. Says whether there is a new assignment. The first answer
-    /// wins; later ones are worth less than the changes that the winner will tell.
+    /// Handles the response to an assignment request, and returns whether the assignment was adopted. The first
+    /// response of a search wins. Later ones are ignored, because the winner pushes any changes.
     pub(super) fn on_answer(
         &mut self,
         cx: &mut Context,
@@ -209,20 +213,20 @@ impl Directors {
         let asked = search.map(Search::into_asked).unwrap_or_default();
         self.better = asked.into_iter().find(|id| elected.is_some() && cx.process(*id) == elected);
         if scope == Some(Scope::Down) && cx.cluster.primary_elsewhere(present).is_some() {
-            // Worth asking again, should somebody who is cut off be believed once more.
+            // The second opinion helped, so allow another at once if the session follows an isolated director again.
             self.opinions.clear();
         }
-        // Who is served already stays where all that was seen is.
+        // A session that has had a server stays with that host, which holds all that it has seen.
         let is_new = scope == Some(Scope::Everybody) && present.is_none() && cx.cluster.via().is_none();
         let others: VecDeque<_> = self.servers.iter().copied().filter(|one| Some(*one) != self.last).collect();
-        if is_new && !others.is_empty() && cx.cluster.reaches_few() {
+        if is_new && !others.is_empty() && cx.cluster.reaches_minority() {
             self.search = Some(Search::once(Scope::Wider, cx.at, others));
             self.doubted_until = Some(cx.at + OPINION_WAIT);
         }
         true
     }
 
-    /// This process was asked in vain, or the connection to it is gone: the next one need not wait.
+    /// Records that a connection gave no usable assignment, so that the search moves on without waiting.
     pub(super) fn on_failed(&mut self, cx: &Context, id: ConnId) {
         self.better.take_if(|better| *better == id);
         if let Some(search) = &mut self.search {
@@ -230,7 +234,7 @@ impl Directors {
         }
     }
 
-    /// A connection is gone. Without a director, another one is searched.
+    /// Handles a lost connection, and starts a search if it was the director's.
     pub(super) fn on_disconnected(&mut self, cx: &Context, id: ConnId) {
         if self.current.take_if(|current| *current == id).is_some() {
             self.search();
@@ -243,10 +247,10 @@ impl Directors {
         self.better.take_if(|better| *better == id);
     }
 
-    /// Somebody else tells who directs. The director that we are connected to has lost the duty then, and most likely its
-    /// life; nobody would notice, because nothing is asked of it.
+    /// Handles another process's report of the elected director. If that replaces the session's director, the latter
+    /// has probably died. Its idle connection would not reveal that, so a new search starts.
     pub(super) fn on_other_director(&mut self, cx: &mut Context, director: Option<ProcessId>) {
-        let Some(director) = director.filter(|told| cx.cluster.addr(*told).is_some()) else { return };
+        let Some(director) = director.filter(|named| cx.cluster.addr(*named).is_some()) else { return };
         let before = cx.cluster.replace_director(director).filter(|before| *before != director);
         if before.is_some() && self.current.and_then(|id| cx.process(id)) == before {
             self.current = None;
@@ -254,9 +258,8 @@ impl Directors {
         }
     }
 
-    /// If a host dies together with its director, nobody tells its clients. So a client of that host asks another host's
-    /// primary to direct it: that one learns of each host's death as soon as any process does, and moving there needs no
-    /// handshake.
+    /// Moves the director off the server's host. If both died together, no process would notify the client. Another
+    /// host's primary learns of that failure as soon as any process does, and failing over to it needs no handshake.
     pub(super) fn settle_better(&mut self, cx: &mut Context, server_host: Option<HostId>) {
         let host = self.current.and_then(|id| cx.host(id));
         let is_needed = host.is_some() && host == server_host && cx.cluster.via().is_none();
@@ -270,12 +273,12 @@ impl Directors {
         }
     }
 
-    /// There is somewhere to go.
+    /// Cancels the periodic search, because there is a server or a candidate.
     pub(super) fn on_found(&mut self) {
         self.ask_at = None;
     }
 
-    /// There is nowhere to go: asks anew after a while.
+    /// Schedules another search, because there is neither a server nor a candidate.
     pub(super) fn on_lost(&mut self, at: Instant) {
         self.ask_at.get_or_insert(at + ASK_AGAIN);
     }
@@ -283,8 +286,8 @@ impl Directors {
     #[cfg(test)]
     pub(super) fn check_invariants(&self, cx: &Context) {
         for id in self.current.into_iter().chain(self.better) {
-            assert!(cx.connections.get(id).is_some(), "{id:?} directs and is not there");
+            assert!(cx.connections.get(id).is_some(), "{id:?} is a director without a connection");
         }
-        assert!(self.search.is_some() || self.current.is_some(), "nobody is asked where to go");
+        assert!(self.search.is_some() || self.current.is_some(), "there is neither a director nor a search");
     }
 }

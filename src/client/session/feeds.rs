@@ -1,4 +1,10 @@
-//! Feeds: each survives its servers, continues at its cursor, and tells everything once.
+//! Live streams (*feeds*) that survive failovers without gaps or duplicates (P8).
+//!
+//! A feed is `Waiting` until there is a server, and then `Open` on one QUIC stream. It returns to `Waiting` when the
+//! session leaves that server. If its stream fails, it is first `Paused` for an exponential backoff.
+//!
+//! A feed always reopens at its cursor, which only advances, so it has no gaps. Frames of its earlier streams are
+//! ignored. The same event can still arrive through two log entries, so each feed also filters out recent duplicates.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -13,19 +19,20 @@ use gaggle_protocol::model::requests::response::{NotificationKind, StreamEvent};
 use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::wire::client::{ClientFrame, Followed, StreamRequest};
 
-/// The pause before a feed is opened again at the same server; it doubles.
+/// The first pause before a failed feed is reopened. Each further pause is twice as long.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
-/// It doubles at most this many times, to 0.64 s.
+/// The pause doubles at most this many times, to 0.64 s.
 const REOPEN_DOUBLINGS_MAX: u32 = 5;
-/// So often a feed is opened again without a word.
+/// How often a feed is reopened before the application gets a notice.
 const QUIET_TRIES: u32 = 3;
-/// Posts and notifications remembered. A write that was lost with its host and repeated is another entry, but does the
-/// same. It comes soon after the first, if at all.
+/// How many events one feed remembers to detect duplicates. A write that was lost with its host and repeated has a
+/// second entry with the same effect, which arrives soon after the first, if at all.
 const RECENT_MAX: usize = 4_096;
-/// The same for all streams of a session together, or a gateway would keep gigabytes. It leaves 128 to each of 4,096.
+/// The limit for all feeds of a session together, without which a gateway would keep gigabytes. With 4,096 feeds, each
+/// remembers 128 events.
 const ALL_RECENT_MAX: usize = 1 << 19;
-/// Whoever joins, likes or boosts once more after this has done it again: no request is repeated for so long.
-const DONE_AGAIN: Duration = Duration::from_secs(60);
+/// Equal notifications that are this far apart stem from separate actions, because no request is retried for so long.
+const DUPLICATE_WINDOW: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 struct Feed {
@@ -43,22 +50,22 @@ enum FeedState {
     Open { conn: ConnId, stream: StreamId },
 }
 
-/// What is told once, whatever entry it came by.
+/// The identity of an event for deduplication, independent of the entry that carried it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Told {
+enum EventKey {
     Post(PostId),
     Boost(Timestamp),
-    /// A post with the text of its last edit.
+    /// A version of a post, identified by the timestamp of its edit.
     Text(PostId, Hlc),
     Delete(PostId),
     Notification(NotificationKind, String, Option<PostId>),
 }
 
-impl Told {
-    /// None: it may come again.
+impl EventKey {
+    /// The key of an event, or `None` if the event may be delivered repeatedly.
     fn of(item: &StreamEvent) -> Option<Self> {
         match item {
-            // It may have been undone and made again.
+            // A boost can be undone and made again, so its timestamp identifies it.
             StreamEvent::Post(post) if post.details.boosted_by.is_some() => Some(Self::Boost(post.timestamp)),
             StreamEvent::Post(post) => Some(Self::Post(post.post_id())),
             StreamEvent::Notification { notification, .. } => {
@@ -72,54 +79,54 @@ impl Told {
     }
 }
 
-/// What was told last.
+/// The events that a feed has delivered recently.
 #[derive(Debug, Default)]
 struct Recent {
-    order: VecDeque<Told>,
-    /// With the time of a notification, and the connection that brought it.
-    told: BTreeMap<Told, (Wall, ConnId)>,
+    order: VecDeque<EventKey>,
+    /// For each event, its time (for notifications only) and the connection that brought it.
+    delivered: BTreeMap<EventKey, (Wall, ConnId)>,
 }
 
 impl Recent {
-    /// Remembers the item; says whether it is new.
+    /// Remembers an event, and returns whether it is new.
     fn insert(&mut self, item: &StreamEvent, conn: ConnId) -> bool {
-        let Some(told) = Told::of(item) else { return true };
+        let Some(key) = EventKey::of(item) else { return true };
         let at =
             if let StreamEvent::Notification { notification, .. } = item { notification.created_at() } else { Wall(0) };
-        let before = self.told.insert(told.clone(), (at, conn));
-        // Operators may take a removal back, and the post may go again.
-        let is_gone_again = |on: ConnId| matches!(told, Told::Delete(_)) && on == conn;
-        if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DONE_AGAIN) && !is_gone_again(on)) {
+        let before = self.delivered.insert(key.clone(), (at, conn));
+        // Operators can restore a removed post, so a second delete on the same connection is a new event.
+        let is_gone_again = |on: ConnId| matches!(key, EventKey::Delete(_)) && on == conn;
+        if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DUPLICATE_WINDOW) && !is_gone_again(on)) {
             return false;
         }
-        // It comes with its newest text, and the edits that led there may follow.
-        if let (StreamEvent::Post(post), Told::Post(_)) = (item, &told)
+        // A post arrives with its newest text. Suppress the events of the edits that led to that text.
+        if let (StreamEvent::Post(post), EventKey::Post(_)) = (item, &key)
             && post.details.edited.is_some()
         {
             self.insert(&StreamEvent::Edited(post.clone()), conn);
         }
         if before.is_none() {
-            self.order.push_back(told);
+            self.order.push_back(key);
         }
         true
     }
 
     fn keep_newest(&mut self, count: usize) {
         for oldest in self.order.drain(..self.order.len().saturating_sub(count)) {
-            self.told.remove(&oldest);
+            self.delivered.remove(&oldest);
         }
     }
 }
 
-/// All feeds that somebody reads.
+/// All feeds of the session.
 #[derive(Debug, Default)]
 pub(super) struct Feeds {
     all: BTreeMap<FeedKey, Feed>,
-    /// Those in each state but `Open`. A gateway has thousands, and no request may visit them all.
+    /// This and `paused` index the feeds that are not open. A gateway has thousands, too many to scan per request.
     waiting: BTreeSet<FeedKey>,
     paused: BTreeSet<(Instant, FeedKey)>,
     last_stream: u64,
-    /// The connection of the last server that they had.
+    /// The connection of the feeds' last server.
     server: Option<ConnId>,
 }
 
@@ -159,7 +166,7 @@ impl Feeds {
         });
     }
 
-    /// They go to this connection from now on. Says whether they had another one before.
+    /// Records the feeds' server. Returns whether it replaces a different one.
     pub(super) fn move_to(&mut self, conn: ConnId) -> bool {
         self.server.replace(conn).is_some_and(|before| before != conn)
     }
@@ -173,7 +180,7 @@ impl Feeds {
         }
     }
 
-    /// The connection that this stream of the feed is on; none if the feed has another stream by now.
+    /// The connection of this stream, or `None` if it is no longer the feed's current stream.
     pub(super) fn conn_of(&self, key: FeedKey, stream: StreamId) -> Option<ConnId> {
         match self.all.get(&key)?.state {
             FeedState::Open { conn, stream: present } if present == stream => Some(conn),
@@ -181,8 +188,8 @@ impl Feeds {
         }
     }
 
-    /// Tells the feed's reader what is new to it. The cursor does not show that: a post that was made after a join, but
-    /// before the join arrived here, is told late.
+    /// Delivers the events that are not duplicates, and advances the cursor. The cursor cannot serve as the filter: a
+    /// post that was written after a follow, but reached the host before that follow did, is delivered late.
     pub(super) fn on_items(&mut self, cx: &mut Context, key: FeedKey, items: Vec<StreamEvent>, cursor: &VersionVector) {
         let remembered = RECENT_MAX.min(ALL_RECENT_MAX / self.all.len().max(1));
         let Some(feed @ &mut Feed { state: FeedState::Open { conn, .. }, .. }) = self.all.get_mut(&key) else {
@@ -195,12 +202,12 @@ impl Feeds {
         cx.out.push(Output::FeedItems { feed: key, items, cursor: feed.cursor.clone() });
     }
 
-    /// Whether the feed has just failed so often in a row that people should know.
-    pub(super) fn begins_to_last(&self, key: FeedKey) -> bool {
+    /// Whether the feed's consecutive failures have just reached the threshold for a notice.
+    pub(super) fn needs_notice(&self, key: FeedKey) -> bool {
         self.all.get(&key).is_some_and(|feed| feed.tries == QUIET_TRIES)
     }
 
-    /// The feed is opened again after a pause.
+    /// Reopens a feed after its next backoff.
     pub(super) fn pause(&mut self, at: Instant, key: FeedKey) {
         if let Some(feed) = self.all.get_mut(&key) {
             let until = at + REOPEN_PAUSE * (1 << feed.tries.min(REOPEN_DOUBLINGS_MAX));
@@ -219,7 +226,7 @@ impl Feeds {
         }
     }
 
-    /// This connection is gone, or not the server's any more: its feeds wait for another.
+    /// Closes the streams on a connection that was lost or left. Their feeds wait for the next server.
     pub(super) fn leave(&mut self, left: ConnId, out: &mut Outputs) {
         for (key, feed) in &mut self.all {
             if let FeedState::Open { conn, stream } = feed.state

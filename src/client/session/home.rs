@@ -1,5 +1,8 @@
-//! The way back to the preferred host. Without it, every gateway would stay with the host that was ready first or that
-//! survived the last failure, and more hosts would add no read capacity.
+//! Returns a session to its preferred host. Otherwise every gateway would stay with the host that was ready first or
+//! that survived the last failure, and more hosts would add no read capacity.
+//!
+//! While another host serves the session, a periodic [`Check`] connects to the preferred host's primary and sends a
+//! [`Probe`] with the session token. The session moves only after that probe has passed, and when no write is pending.
 
 use std::time::Duration;
 
@@ -21,7 +24,7 @@ const INTERVAL_MAX: Duration = Duration::from_secs(64);
 pub(super) struct Home {
     host: Option<HostId>,
     interval: Duration,
-    /// From then on, the last return counts as a success and the interval is reset.
+    /// After this time, the last return counts as a success and the interval is reset.
     proven_at: Instant,
     check: Check,
     /// The connection to the host's primary, until the session moves there.
@@ -37,6 +40,7 @@ enum Probe {
     Passed,
 }
 
+/// The timer for the next check. It is `Unplanned` while the preferred host serves the session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Check {
     Unplanned,

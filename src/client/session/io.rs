@@ -1,4 +1,4 @@
-//! What goes into a session and what comes out of it.
+//! The inputs, outputs and configuration of a session.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -49,10 +49,10 @@ pub enum Notice {
     },
 }
 
-/// What a caller asks.
+/// A caller's request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Ask {
-    /// Who asks, if not the session's own key.
+    /// The key on whose behalf the request is made, if it is not the session's own.
     pub(crate) key: Option<PublicKey>,
     pub(crate) body: RequestBody,
     /// Set if it is an app's act.
@@ -65,34 +65,34 @@ impl From<RequestBody> for Ask {
     }
 }
 
-/// Whether the connections prove a person's key.
+/// Whether the session's connections authenticate with a user's key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Login {
-    /// No: only assignments, status and drain can be asked, and no server is chosen.
+    /// They do not. The session chooses no server, and can request only assignments, status, health and drains.
     Anonymous,
     Person,
 }
 
 #[derive(Debug, Clone)]
 pub(crate) struct SessionConfig {
-    /// The processes that may be connected to, in the order in which they are asked where to go.
+    /// The processes that the session may connect to, in the order in which it asks them for an assignment.
     pub(crate) servers: Vec<(ProcessId, SocketAddr)>,
-    /// Asked before them.
+    /// A process to ask before those in `servers`.
     pub(crate) director: Option<ProcessId>,
     /// Use this host only.
     pub(crate) via: Option<HostId>,
-    /// Begin with this host, if it is ready.
+    /// Prefer this host whenever it is ready.
     pub(crate) near: Option<HostId>,
-    /// What has been seen in earlier sessions.
+    /// The token of an earlier session to continue from.
     pub(crate) token: SessionToken,
     pub(crate) standby: Standby,
-    /// How long a server must have been good before a standby is connected: not for a single question, nor by a whole
-    /// crowd in the moment after it has moved.
+    /// How long the session waits after choosing a server before it connects to a standby. The delay spares one-shot
+    /// commands a handshake, and avoids a second wave of handshakes just after many clients have failed over.
     pub(crate) standby_after: Duration,
     pub(crate) login: Login,
 }
 
-/// Why a connection ended or did not come to be.
+/// Why a connection ended or could not be established.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Trouble {
     pub(crate) kind: TroubleKind,
@@ -101,15 +101,15 @@ pub(crate) struct Trouble {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TroubleKind {
-    /// Silence, a reset, no room: it may be otherwise soon.
+    /// A failure that may be temporary, such as a timeout, a reset or a full server.
     Network,
     /// The process does not prove its key, or does not accept ours.
     Identity,
-    /// Bytes or versions that are not understood.
+    /// The process sent malformed data, or has no version in common with the client.
     Protocol,
 }
 
-/// What happens to a session.
+/// An event that the driver passes to a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Input {
     /// The first input.
@@ -122,11 +122,11 @@ pub(crate) enum Input {
     Disconnected { conn: ConnId, trouble: Trouble },
     /// A frame came on the request stream.
     Frame { conn: ConnId, frame: ServerFrame },
-    /// A part of one came. Over a thin line the whole may take seconds, and the answer to a probe waits behind it.
+    /// Part of a frame arrived. On a slow link, a frame may take seconds and delay the response to a probe.
     Receiving { conn: ConnId },
-    /// These processes may be connected to from now on, and no others.
+    /// Replaces the processes that the session may connect to.
     Servers { servers: Vec<(ProcessId, SocketAddr)> },
-    /// A caller asks, and gives up at the deadline.
+    /// A caller makes a request, which fails at the deadline.
     Call { call: CallId, ask: Ask, deadline: Instant },
     /// A caller wants a feed that begins after this cursor.
     FeedWant { feed: FeedKey, list: StreamRequest, since: VersionVector },
@@ -134,32 +134,32 @@ pub(crate) enum Input {
     FeedFrame { feed: FeedKey, stream: StreamId, frame: FeedFrame },
     /// A feed's stream broke or could not be opened.
     FeedBroken { feed: FeedKey, stream: StreamId },
-    /// Nobody reads this feed any more.
+    /// The caller has dropped this feed.
     FeedDropped { feed: FeedKey },
 }
 
-/// What a session wants done.
+/// An action that the driver must perform for a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Output {
     /// Connect to one of the configured servers; answered by `Connected` or `ConnectFailed`.
     Dial { conn: ConnId, process: ProcessId, addr: SocketAddr },
-    /// End a connection, or the attempt at one. The session wants to hear nothing more of it.
+    /// Close a connection or cancel its attempt. The session needs no further input about it.
     Close { conn: ConnId },
     /// Send a frame on the request stream.
     Send { conn: ConnId, frame: ClientFrame },
     /// Open a stream for a feed, send this frame, and read.
     OpenFeed { conn: ConnId, feed: FeedKey, stream: StreamId, frame: ClientFrame },
-    /// Close a feed's stream. What it still brings is ignored.
+    /// Close a feed's stream. Any further frames from it are ignored.
     CloseFeed { feed: FeedKey, stream: StreamId },
     /// Give the feed's reader these items, which may be none; at most once for each `FeedFrame`.
     FeedItems { feed: FeedKey, items: Vec<StreamEvent>, cursor: VersionVector },
     /// End the feed with this error.
     FeedRefused { feed: FeedKey, error: ClientError },
-    /// Answer a call.
+    /// Complete a call with this result.
     Answer { call: CallId, result: Result<Response, ClientError> },
-    /// Tell whoever listens.
+    /// Pass a notice to the application.
     Notice(Notice),
 }
 
-/// What a session wants done, in order.
+/// The actions to perform, in order.
 pub(crate) type Outputs = Vec<Output>;

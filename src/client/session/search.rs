@@ -1,4 +1,12 @@
-//! The order and pace in which processes are asked where to go: one after the other, as RFC 8305 does.
+//! The timing of a search for a director.
+//!
+//! Processes are asked in order, with a short delay between attempts, while earlier attempts keep running. A failure
+//! starts the next attempt at once. These are the staggered attempts of Happy Eyeballs (RFC 8305), applied to processes
+//! instead of addresses.
+//!
+//! A round goes from `Fresh` to `Asking`, and to `Waiting` when its queue is empty. After a timeout that grows with
+//! each round, its attempts are abandoned and it is `Fresh` again. The owner drops the search once it has an
+//! assignment.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -8,23 +16,24 @@ use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 
-/// Processes asked at once. The dead ones among them are waited for, and all of a host's may be dead.
+/// The most concurrent attempts. One at a dead process lasts until its timeout, and all processes of a host may be
+/// dead.
 const ASKED_MAX: usize = limits::HOST_PROCESSES_MAX;
-/// Half of how long answers are waited for in the first round; it doubles.
+/// The base of the wait for responses at the end of a round. It is doubled for each round, including the first.
 const FIRST_PATIENCE: Duration = Duration::from_millis(250);
-/// The pause after a round in which everybody failed; it doubles.
+/// The base of the pause after a round in which all attempts failed. It is doubled in the same way.
 const ROUND_PAUSE: Duration = Duration::from_millis(100);
-/// So often at most: one second and a half.
+/// The most doublings, which limits the pause to 1.6 s.
 const ROUND_DOUBLINGS_MAX: u32 = 4;
 
-/// Who is asked.
+/// Which processes a search asks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scope {
     /// All servers, in rounds, until one has answered.
     Everybody,
-    /// Processes of hosts that the director calls down, once each.
+    /// The processes of the hosts that the director reports as down, once each.
     Down,
-    /// Everybody else, once each: somebody may reach more hosts than the director does.
+    /// All processes but the director, once each, in case one of them reaches more hosts.
     Wider,
 }
 
@@ -33,23 +42,23 @@ enum Stage {
     /// A round is to begin.
     Fresh,
     Asking,
-    /// Everybody has been asked.
+    /// All processes of the round have been asked.
     Waiting,
 }
 
-/// What a search wants done.
+/// What the owner of a search must do next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Begin a round, with everybody in order.
+    /// Call [`Search::begin`] with the processes to ask.
     Begin,
     Ask(ProcessId),
-    /// Give up on those asked in this round, and look again what is due.
+    /// Abandon this round's attempts, and poll again.
     Renew,
-    /// Nothing yet.
+    /// Wait until [`Search::next_at`].
     Wait,
 }
 
-/// A search for a process that says where to go.
+/// A search for a process that returns an assignment.
 #[derive(Debug)]
 pub(super) struct Search {
     scope: Scope,
@@ -61,13 +70,13 @@ pub(super) struct Search {
 }
 
 impl Search {
-    /// A search that begins at once. Attempts of an earlier one may still answer.
+    /// A search among all servers that starts at once. It takes over the attempts in `asked` from an earlier search.
     pub(super) fn everybody(asked: BTreeSet<ConnId>) -> Self {
         let (stage, queue) = (Stage::Fresh, VecDeque::new());
         Self { scope: Scope::Everybody, stage, queue, asked, next_at: Instant::default(), rounds: 0 }
     }
 
-    /// A search among these, once each.
+    /// A search that asks each process in `queue` once.
     pub(super) fn once(scope: Scope, at: Instant, queue: VecDeque<ProcessId>) -> Self {
         Self { scope, stage: Stage::Asking, queue, asked: BTreeSet::new(), next_at: at, rounds: 0 }
     }
@@ -88,7 +97,7 @@ impl Search {
         self.asked
     }
 
-    /// What is due.
+    /// Returns the next step that is due.
     pub(super) fn step(&mut self, at: Instant) -> Step {
         if self.next_at > at {
             return Step::Wait;
@@ -121,7 +130,7 @@ impl Search {
     fn next(&mut self, at: Instant) -> Step {
         self.next_at = at + limits::DIRECTOR_STAGGER;
         if self.asked.len() >= ASKED_MAX && !self.queue.is_empty() {
-            // A place is free once an attempt has failed, at the latest when its time is up.
+            // A slot becomes free when an attempt fails, at the latest at its timeout.
             self.next_at = at + limits::CONNECT_TIMEOUT;
             return Step::Wait;
         }
@@ -129,13 +138,13 @@ impl Search {
             return Step::Ask(process);
         }
         self.stage = Stage::Waiting;
-        // A cluster that starts now is found soon; one behind a slow path gets its time in a later round.
+        // Short early rounds find a starting cluster soon. Longer later rounds allow for a slow network.
         let patience = limits::CONNECT_TIMEOUT.min(FIRST_PATIENCE * self.factor());
         self.next_at = at + if self.asked.is_empty() { self.pause() } else { patience };
         Step::Wait
     }
 
-    /// One of those asked is gone, or does not know: the next one need not wait.
+    /// Records a failed attempt, so that the next one starts without waiting.
     pub(super) fn on_failed(&mut self, at: Instant, id: ConnId) {
         if !self.asked.remove(&id) {
             return;

@@ -1,4 +1,11 @@
-//! What has been seen, and the person's own writes that too few hosts hold.
+//! The session token, and the client's own writes that too few hosts hold.
+//!
+//! The token is a version vector of everything that the session has read or written. Requests carry it, and a server
+//! catches up to it before responding, which provides the session guarantees (P3). It only grows, except when no
+//! reachable host holds some of its entries.
+//!
+//! A write that was acknowledged with one copy can be lost with its host. The session remembers it until a later
+//! acknowledgement shows that it has been replicated, and repeats it if it is reported missing before then.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -9,12 +16,12 @@ use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::response::StreamEvent;
 use gaggle_protocol::wire::client::{ActTerms, Attempt, RequestBody, Response};
 
-/// Own writes with too few copies that are remembered; beyond, the oldest is forgotten.
+/// The most under-replicated writes that are remembered. Beyond this, the oldest is forgotten.
 const DOUBTFUL_MAX: usize = 256;
-/// From so many copies on, no single host's loss loses a write.
+/// The number of copies with which a write survives the loss of any one host.
 const COPIES_SAFE: u32 = 2;
 
-/// A write of this person that was acknowledged with fewer copies than asked for.
+/// A write of this session that was acknowledged with one copy, although it asked for more.
 #[derive(Debug, Clone)]
 pub(super) struct Doubtful {
     pub(super) key: Option<PublicKey>,
@@ -26,36 +33,37 @@ pub(super) struct Doubtful {
     user: UserId,
 }
 
-/// What has been seen.
+/// What the session has read and written.
 #[derive(Debug)]
 pub(super) struct Seen {
-    /// What requests ask for, and what later sessions begin with. What no host in reach has is forgotten: otherwise every
-    /// later session would look for it again, and in vain if it is lost.
+    /// The token for requests and for later sessions. Entries that no reachable host holds are removed. Otherwise every
+    /// later session would search for them again, in vain if they are lost.
     token: SessionToken,
-    /// Hosts that have said that something is missing, since one had all or nobody did.
+    /// The hosts that have responded with `Missing` since a call last succeeded or entries were last given up.
     lacking: Vec<HostId>,
-    /// Up to where missing entries have been told of.
-    told: BTreeMap<Origin, Seq>,
+    /// For each origin, the last missing entry that has been reported to the application.
+    reported: BTreeMap<Origin, Seq>,
     doubtful: VecDeque<Doubtful>,
 }
 
 impl Seen {
     pub(super) fn new(token: SessionToken) -> Self {
-        Self { token, lacking: Vec::new(), told: BTreeMap::new(), doubtful: VecDeque::new() }
+        Self { token, lacking: Vec::new(), reported: BTreeMap::new(), doubtful: VecDeque::new() }
     }
 
     pub(super) fn token(&self) -> &SessionToken {
         &self.token
     }
 
-    /// The time alone is no news, and would be saved after each answer.
+    /// Merges a token if it has new entries. A newer time alone is ignored, or the token would be saved after every
+    /// response.
     pub(super) fn merge(&mut self, token: &SessionToken) {
         if !self.token.vector.covers(&token.vector) {
             self.token.merge(token);
         }
     }
 
-    /// A host lacks something. Says whether it had not said so yet.
+    /// Records that a host lacks entries of the token. Returns whether that is new.
     pub(super) fn note_lacking(&mut self, host: HostId) -> bool {
         let is_news = !self.lacking.contains(&host);
         if is_news {
@@ -64,35 +72,36 @@ impl Seen {
         is_news
     }
 
-    /// Who lacks something, this host included.
+    /// The hosts that lack entries of the token, plus `host`.
     pub(super) fn lacking_with(&self, host: Option<HostId>) -> Vec<HostId> {
         self.lacking.iter().copied().chain(host).collect()
     }
 
-    /// A host had all that was asked with.
+    /// Records that a host has satisfied a request's token.
     pub(super) fn on_satisfied(&mut self) {
         self.lacking.clear();
     }
 
-    /// No host in reach has these entries. Says whether people do not know of these gaps yet.
+    /// Removes entries that no reachable host holds from the token. Returns whether the application must be notified.
     pub(super) fn forget(&mut self, gaps: &[(EntryId, EntryId)]) -> Gaps {
         self.lacking.clear();
         let mut news = Gaps::Known;
         for (first, last) in gaps {
-            // If a later entry was seen meanwhile, so were these.
+            // If a later entry has been seen meanwhile, some host holds these too.
             if self.token.vector.get(last.origin) <= last.seq {
                 self.token.vector.set(first.origin, Seq(first.seq.0.saturating_sub(1)));
             }
-            let told = self.told.entry(last.origin).or_default();
-            if last.seq > *told {
-                *told = last.seq;
+            let reported = self.reported.entry(last.origin).or_default();
+            if last.seq > *reported {
+                *reported = last.seq;
                 news = Gaps::New;
             }
         }
         news
     }
 
-    /// Remembers a write that too few hosts hold, and forgets those that enough do. `held` is what the host that answers has.
+    /// Remembers an under-replicated write, and forgets earlier ones that this acknowledgement shows to be replicated.
+    /// `held` is the version vector of the responding host.
     pub(super) fn note_written(&mut self, Ask { key, body, terms }: &Ask, response: &Response, held: &VersionVector) {
         // A checkpoint describes its own host, and would crowd out the writes of users.
         let is_repeatable = !body.is_import() && !matches!(body.action(), Some(Action::CheckpointInbox(_)));
@@ -100,7 +109,7 @@ impl Seen {
         let Some((id, written)) = id.zip(response.written()) else { return };
         self.doubtful.retain(|doubtful| (doubtful.key, &doubtful.id) != (key, id));
         if written.copies >= COPIES_SAFE {
-            // Or a restore would bring back a post that had one copy, without its delete that had two.
+            // Otherwise, after a restore, a post that had one copy would be repeated without its delete that had two.
             let later = written.accepted.entry;
             let is_copied = |entry: EntryId| match entry.origin.host == written.host {
                 true => entry.origin == later.origin && entry.seq < later.seq,
@@ -132,8 +141,9 @@ impl Seen {
         self.doubtful.push_back(Doubtful { key, id: id.clone(), body, terms, entry, user });
     }
 
-    /// Forgets posts that a feed tells to be deleted. Another device may have done that, and would not repeat it.
-    pub(super) fn note_told(&mut self, items: &[StreamEvent]) {
+    /// Forgets the posts that a feed reports as deleted. Another device may have deleted them, and would not repeat the
+    /// delete if this session repeated the post.
+    pub(super) fn note_deletes(&mut self, items: &[StreamEvent]) {
         for item in items {
             if let StreamEvent::Deleted { post, .. } = item {
                 self.doubtful.retain(|doubtful| (doubtful.user, &doubtful.id) != (post.author, &post.request));
@@ -141,7 +151,7 @@ impl Seen {
         }
     }
 
-    /// Own writes among what is missing, oldest first.
+    /// The remembered writes that fall within these gaps, oldest first.
     pub(super) fn doubtful_in(&self, gaps: &[(EntryId, EntryId)]) -> Vec<Doubtful> {
         let is_missing = |entry: EntryId| {
             gaps.iter()
@@ -151,7 +161,7 @@ impl Seen {
     }
 }
 
-/// Whether people have been told of gaps.
+/// Whether the application has already been notified of some gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gaps {
     Known,

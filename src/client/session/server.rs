@@ -1,7 +1,13 @@
-//! The server: the connection to which requests go, the attempts at others when it fails, and the one that stands by.
+//! Chooses the session's *server*: the primary that gets its requests.
 //!
-//! A client stays with a responsive server unless the director knows a better one, because the director itself may be
-//! isolated.
+//! - While the server is *good* ([`Context::is_good_server`]), the session stays with it. It may keep a *standby*
+//!   connection to the likely successor.
+//! - Otherwise, *candidates* race to replace it, and the first good one wins. The old connection stays open meanwhile,
+//!   and the race is cancelled if it recovers.
+//! - With neither a good server nor a candidate, the session is *lost*, and asks directors periodically.
+//!
+//! A connection becomes the server only after its `Hello`. A client stays with a responsive server unless the director
+//! knows a better one, because the director itself may be isolated.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,16 +19,16 @@ use crate::session::io::{ConnId, Notice, Output};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::time::Instant;
 
-/// Connections that race to become the server.
+/// The most connections that are dialled to race for the server's place.
 const CANDIDATES_MAX: usize = 3;
 
-/// What people know of a change of servers that is under way.
+/// Whether the application has been notified of a failover in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum LossNotice {
-    Untold,
-    /// That the server is lost. They wait for news.
-    Told,
-    /// Nothing, and they need not know: the server works, but another one is better.
+    Unsent,
+    /// It got `Reconnecting`, and must get `Moved` once there is a server again.
+    Sent,
+    /// It needs no notice, because the server works and the session only moves to a better one.
     Unneeded,
 }
 
@@ -30,7 +36,7 @@ enum LossNotice {
 #[derive(Debug)]
 pub(super) struct Server {
     current: Option<ConnId>,
-    /// The last server; outlives its connection.
+    /// The most recent server, which is remembered after its connection is gone.
     last: Option<(HostId, ProcessId)>,
     pub(super) home: Home,
     candidates: BTreeSet<ConnId>,
@@ -38,9 +44,9 @@ pub(super) struct Server {
     keep_standby: Standby,
     standby_after: Duration,
     standby: Option<ConnId>,
-    /// The standby before it, until the new one has answered: that may be a process that is still down.
+    /// The previous standby. It is kept until the new one responds, because that process may still be down.
     former_standby: Option<ConnId>,
-    /// When a standby is worth its handshake.
+    /// When to connect to a standby.
     standby_at: Option<Instant>,
 }
 
@@ -51,7 +57,7 @@ impl Server {
             last: None,
             home: Home::new(near),
             candidates: BTreeSet::new(),
-            loss: LossNotice::Untold,
+            loss: LossNotice::Unsent,
             keep_standby,
             standby_after,
             standby: None,
@@ -78,7 +84,7 @@ impl Server {
         self.current.filter(|id| cx.is_good_server(*id))
     }
 
-    /// Whether no server is known, nor tried.
+    /// Whether there is neither a good server nor a candidate.
     pub(super) fn is_lost(&self, cx: &Context) -> bool {
         self.good(cx).is_none() && self.candidates.is_empty()
     }
@@ -94,11 +100,11 @@ impl Server {
         late.chain(self.standby_at).chain(self.home.next_timeout()).min()
     }
 
-    /// Finds a good server if the present one is not. Returns the one that was left.
+    /// Looks for a replacement if the server is not good. After a switch, returns the previous server's connection.
     pub(super) fn settle(&mut self, cx: &mut Context) -> Option<ConnId> {
         if self.good(cx).is_some() {
             self.candidates.clear();
-            self.tell_found(cx);
+            self.notify_recovered(cx);
             return None;
         }
         // The first candidate that has answered wins, whichever is preferred by now.
@@ -108,7 +114,7 @@ impl Server {
         let silent = self.current.and_then(|id| cx.connections.get(id)).filter(|conn| !conn.is_trusted());
         let process = cx.cluster.choose(self.last_host().or(self.home.host()), silent.map(|conn| conn.process()))?;
         if self.candidates.len() >= CANDIDATES_MAX {
-            // Whoever has greeted is out of the race: another process serves in its place by now, or it would have won.
+            // A candidate that has sent `Hello` without winning has been replaced as primary, so free its slot.
             self.candidates.retain(|id| cx.host(*id).is_none());
         }
         match cx.connections.to(process) {
@@ -127,7 +133,7 @@ impl Server {
         self.switch_to(cx, id)
     }
 
-    /// Prepares the way to the preferred host, while the present server is good.
+    /// Advances the checks of the preferred host, while the current server is good.
     pub(super) fn settle_home(&mut self, cx: &mut Context, token: &SessionToken) {
         if let Some(present) = self.good(cx).and_then(|id| cx.host(id)) {
             self.home.settle(cx, present, token);
@@ -143,36 +149,36 @@ impl Server {
         self.candidates.clear();
         let before = self.last.replace((host, process));
         let is_news = match self.loss {
-            LossNotice::Untold => before.is_some_and(|before| before != (host, process)),
-            LossNotice::Told => true,
+            LossNotice::Unsent => before.is_some_and(|before| before != (host, process)),
+            LossNotice::Sent => true,
             LossNotice::Unneeded => false,
         };
         if is_news {
             cx.out.push(Output::Notice(Notice::Moved { host, process }));
         }
-        self.loss = LossNotice::Untold;
+        self.loss = LossNotice::Unsent;
         left
     }
 
-    /// A server that was silent has answered after all.
-    fn tell_found(&mut self, cx: &mut Context) {
-        let loss = std::mem::replace(&mut self.loss, LossNotice::Untold);
-        if let (LossNotice::Told, Some((host, process))) = (loss, self.last) {
+    /// Emits `Moved` if a server that was reported lost has recovered.
+    fn notify_recovered(&mut self, cx: &mut Context) {
+        let loss = std::mem::replace(&mut self.loss, LossNotice::Unsent);
+        if let (LossNotice::Sent, Some((host, process))) = (loss, self.last) {
             cx.out.push(Output::Notice(Notice::Moved { host, process }));
         }
     }
 
-    /// The server is silent or gone: tells people, once.
-    pub(super) fn tell_lost(&mut self, cx: &mut Context) {
-        if self.loss != LossNotice::Told {
-            self.loss = LossNotice::Told;
+    /// Emits `Reconnecting`, once per failover.
+    pub(super) fn notify_lost(&mut self, cx: &mut Context) {
+        if self.loss != LossNotice::Sent {
+            self.loss = LossNotice::Sent;
             cx.out.push(Output::Notice(Notice::Reconnecting));
         }
     }
 
-    /// The server will be left because it lacks something.
+    /// Suppresses the notice for a move that happens only because the server lags.
     pub(super) fn on_lacking(&mut self) {
-        if self.loss == LossNotice::Untold {
+        if self.loss == LossNotice::Unsent {
             self.loss = LossNotice::Unneeded;
         }
     }
@@ -185,8 +191,9 @@ impl Server {
         self.former_standby.take_if(|standby| *standby == id);
     }
 
-    /// Attempts that take long are not waited for alone. Says whether there are any.
-    pub(super) fn end_patience(&mut self, cx: &mut Context) -> bool {
+    /// Handles expired timers. A late candidate keeps running, but its process is avoided so that another is dialled
+    /// too. Returns whether any candidate became late.
+    pub(super) fn handle_timeout(&mut self, cx: &mut Context) -> bool {
         self.standby_at.take_if(|at| *at <= cx.at);
         self.home.on_timeout(cx.at);
         let is_late =
@@ -202,14 +209,14 @@ impl Server {
     }
 
     /// Whether more connections are worth their handshakes: the server has been good for a while.
-    pub(super) fn may_keep_more(&self, cx: &Context) -> bool {
+    pub(super) fn may_open_spares(&self, cx: &Context) -> bool {
         self.keep_standby == Standby::Next && self.standby_at.is_none() && self.good(cx).is_some()
     }
 
-    /// Keeps a connection to whoever would take over: moving there needs no handshake. When the server of a crowd dies,
-    /// handshakes are most of the pause.
+    /// Keeps a connection to the server's likely successor, so that failing over needs no handshake. When a server with
+    /// many clients dies, handshakes make up most of the pause.
     pub(super) fn settle_standby(&mut self, cx: &mut Context) {
-        if self.may_keep_more(cx)
+        if self.may_open_spares(cx)
             && let Some(next) = self.last.and_then(|last| cx.cluster.next_in_line(last))
             && self.standby.and_then(|id| cx.process(id)) != Some(next)
         {
@@ -225,7 +232,7 @@ impl Server {
     #[cfg(test)]
     pub(super) fn check_invariants(&self, cx: &Context) {
         for id in self.standby.iter().chain(&self.former_standby).chain(&self.candidates).chain(&self.home.conn()) {
-            assert!(cx.connections.get(*id).is_some(), "{id:?} is used and not there");
+            assert!(cx.connections.get(*id).is_some(), "{id:?} is in use but has no connection");
         }
         assert!(self.current.is_none_or(|id| cx.host(id).is_some()), "the server has not greeted");
     }

@@ -1,4 +1,4 @@
-//! Stories of a session: each input with the whole list of what it brings about.
+//! Scripted tests of a session. Most compare the whole list of outputs that each input causes.
 
 mod chaos;
 mod directors;
@@ -35,7 +35,7 @@ fn addr(port: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], port))
 }
 
-/// M1 directs; W5 and W6 are of h3, W8 of h4.
+/// Each process's name, host and port. M1 is the director.
 const PROCESSES: [(&str, &str, u16); 4] = [("M1", "h1", 1), ("W5", "h3", 5), ("W6", "h3", 6), ("W8", "h4", 8)];
 
 fn address_of(process: &str) -> SocketAddr {
@@ -130,7 +130,7 @@ impl Rig {
         out
     }
 
-    /// Lets time pass up to the next due moment, and over it.
+    /// Advances the time to the next timeout, and handles it.
     fn due(&mut self) -> Outputs {
         let at = self.session.poll_timeout().expect("nothing is due");
         self.ms = self.ms.max(at.as_micros().div_ceil(1_000));
@@ -160,7 +160,7 @@ impl Rig {
         self.input(Input::Call { call: CallId(call), ask: body.into(), deadline })
     }
 
-    /// M1 (connection 1) has directed to W5 (connection 2), which serves.
+    /// A session whose director is M1 (connection 1) and whose server is W5 (connection 2).
     fn served(change: impl FnOnce(&mut SessionConfig)) -> Self {
         let mut rig = Self::new(change);
         assert_eq!(rig.input(Input::Start), [dial(1, "M1")]);
@@ -268,7 +268,7 @@ fn a_silent_server_is_probed_and_then_left_once_another_has_answered() {
     rig.call(1, post_body("a"));
     assert_eq!(rig.due(), [ask(2, 2, SessionToken::default(), RequestBody::PROBE)]);
     assert_eq!(rig.ms, 150);
-    // Suspected: the director is asked anew, and the next host is tried beside.
+    // The server is now suspect. The session asks the director again, and dials the next host in parallel.
     let out = rig.due();
     assert_eq!(rig.ms, 300);
     let assign = ask(1, 2, SessionToken::default(), RequestBody::Assign);
@@ -291,7 +291,7 @@ fn a_server_that_only_waits_is_kept() {
 }
 
 #[test]
-fn a_standby_that_serves_now_gets_everything_unanswered_at_once() {
+fn pending_calls_move_at_once_to_a_standby_that_becomes_primary() {
     let mut rig = Rig::new(|config| config.standby = Standby::Next);
     rig.input(Input::Start);
     rig.input(Input::Connected { conn: ConnId(1) });
@@ -313,15 +313,15 @@ fn a_standby_that_serves_now_gets_everything_unanswered_at_once() {
     assert_eq!(out, [vec![moved, close(2), dial(4, "W5")], again.to_vec()].concat());
 }
 
-/// With its disk, it has lost the number of its epoch.
+/// A host that has lost its disk restarts its epochs.
 #[test]
-fn a_host_that_begins_anew_is_believed_when_its_last_primary_has_failed() {
+fn a_lower_epoch_is_accepted_once_the_known_primary_has_failed() {
     let servers: Vec<_> = PROCESSES.iter().map(|(name, _, port)| (id(name), addr(*port))).collect();
     for failure in ["it is silent", "it does not serve"] {
         let mut cluster = Cluster::new(&servers, None);
         cluster.adopt(assignment(("W5", 20)));
         cluster.adopt(assignment(("W6", 1)));
-        assert_eq!(cluster.primary_of(host("h3")), Some(id("W5")), "an older picture");
+        assert_eq!(cluster.primary_of(host("h3")), Some(id("W5")), "an older epoch is ignored");
         if failure == "it is silent" {
             cluster.avoid(Instant::from_micros(0), id("W5"));
         } else {
@@ -347,30 +347,30 @@ fn a_standby_is_dialed_when_the_server_has_been_good_for_a_while() {
 }
 
 #[test]
-fn a_change_told_by_the_director_is_followed() {
+fn the_session_follows_a_pushed_assignment() {
     let mut rig = Rig::served(|_| {});
     rig.call(1, post_body("a"));
     assert_eq!(rig.frame(1, ServerFrame::Assigned(assignment(("W6", 2)))), [dial(3, "W6")]);
-    // An older picture, from whoever, changes nothing.
+    // An assignment with an older epoch changes nothing.
     assert_eq!(rig.frame(1, ServerFrame::Assigned(assignment(("W5", 1)))), []);
     rig.input(Input::Connected { conn: ConnId(3) });
     let moved = Output::Notice(Notice::Moved { host: host("h3"), process: id("W6") });
     assert_eq!(rig.hello(3, "W6"), [moved, close(2), ask(3, 1, SessionToken::default(), post_body("a"))]);
 }
 
-/// The other host serves, as the only one that the director knows of.
+/// An assignment from a director that cannot reach h3, so that only h4 serves.
 fn cut_off() -> Assignment {
-    let mut told = assignment(("W5", 1));
-    (told.hosts[0].serving, told.hosts[0].ready) = (None, false);
-    told
+    let mut view = assignment(("W5", 1));
+    (view.hosts[0].serving, view.hosts[0].ready) = (None, false);
+    view
 }
 
 #[test]
-fn a_director_that_does_not_reach_the_server_is_not_followed_while_the_server_answers() {
+fn a_responsive_server_is_kept_although_the_director_reports_it_down() {
     let mut rig = Rig::served(|_| {});
     assert_eq!(rig.frame(1, ServerFrame::Assigned(cut_off())), []);
     assert_eq!(rig.call(1, post_body("a")), [ask(2, 1, SessionToken::default(), post_body("a"))]);
-    // One that it does reach, and finds behind, is left.
+    // The session does leave a host that the director reaches and reports as not ready.
     let mut behind = assignment(("W5", 1));
     behind.hosts[0].ready = false;
     assert_eq!(rig.frame(1, ServerFrame::Assigned(behind)), [dial(3, "W8")]);
@@ -386,7 +386,7 @@ fn a_server_that_the_director_does_not_reach_is_left_as_soon_as_it_is_probed() {
 }
 
 #[test]
-fn a_server_that_is_silent_is_left_for_whom_the_director_reaches() {
+fn a_disconnected_server_is_replaced_by_one_that_the_director_reaches() {
     let mut rig = Rig::served(|_| {});
     rig.call(1, post_body("a"));
     rig.frame(1, ServerFrame::Assigned(cut_off()));
@@ -395,7 +395,7 @@ fn a_server_that_is_silent_is_left_for_whom_the_director_reaches() {
 }
 
 #[test]
-fn a_server_that_does_not_serve_is_left_and_the_caller_is_not_told() {
+fn not_serving_causes_a_failover_without_an_error() {
     let mut rig = Rig::served(|_| {});
     rig.call(1, post_body("a"));
     let out = rig.respond(2, 1, SessionToken::default(), refused(ErrorCode::NotServing));
@@ -412,7 +412,7 @@ fn a_busy_server_is_asked_again_after_a_pause() {
 }
 
 #[test]
-fn what_cannot_be_helped_is_the_callers_answer() {
+fn a_final_error_is_returned_to_the_caller() {
     let mut rig = Rig::served(|_| {});
     rig.call(1, post_body("a"));
     let refusal = Refusal::new(ErrorCode::IdReused, "no");
@@ -421,7 +421,7 @@ fn what_cannot_be_helped_is_the_callers_answer() {
 }
 
 #[test]
-fn a_full_disk_sends_elsewhere_and_is_told_when_all_are_full() {
+fn a_full_disk_fails_a_call_only_when_all_hosts_are_full() {
     let mut rig = Rig::served(|_| {});
     rig.call(1, post_body("a"));
     assert_eq!(rig.respond(2, 1, SessionToken::default(), refused(ErrorCode::DiskFull)), [dial(3, "W8")]);
@@ -432,9 +432,9 @@ fn a_full_disk_sends_elsewhere_and_is_told_when_all_are_full() {
     assert_eq!(out, [Output::Answer { call: CallId(1), result: Err(ClientError::Refused(refusal)) }]);
 }
 
-/// A full disk refuses a write before it is known whether an earlier attempt was stored.
+/// A host with a full disk rejects a write without checking whether an earlier attempt was stored.
 #[test]
-fn a_refusal_for_want_of_room_does_not_say_what_became_of_an_earlier_attempt() {
+fn a_full_disk_leaves_the_outcome_of_an_earlier_attempt_unknown() {
     let mut rig = Rig::served(|config| config.via = Some(host("h3")));
     rig.call(1, post_body("a"));
     rig.input(Input::Disconnected { conn: ConnId(2), trouble: trouble("reset") });
@@ -447,7 +447,7 @@ fn a_refusal_for_want_of_room_does_not_say_what_became_of_an_earlier_attempt() {
 }
 
 #[test]
-fn a_write_that_was_sent_and_not_answered_is_unknown_and_one_that_was_not_is_not() {
+fn a_timed_out_write_has_an_unknown_outcome_only_if_it_was_sent() {
     let mut rig = Rig::served(|config| config.via = Some(host("h3")));
     rig.call(1, post_body("a"));
     let gone = Input::Disconnected { conn: ConnId(2), trouble: trouble("reset") };
@@ -465,9 +465,9 @@ fn a_write_that_was_sent_and_not_answered_is_unknown_and_one_that_was_not_is_not
     assert_eq!(answers, [answer(1, unknown), answer(2, none)]);
 }
 
-/// As when all processes start together, and each is deposed by the next.
+/// This happens when all processes start together, and each is deposed by the next.
 #[test]
-fn servers_that_were_replaced_before_they_answered_do_not_keep_the_session_from_the_next() {
+fn deposed_candidates_do_not_block_the_next_primary() {
     let names = ["A", "B", "C", "D"];
     let mut rig = Rig::served(|_| {});
     let servers = names.into_iter().chain(["M1", "W5"]).map(|name| (id(name), addr(1))).collect();
@@ -501,7 +501,7 @@ fn a_host_that_is_slow_to_answer_is_not_said_to_be_down() {
 }
 
 #[test]
-fn what_is_missing_is_told_once_and_own_lost_writes_are_offered_again() {
+fn missing_entries_are_reported_once_and_lost_writes_are_repeated() {
     let mut rig = Rig::served(|config| config.via = Some(host("h3")));
     rig.call(1, post_body("a"));
     rig.respond(2, 1, token("h3", 7), Ok(written("h3", 7, 1)));
@@ -510,14 +510,14 @@ fn what_is_missing_is_told_once_and_own_lost_writes_are_offered_again() {
     let out = rig.respond(2, 2, token("h3", 5), Ok(Response::Missing { gaps: gaps.clone() }));
     let RequestBody::Write { id, op, .. } = post_body("a") else { unreachable!() };
     let again = RequestBody::Write { id, op, ack: Some(AckLevel::Peer) };
-    let told = Output::Notice(Notice::Missing { gaps: gaps.clone() });
+    let notice = Output::Notice(Notice::Missing { gaps: gaps.clone() });
     let part = SessionToken { hlc: Hlc(7), ..token("h3", 5) };
-    assert_eq!(out, [ask(2, 3, part.clone(), again), told, ask(2, 4, part.clone(), RequestBody::PROBE)]);
+    assert_eq!(out, [ask(2, 3, part.clone(), again), notice, ask(2, 4, part.clone(), RequestBody::PROBE)]);
     // Later sessions do not look for it again.
     assert_eq!(rig.session.token().vector, part.vector);
     rig.respond(2, 3, token("h4", 1), Ok(written("h4", 1, 2)));
     assert_eq!(rig.session.token().vector.get(origin("h4")), Seq(1));
-    // It is not told again, and what has enough copies is not offered again.
+    // The gap is not reported again, and the write, which now has two copies, is not repeated again.
     let out = rig.respond(2, 4, part.clone(), Ok(Response::Missing { gaps }));
     let part = rig.session.token().clone();
     assert_eq!((part.vector.get(origin("h3")), part.vector.get(origin("h4"))), (Seq(5), Seq(1)));
@@ -525,25 +525,25 @@ fn what_is_missing_is_told_once_and_own_lost_writes_are_offered_again() {
 }
 
 #[test]
-fn what_one_host_lacks_is_asked_of_the_others_before_it_is_missing() {
+fn other_hosts_are_tried_before_entries_are_reported_missing() {
     let mut rig = Rig::served(|config| config.token = token("h3", 7));
     rig.call(1, RequestBody::PROBE);
     let gaps = vec![(entry("h3", 6), entry("h3", 7))];
     let missing = || Ok(Response::Missing { gaps: gaps.clone() });
     assert_eq!(rig.respond(2, 1, token("h3", 5), missing()), [dial(3, "W8")]);
     rig.input(Input::Connected { conn: ConnId(3) });
-    assert!(rig.hello(3, "W8").contains(&ask(3, 1, token("h3", 7), RequestBody::PROBE)), "with all that was seen");
+    assert!(rig.hello(3, "W8").contains(&ask(3, 1, token("h3", 7), RequestBody::PROBE)), "with the full token");
     let out = rig.respond(3, 1, token("h3", 4), missing());
     assert!(out.contains(&Output::Notice(Notice::Missing { gaps })), "no other is left: {out:?}");
 }
 
 #[test]
-fn a_host_on_another_continent_has_time_to_say_that_it_has_what_the_near_one_lacks() {
+fn a_distant_host_gets_time_to_connect_when_the_near_one_lacks_entries() {
     let mut rig = Rig::served(|config| config.token = token("h3", 7));
     rig.call(1, RequestBody::PROBE);
     let gaps = vec![(entry("h3", 6), entry("h3", 7))];
     assert_eq!(rig.respond(2, 1, token("h3", 5), Ok(Response::Missing { gaps })), [dial(3, "W8")]);
-    // Two round trips of 300 ms and more, in which it opens and greets.
+    // The handshake and `Hello` take two round trips of over 300 ms each.
     while rig.session.poll_timeout().is_some_and(|at| at.as_micros() < 700_000) {
         let out = rig.due();
         let asks_near = |one: &Output| {
@@ -585,7 +585,7 @@ fn a_chosen_host_is_asked_for_the_status_though_nothing_else_needs_a_connection_
     rig.hello(1, "M1");
     rig.respond(1, 1, SessionToken::default(), Ok(Response::Assigned(assignment(("W5", 1)))));
     assert_eq!(rig.call(1, RequestBody::Status), [dial(2, "W8")]);
-    // One that fails is tried again after a pause.
+    // A failed connection is retried after a pause.
     assert_eq!(rig.input(Input::ConnectFailed { conn: ConnId(2), trouble: trouble("gone") }), []);
     assert_eq!((rig.due(), rig.ms), (vec![dial(3, "W8")], 25));
     assert_eq!(rig.input(Input::Connected { conn: ConnId(3) }), [hello(3)]);

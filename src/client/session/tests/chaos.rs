@@ -1,8 +1,8 @@
-//! A session in a world that does everything that is legal, from a seed; then in one that is well.
+//! A randomised test: a session runs against servers that behave in any legal way, and then against healthy ones.
 //!
-//! Checked after every input: the session's own invariants; that nothing is sent where nothing stands; that a call is
-//! answered once; that time moves on. And at the end, when all is well: that everything was answered, and that the
-//! feed told each post once and left none out. A failure names its seed.
+//! After every input, it checks that the session's invariants hold, that frames go only to established connections,
+//! that no call completes twice, and that no timer spins. At the end, every call must have completed, and the feed must
+//! have delivered each post exactly once. A failure names its seed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ const SEEDS: u64 = 100;
 const STEPS: u64 = 300;
 const NAMES: [(&str, &str); 5] = [("A1", "a"), ("A2", "a"), ("B1", "b"), ("B2", "b"), ("C1", "c")];
 
-/// What a connection looks like from the other side.
+/// The state of a connection, as the server sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Side {
     Dialed,
@@ -30,13 +30,13 @@ struct World {
     stream: Option<(StreamId, u64)>,
     asked: BTreeSet<CallId>,
     answered: BTreeSet<CallId>,
-    told: Vec<u64>,
+    delivered: Vec<u64>,
     posts: u64,
     epoch: u64,
     health: Health,
 }
 
-/// Whether the world does what it likes.
+/// Whether assignments are random or describe a healthy cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Health {
     Ill,
@@ -74,14 +74,14 @@ impl World {
             stream: None,
             asked: BTreeSet::new(),
             answered: BTreeSet::new(),
-            told: Vec::new(),
+            delivered: Vec::new(),
             posts: 0,
             epoch: 1,
             health: Health::Ill,
         }
     }
 
-    /// Marsaglia's xorshift: enough to choose by.
+    /// A random number less than `below`, from Marsaglia's xorshift generator.
     fn draw(&mut self, below: u64) -> u64 {
         self.chance ^= self.chance << 13;
         self.chance ^= self.chance >> 7;
@@ -127,8 +127,8 @@ impl World {
                 }
                 Output::Send { conn, frame } => {
                     let side = self.conns.get(&conn).map(|(_, side)| *side);
-                    let stands = matches!(side, Some(Side::Connected | Side::Greeted));
-                    assert!(stands, "seed {seed}: sent on {conn:?}, which is {side:?}");
+                    let is_established = matches!(side, Some(Side::Connected | Side::Greeted));
+                    assert!(is_established, "seed {seed}: sent on {conn:?}, which is {side:?}");
                     if let ClientFrame::Request(request) = frame {
                         self.requests.push((conn, request));
                     }
@@ -142,7 +142,7 @@ impl World {
                 }
                 Output::CloseFeed { .. } => self.stream = None,
                 Output::FeedItems { items, .. } => {
-                    self.told
+                    self.delivered
                         .extend(items.into_iter().filter_map(crate::v2::StreamEvent::into_post).map(|post| post.seq.0));
                 }
                 Output::FeedRefused { error, .. } => panic!("seed {seed}: {error}"),
@@ -272,12 +272,12 @@ impl World {
         }
     }
 
-    /// Everything works: within ten seconds, long before any deadline, everything is answered and told.
+    /// Runs without faults until all calls and posts are through, for at most ten seconds: well before any deadline.
     fn heal(&mut self) {
         self.health = Health::Well;
         self.epoch += 1;
         let end = self.micros + 10_000_000;
-        while self.micros < end && (self.answered != self.asked || (self.told.len() as u64) < self.posts) {
+        while self.micros < end && (self.answered != self.asked || (self.delivered.len() as u64) < self.posts) {
             while let Some((conn, _)) = self.some_conn(Side::Dialed) {
                 self.connect(conn);
             }
@@ -294,7 +294,7 @@ impl World {
 }
 
 #[test]
-fn whatever_happens_every_call_is_answered_once_and_every_post_told_once() {
+fn every_call_completes_once_and_every_post_is_delivered_once() {
     for seed in 1..=SEEDS {
         let mut world = World::new(seed);
         world.input(Input::Start);
@@ -306,6 +306,6 @@ fn whatever_happens_every_call_is_answered_once_and_every_post_told_once() {
         assert_eq!(world.answered, world.asked, "seed {seed}");
         assert!(world.session.served_by().is_some(), "seed {seed}");
         let all: Vec<_> = (1..=world.posts).collect();
-        assert_eq!(world.told, all, "seed {seed}");
+        assert_eq!(world.delivered, all, "seed {seed}");
     }
 }

@@ -1,19 +1,19 @@
-//! Finding somebody who says where to go, and keeping one who will tell of changes.
+//! Tests of finding a director, and of keeping one that will push changes.
 
 use super::*;
 
 #[test]
-fn the_director_that_answered_last_is_asked_first_and_the_others_join_in() {
+fn the_last_director_is_asked_first_and_further_attempts_are_staggered() {
     let mut rig = Rig::new(|config| config.director = Some(id("W8")));
     assert_eq!(rig.input(Input::Start), [dial(1, "W8")]);
     assert_eq!(rig.due(), [dial(2, "M1")]);
     assert_eq!(rig.ms, 30);
-    // One that fails lets the next one join in at once.
+    // A failure starts the next attempt at once.
     let failed = Input::ConnectFailed { conn: ConnId(1), trouble: trouble("gone") };
     assert_eq!(rig.input(failed), [dial(3, "W5")]);
     rig.input(Input::Connected { conn: ConnId(2) });
     rig.hello(2, "M1");
-    // The first answer wins; the attempt at W5 becomes the one for requests.
+    // The first response wins, and the pending connection to W5 is reused for the server.
     let out = rig.respond(2, 1, SessionToken::default(), Ok(Response::Assigned(assignment(("W5", 1)))));
     assert_eq!(out, []);
     assert_eq!(rig.input(Input::Connected { conn: ConnId(3) }), [hello(3)]);
@@ -22,20 +22,20 @@ fn the_director_that_answered_last_is_asked_first_and_the_others_join_in() {
 }
 
 #[test]
-fn a_wrong_address_that_is_told_gives_way_to_that_of_the_clients_own_file() {
+fn a_wrong_advertised_address_falls_back_to_the_configured_one() {
     let mut rig = Rig::new(|config| config.via = Some(host("h3")));
     rig.input(Input::Start);
     rig.input(Input::Connected { conn: ConnId(1) });
     rig.hello(1, "M1");
     let mut wrong = assignment(("W5", 1));
     wrong.hosts[0].processes[0].addr = addr(99);
-    let told = || Ok(Response::Assigned(wrong.clone()));
+    let advertised = || Ok(Response::Assigned(wrong.clone()));
     let to = |addr, conn| Output::Dial { conn: ConnId(conn), process: id("W5"), addr };
-    assert_eq!(rig.respond(1, 1, SessionToken::default(), told()), [to(addr(99), 2)]);
+    assert_eq!(rig.respond(1, 1, SessionToken::default(), advertised()), [to(addr(99), 2)]);
     let failed = |conn| Input::ConnectFailed { conn: ConnId(conn), trouble: trouble("nobody is there") };
     let mut out = rig.input(failed(2));
-    // The same is told again.
-    out.extend(rig.respond(1, 2, SessionToken::default(), told()));
+    // The director advertises the same wrong address again.
+    out.extend(rig.respond(1, 2, SessionToken::default(), advertised()));
     while out.iter().all(|output| !matches!(output, Output::Dial { process, .. } if *process == id("W5"))) {
         out = rig.due();
     }
@@ -45,21 +45,21 @@ fn a_wrong_address_that_is_told_gives_way_to_that_of_the_clients_own_file() {
     );
 }
 
-/// Machines in a cloud know only their private addresses; people reach them by public ones.
+/// Machines in a cloud know only their private addresses, while clients use the public ones.
 #[test]
-fn who_reaches_the_cluster_by_other_addresses_than_its_own_keeps_to_them() {
+fn a_client_on_another_network_keeps_its_configured_addresses() {
     let public = |port| SocketAddr::from(([192, 0, 2, 1], port));
     let mut rig = Rig::new(|config| config.servers.iter_mut().for_each(|(_, addr)| *addr = public(addr.port())));
     let to_w5 = |conn, addr| Output::Dial { conn: ConnId(conn), process: id("W5"), addr };
     rig.input(Input::Start);
     rig.input(Input::Connected { conn: ConnId(1) });
     rig.hello(1, "M1");
-    let mut told = assignment(("W5", 1));
-    told.hosts.push(assigned_host("h1", "M1", 1));
-    let out = rig.respond(1, 1, SessionToken::default(), Ok(Response::Assigned(told.clone())));
+    let mut advertised = assignment(("W5", 1));
+    advertised.hosts.push(assigned_host("h1", "M1", 1));
+    let out = rig.respond(1, 1, SessionToken::default(), Ok(Response::Assigned(advertised.clone())));
     assert_eq!(out, [to_w5(2, public(5))]);
-    // What is told is for when the own file is wrong.
-    rig.frame(1, ServerFrame::Assigned(told));
+    // The advertised address is the fallback if the configured one fails.
+    rig.frame(1, ServerFrame::Assigned(advertised));
     let mut out = rig.input(Input::ConnectFailed { conn: ConnId(2), trouble: trouble("nobody is there") });
     while !out.iter().any(|output| matches!(output, Output::Dial { process, .. } if *process == id("W5"))) {
         out = rig.due();
@@ -82,30 +82,30 @@ fn one_connection_serves_both_if_the_asked_process_is_the_assigned_one() {
 }
 
 #[test]
-fn a_new_director_of_whom_the_server_tells_is_asked() {
+fn the_session_moves_to_a_new_director_that_the_server_reports() {
     let mut rig = Rig::served(|_| {});
-    // M1 has died: nothing is asked of it, so that its silence would not be noticed.
-    let told = |director: &str| {
+    // M1 has died. Its connection is idle, so the session would not notice that by itself.
+    let advertised = |director: &str| {
         let assignment = Assignment { director: Some(id(director)), ..assignment(("W5", 1)) };
         ServerFrame::Assigned(assignment)
     };
-    assert_eq!(rig.frame(2, told("M1")), []);
-    assert_eq!(rig.frame(2, told("W6")), [dial(3, "W6"), close(1)]);
+    assert_eq!(rig.frame(2, advertised("M1")), []);
+    assert_eq!(rig.frame(2, advertised("W6")), [dial(3, "W6"), close(1)]);
     rig.input(Input::Connected { conn: ConnId(3) });
     rig.hello(3, "W6");
     rig.respond(3, 1, SessionToken::default(), Ok(Response::Assigned(assignment(("W5", 1)))));
-    // Whom it tells of now is not the one that was lost.
-    assert_eq!(rig.frame(2, told("W8")), []);
+    // The director that this report replaces is not the session's, so no search starts.
+    assert_eq!(rig.frame(2, advertised("W8")), []);
 }
 
 #[test]
-fn whoever_directs_replaces_another_that_was_faster_to_answer() {
+fn the_elected_director_replaces_one_that_responded_first() {
     let mut rig = Rig::new(|_| {});
     assert_eq!(rig.input(Input::Start), [dial(1, "M1")]);
     assert_eq!(rig.due(), [dial(2, "W5")]);
     rig.input(Input::Connected { conn: ConnId(2) });
     rig.hello(2, "W5");
-    // M1 directs, and is still being connected to: W5's word is enough to go on.
+    // The connection to M1, the elected director, is still pending. W5's assignment is enough to proceed.
     let assigned = || Ok(Response::Assigned(assignment(("W6", 1))));
     assert_eq!(rig.respond(2, 1, SessionToken::default(), assigned()), [dial(3, "W6")]);
     let greeted = rig.input(Input::Connected { conn: ConnId(1) });
@@ -115,7 +115,7 @@ fn whoever_directs_replaces_another_that_was_faster_to_answer() {
 }
 
 #[test]
-fn a_director_that_would_die_with_the_server_does_not_stay_the_one_who_tells() {
+fn a_director_on_the_servers_host_is_replaced_by_one_elsewhere() {
     let mut rig = Rig::new(|config| {
         config.standby = Standby::Next;
         config.director = Some(id("W6"));
@@ -157,7 +157,7 @@ fn a_standby_is_kept_while_a_sibling_that_was_down_is_tried_again() {
 }
 
 #[test]
-fn a_process_that_calls_itself_another_is_left() {
+fn a_process_with_the_wrong_name_is_disconnected() {
     let mut rig = Rig::new(|_| {});
     rig.input(Input::Start);
     rig.input(Input::Connected { conn: ConnId(1) });
@@ -165,7 +165,7 @@ fn a_process_that_calls_itself_another_is_left() {
 }
 
 #[test]
-fn everybody_is_asked_again_when_nobody_answered() {
+fn a_new_round_starts_after_all_attempts_have_failed() {
     let mut rig = Rig::new(|_| {});
     rig.input(Input::Start);
     for conn in 1..=4 {
@@ -193,7 +193,7 @@ fn a_server_that_hangs_up_before_it_greets_gives_way_to_another_host() {
 
 /// The host whose key is known is down, and the others were replaced.
 #[test]
-fn a_wrong_key_is_told_though_another_process_was_silent_since() {
+fn a_wrong_key_is_reported_despite_later_network_failures() {
     let error_after = |kinds: fn(ProcessId, u64) -> TroubleKind| {
         let mut rig = Rig::new(|_| {});
         let mut out = rig.input(Input::Start);

@@ -1,4 +1,4 @@
-//! Live feeds over a change of servers.
+//! Tests of feeds across failovers.
 
 use super::*;
 use gaggle_base::time::Wall;
@@ -9,20 +9,20 @@ fn events(items: Vec<FeedItem>) -> Vec<crate::v2::StreamEvent> {
 }
 
 #[test]
-fn people_are_told_once_that_a_feed_waits_for_room() {
-    let (mut rig, feed, mut told) = (Rig::served(|_| {}), FeedKey(9), Vec::new());
+fn a_feed_that_waits_for_capacity_causes_one_notice() {
+    let (mut rig, feed, mut emitted) = (Rig::served(|_| {}), FeedKey(9), Vec::new());
     rig.input(want(feed, vector("h3", 1)));
     for stream in 1..=5 {
         let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, "too many"));
-        told.extend(rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame }));
+        emitted.extend(rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame }));
         while !rig.due().iter().any(|output| matches!(output, Output::OpenFeed { .. })) {}
     }
-    told.retain(|output| matches!(output, Output::Notice(_)));
-    assert_eq!(told, [Output::Notice(Notice::FeedWaits { why: "too many".into() })]);
+    emitted.retain(|output| matches!(output, Output::Notice(_)));
+    assert_eq!(emitted, [Output::Notice(Notice::FeedWaits { why: "too many".into() })]);
 }
 
 #[test]
-fn a_feed_goes_on_elsewhere_at_its_cursor_and_tells_nothing_twice() {
+fn a_feed_resumes_at_its_cursor_without_duplicates() {
     let mut rig = Rig::served(|_| {});
     let (feed, since) = (FeedKey(9), vector("h3", 1));
     let out = rig.input(want(feed, since.clone()));
@@ -31,7 +31,7 @@ fn a_feed_goes_on_elsewhere_at_its_cursor_and_tells_nothing_twice() {
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
     let posts = vec![shown("h3", 2, "p"), shown("h3", 3, "q")];
     assert_eq!(out, [Output::FeedItems { feed, items: events(news(posts)), cursor: vector("h3", 4) }]);
-    // The server goes; the feed follows to the new one.
+    // The primary changes, and the feed moves to the new one.
     rig.frame(1, ServerFrame::Assigned(assignment(("W6", 2))));
     rig.input(Input::Connected { conn: ConnId(3) });
     let seen = SessionToken { vector: vector("h3", 4), hlc: Hlc::ZERO };
@@ -41,8 +41,8 @@ fn a_feed_goes_on_elsewhere_at_its_cursor_and_tells_nothing_twice() {
         rig.hello(3, "W6"),
         [moved, closed, close(2), follow(3, 9, 2, seen.clone(), vector("h3", 4)), ask(3, 1, seen, RequestBody::PROBE)]
     );
-    // What the old stream still brings is not told; of the new one, only what is new: also not the same post as
-    // another entry, as a write is that was offered again.
+    // Late frames of the old stream are ignored. The new stream's duplicates are dropped, including a post that comes
+    // under a second entry because its write was repeated.
     let late = items(vec![shown("h3", 5, "r")], vector("h3", 5));
     assert_eq!(rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame: late }), []);
     let posts = vec![shown("h3", 3, "q"), shown("h3", 5, "r"), shown("h3", 6, "p")];
@@ -63,9 +63,9 @@ fn a_feeds_silent_server_is_probed_though_nothing_is_asked() {
     assert_eq!(rig.ms, 1_300);
 }
 
-/// A host that dies may have told a delete that no other host has: its author's client then asks for it again elsewhere.
+/// A host may deliver a delete and die before replicating it. The author's client then repeats it at another host.
 #[test]
-fn a_delete_is_told_once_whatever_entry_brings_it() {
+fn a_delete_that_is_repeated_at_another_host_is_delivered_once() {
     let mut rig = Rig::served(|_| {});
     let feed = FeedKey(9);
     rig.input(want(feed, vector("h3", 1)));
@@ -73,8 +73,8 @@ fn a_delete_is_told_once_whatever_entry_brings_it() {
         let (post, cursor) = (shown("h3", 2, "p").post_id(), vector("h3", seq));
         vec![FeedItem::Deleted { post, made: Hlc(2), cursor }]
     };
-    // The same server tells it again only if operators had removed the post, and took that back.
-    for (stream, seq, told) in [(1, 3, gone(3)), (2, 4, Vec::new()), (2, 5, gone(5)), (3, 6, gone(6))] {
+    // The same server sends a second delete only if operators have restored the post meanwhile.
+    for (stream, seq, emitted) in [(1, 3, gone(3)), (2, 4, Vec::new()), (2, 5, gone(5)), (3, 6, gone(6))] {
         if seq == 4 {
             rig.input(Input::Disconnected { conn: ConnId(2), trouble: trouble("gone") });
             rig.input(Input::Connected { conn: ConnId(3) });
@@ -87,13 +87,14 @@ fn a_delete_is_told_once_whatever_entry_brings_it() {
         let token = SessionToken { vector: vector("h3", seq), hlc: Hlc::ZERO };
         let frame = FeedFrame::Items { items: gone(seq), cursor: vector("h3", seq), token };
         let out = rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame });
-        assert_eq!(out, [Output::FeedItems { feed, items: events(told), cursor: vector("h3", seq) }]);
+        assert_eq!(out, [Output::FeedItems { feed, items: events(emitted), cursor: vector("h3", seq) }]);
     }
 }
 
-/// A join that was undone and made again is in the list of notifications anew, and would be taken for read there.
+/// A follow that is undone and made again reappears among the notifications. If the feed dropped it, it would be taken
+/// for read there.
 #[test]
-fn what_somebody_does_again_later_is_told_again() {
+fn an_action_that_is_repeated_much_later_notifies_again() {
     let mut rig = Rig::served(|_| {});
     let feed = FeedKey(9);
     rig.input(want(feed, vector("h3", 1)));
@@ -109,9 +110,9 @@ fn what_somebody_does_again_later_is_told_again() {
     }
 }
 
-/// After a split, a post and its edits come together, each with the newest text.
+/// After a partition, a post and its edits arrive together, each with the newest text.
 #[test]
-fn a_text_is_told_once_however_many_edits_led_to_it() {
+fn each_version_of_a_post_is_delivered_once() {
     let mut rig = Rig::served(|_| {});
     let (feed, cursor) = (FeedKey(9), vector("h3", 5));
     rig.input(want(feed, vector("h3", 1)));

@@ -1,4 +1,4 @@
-//! A session that prefers h4, which is not ready at first.
+//! Tests of returning to the preferred host, h4, which is not ready at first.
 
 use super::*;
 
@@ -12,7 +12,7 @@ fn h4_not_ready() -> Assignment {
     assignment
 }
 
-/// M1 (connection 1) has directed to W5 (connection 2).
+/// A session away from h4: its director is M1 (connection 1), and its server is W5 (connection 2).
 fn away() -> Rig {
     let mut rig = Rig::new(|config| config.near = Some(host("h4")));
     rig.input(Input::Start);

@@ -1,4 +1,4 @@
-//! A director that is cut off with the server's host: others have to say where else a client may go.
+//! Tests of second opinions, which a session seeks because its director may be cut off from other hosts.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn served_by_a_host_cut_off(change: impl FnOnce(&mut SessionConfig)) -> Rig {
     rig
 }
 
-/// The server answers each of them when it has waited for its token.
+/// The server responds to each call separately, after waiting for that call's token.
 #[test]
 fn calls_keep_their_order_though_something_is_missing() {
     let mut rig = Rig::served(|config| (config.via, config.token) = (Some(host("h3")), token("h3", 7)));
@@ -32,31 +32,31 @@ fn no_call_passes_one_that_waits_for_a_second_opinion() {
 }
 
 fn alone() -> Assignment {
-    let mut told = assignment(("W5", 1));
-    (told.hosts[1].serving, told.hosts[1].ready) = (None, false);
-    told
+    let mut view = assignment(("W5", 1));
+    (view.hosts[1].serving, view.hosts[1].ready) = (None, false);
+    view
 }
 
 fn full() -> Result<Response, Refusal> {
     refused(ErrorCode::DiskFull)
 }
 
-/// W8 answers on this connection: its own host is up, and h3 is not in its reach.
-fn w8_tells(rig: &mut Rig, conn: u64) -> Outputs {
+/// W8 returns an assignment on this connection, in which its own host is up and h3 is down.
+fn w8_assigns(rig: &mut Rig, conn: u64) -> Outputs {
     let assign = ask(conn, 1, SessionToken::default(), RequestBody::Assign);
     assert_eq!(rig.input(Input::Connected { conn: ConnId(conn) }), [hello(conn), assign]);
     rig.hello(conn, "W8");
-    let told = Assignment { director: Some(id("W8")), ..super::cut_off() };
-    rig.respond(conn, 1, SessionToken::default(), Ok(Response::Assigned(told)))
+    let view = Assignment { director: Some(id("W8")), ..super::cut_off() };
+    rig.respond(conn, 1, SessionToken::default(), Ok(Response::Assigned(view)))
 }
 
 #[test]
-fn a_full_disk_sends_to_a_host_that_only_the_director_cannot_reach() {
+fn a_full_disk_fails_over_to_a_host_that_only_the_director_cannot_reach() {
     let mut rig = served_by_a_host_cut_off(|_| {});
     rig.call(1, post_body("a"));
     assert_eq!(rig.respond(2, 1, SessionToken::default(), full()), [dial(3, "W8")]);
-    // The server that answers is kept until it refuses once more, which now leaves a choice.
-    assert_eq!(w8_tells(&mut rig, 3), [close(1)]);
+    // The responsive server is kept until it rejects the call again. By then the session knows an alternative.
+    assert_eq!(w8_assigns(&mut rig, 3), [close(1)]);
     assert_eq!(rig.due(), [ask(2, 2, SessionToken::default(), post_body("a"))]);
     let moved = Output::Notice(Notice::Moved { host: host("h4"), process: id("W8") });
     let out = rig.respond(2, 2, SessionToken::default(), full());
@@ -64,7 +64,7 @@ fn a_full_disk_sends_to_a_host_that_only_the_director_cannot_reach() {
 }
 
 #[test]
-fn a_full_disk_is_told_when_no_host_that_is_called_down_answers() {
+fn a_full_disk_fails_the_call_if_the_hosts_reported_down_are_unreachable() {
     let mut rig = served_by_a_host_cut_off(|_| {});
     rig.call(1, post_body("a"));
     assert_eq!(rig.respond(2, 1, SessionToken::default(), full()), [dial(3, "W8")]);
@@ -83,34 +83,34 @@ fn a_full_disk_is_told_when_no_host_that_is_called_down_answers() {
         }
     };
     assert_eq!(out, [refused]);
-    assert!(rig.ms < 300, "told after {} ms", rig.ms);
-    // What is known is not asked for again, for a while.
+    assert!(rig.ms < 300, "failed after {} ms", rig.ms);
+    // A host that was just asked is not asked again for a while.
     rig.call(2, post_body("b"));
     let refused = Output::Answer { call: CallId(2), result: Err(ClientError::Refused(refusal)) };
     assert_eq!(rig.respond(2, number + 1, SessionToken::default(), full()), [refused]);
 }
 
 #[test]
-fn what_a_host_cut_off_lacks_is_asked_of_those_it_calls_down() {
+fn missing_entries_are_sought_at_hosts_reported_down() {
     let mut rig = served_by_a_host_cut_off(|config| config.token = token("h4", 7));
     rig.call(1, RequestBody::PROBE);
     let missing = || Ok(Response::Missing { gaps: vec![(entry("h4", 6), entry("h4", 7))] });
     assert_eq!(rig.respond(2, 1, token("h4", 5), missing()), [dial(3, "W8")]);
-    w8_tells(&mut rig, 3);
-    assert_eq!(rig.due(), [ask(2, 2, token("h4", 7), RequestBody::PROBE)], "with all that was seen");
+    w8_assigns(&mut rig, 3);
+    assert_eq!(rig.due(), [ask(2, 2, token("h4", 7), RequestBody::PROBE)], "with the full token");
     let out = rig.respond(2, 2, token("h4", 5), missing());
     assert!(out.contains(&ask(3, 2, token("h4", 7), RequestBody::PROBE)), "{out:?}");
     assert!(!out.iter().any(|output| matches!(output, Output::Notice(Notice::Missing { .. }))), "{out:?}");
 }
 
 #[test]
-fn who_has_nowhere_to_go_asks_those_that_are_called_down() {
+fn a_session_without_a_server_asks_hosts_reported_down() {
     let mut rig = served_by_a_host_cut_off(|_| {});
     rig.call(1, post_body("a"));
     // The host has no primary any more, and its director knows of no other.
-    let mut told = alone();
-    told.hosts[0] = AssignedHost { serving: None, epoch: Epoch(2), ready: false, ..told.hosts[0].clone() };
-    rig.frame(1, ServerFrame::Assigned(told));
+    let mut view = alone();
+    view.hosts[0] = AssignedHost { serving: None, epoch: Epoch(2), ready: false, ..view.hosts[0].clone() };
+    rig.frame(1, ServerFrame::Assigned(view));
     rig.frame(2, ServerFrame::Serving { serving: false, epoch: Epoch(2) });
     let mut dialed = Vec::new();
     while !dialed.contains(&id("W8")) {
@@ -125,7 +125,7 @@ fn who_has_nowhere_to_go_asks_those_that_are_called_down() {
 }
 
 #[test]
-fn a_feeds_server_whose_host_is_called_down_is_probed_at_once() {
+fn a_feeds_server_is_probed_as_soon_as_its_host_is_reported_down() {
     let mut rig = Rig::served(|_| {});
     rig.input(want(FeedKey(9), VersionVector::new()));
     let alive = ask(2, 1, SessionToken::default(), RequestBody::PROBE);
@@ -134,8 +134,8 @@ fn a_feeds_server_whose_host_is_called_down_is_probed_at_once() {
     assert_eq!((rig.ms, out.contains(&dial(3, "W8"))), (150, true), "{out:?}");
 }
 
-/// W5 is asked first, and reaches one host of three: its own. Of h1 it has never heard.
-fn told_by_one_who_reaches_few() -> Rig {
+/// A new session whose director, W5, reaches only its own host out of three, and does not list h1 at all.
+fn with_minority_director() -> Rig {
     let mut rig = Rig::new(|config| {
         config.servers.retain(|(process, _)| *process != id("W6"));
         config.director = Some(id("W5"));
@@ -150,27 +150,27 @@ fn told_by_one_who_reaches_few() -> Rig {
 }
 
 #[test]
-fn a_new_session_goes_where_most_hosts_are_reached() {
-    let mut rig = told_by_one_who_reaches_few();
+fn a_new_session_prefers_a_director_that_reaches_more_hosts() {
+    let mut rig = with_minority_director();
     let assign = ask(2, 1, SessionToken::default(), RequestBody::Assign);
     assert_eq!(rig.input(Input::Connected { conn: ConnId(2) }), [hello(2), assign]);
     assert_eq!(rig.hello(2, "M1"), []);
-    let mut told = super::cut_off();
-    told.hosts.insert(0, assigned_host("h1", "M1", 1));
-    let out = rig.respond(2, 1, SessionToken::default(), Ok(Response::Assigned(told)));
+    let mut view = super::cut_off();
+    view.hosts.insert(0, assigned_host("h1", "M1", 1));
+    let out = rig.respond(2, 1, SessionToken::default(), Ok(Response::Assigned(view)));
     let asked = [(2, post_body("a")), (3, RequestBody::Status)];
     let asked = asked.map(|(number, body)| ask(2, number, SessionToken::default(), body));
     assert_eq!(out, [vec![close(1)], asked.to_vec()].concat());
 }
 
 #[test]
-fn a_second_opinion_of_somebody_who_reaches_no_more_does_not_count() {
-    let mut rig = told_by_one_who_reaches_few();
+fn a_second_opinion_that_reaches_no_more_hosts_is_ignored() {
+    let mut rig = with_minority_director();
     rig.input(Input::Connected { conn: ConnId(2) });
     rig.hello(2, "M1");
-    // It has just been started, and knows nobody yet.
-    let told = Assignment { director: Some(id("M1")), hosts: Vec::new() };
-    let out = rig.respond(2, 1, SessionToken::default(), Ok(Response::Assigned(told)));
+    // M1 has just started, and knows no host yet.
+    let view = Assignment { director: Some(id("M1")), hosts: Vec::new() };
+    let out = rig.respond(2, 1, SessionToken::default(), Ok(Response::Assigned(view)));
     assert_eq!(out, [dial(3, "W8"), close(2)]);
     let gone = rig.input(Input::ConnectFailed { conn: ConnId(3), trouble: trouble("silence") });
     assert_eq!(gone, []);
@@ -181,7 +181,7 @@ fn a_second_opinion_of_somebody_who_reaches_no_more_does_not_count() {
 
 #[test]
 fn a_new_session_does_not_wait_long_for_hosts_that_are_down() {
-    let mut rig = told_by_one_who_reaches_few();
+    let mut rig = with_minority_director();
     let post = ask(1, 2, SessionToken::default(), post_body("a"));
     while !rig.due().contains(&post) {}
     assert_eq!(rig.ms, 150);

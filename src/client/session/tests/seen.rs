@@ -1,9 +1,9 @@
-//! Which own writes are repeated when they are missing.
+//! Tests of which writes a session repeats when their entries are missing.
 
 use super::*;
 use gaggle_protocol::model::posts::post::PostId;
 
-/// As after a restore, which is meant to undo them all.
+/// Replicated writes can go missing in a restore, which is meant to undo all of them.
 #[test]
 fn a_write_is_not_repeated_once_a_later_one_has_shown_that_it_has_copies() {
     for (later, seq, held, repeated) in [("h3", 8, 8, 0), ("h3", 6, 7, 1), ("h4", 1, 7, 0), ("h4", 1, 6, 1)] {
@@ -18,7 +18,7 @@ fn a_write_is_not_repeated_once_a_later_one_has_shown_that_it_has_copies() {
 }
 
 #[test]
-fn a_post_is_not_repeated_once_a_feed_has_told_of_its_delete() {
+fn a_post_is_not_repeated_after_a_feed_reports_its_deletion() {
     for (author, repeated) in [(0, 0), (1, 1)] {
         let (mut rig, feed) = (Rig::served(|config| config.via = Some(host("h3"))), FeedKey(9));
         rig.call(1, post_body("a"));
@@ -32,9 +32,9 @@ fn a_post_is_not_repeated_once_a_feed_has_told_of_its_delete() {
     }
 }
 
-/// A feed goes on without a word if no host has what was seen.
+/// A feed does not report missing entries, so the session must find them with a request of its own.
 #[test]
-fn who_only_reads_along_is_told_what_is_missing_and_repeats_the_own_post() {
+fn a_session_with_only_a_feed_detects_and_repeats_its_lost_post() {
     let mut rig = Rig::served(|config| config.via = Some(host("h3")));
     rig.input(want(FeedKey(9), VersionVector::new()));
     rig.call(1, post_body("a"));
