@@ -1,19 +1,28 @@
-//! The node: one process's decisions. It dispatches inputs to the machines of this room and lets none see another's fields.
+//! The node: all decisions of one process. It routes each input to the state machines that it concerns.
 //!
-//! | machine | decides |
+//! | state machine | responsibility |
 //! |---|---|
-//! | [`Membership`] | who is there, and which hosts are up |
-//! | [`Duties`] | which duties this process has |
-//! | [`Serving`] | as the primary: requests, copies, what comes from other hosts |
-//! | [`Relay`] | as the relay: what other hosts are sent |
-//! | [`Director`], [`Sessions`] | where clients go, and who they are |
-//! | [`Reports`], [`StoppedReaders`] | what hosts say of themselves; who blocks the store |
-//! | [`Monitor`], [`Hearing`] | how this host is, and how it hears others |
+//! | [`Membership`] | which processes and hosts are up |
+//! | [`Duties`] | the elections |
+//! | [`Serving`] | as the primary: client requests and incoming replication |
+//! | [`Relay`] | as the relay: outgoing replication |
+//! | [`Director`], [`Sessions`] | which host a client should use; who is connected |
+//! | [`Reports`], [`StoppedReaders`] | what hosts report about themselves; which siblings block the store |
+//! | [`Monitor`], [`Hearing`] | the health of this host and of its links |
 //!
-//! Call `handle_input` for what happens, and `handle_timeout` when `poll_timeout` is reached. Both append to the outputs,
-//! which the shell performs in order. The node reads no clock and draws chance only from its seed, so that a run replays.
+//! Call [`Node::handle_input`] for each event, and [`Node::handle_timeout`] at the time that [`Node::poll_timeout`]
+//! returns, which may change with every call. Both append outputs, which the caller must perform in order. The node
+//! reads no clock and takes all randomness from its seed, so the simulator can replay any run.
 //!
-//! Invariant: a message of a node to itself takes the same path as one from another process.
+//! A failover shows how the parts work together. `Input::Sibling` reports the primary's death to [`Membership`].
+//! `decide` then evaluates the elections, and in the winner `on_verdict` emits `TakeEpoch`. When the store has granted
+//! the epoch, `on_epoch_taken` announces the new primary and starts serving.
+//!
+//! # Invariants
+//!
+//! - The node serves only while it leads the `Serve` election, and relays exactly while it leads the `Relay` election.
+//! - A message to itself is handled like one from a peer, so it does not matter whether one process has both duties.
+//! - After emitting `Exit`, the node ignores all input (see [`leaving`] for the phases of a shutdown).
 
 use std::time::Duration;
 
@@ -59,33 +68,33 @@ mod schedule;
 mod upkeep;
 mod versions;
 
-/// What a node is told at its start.
+/// The configuration with which a node starts.
 #[derive(Debug, Clone)]
 pub struct NodeConfig {
-    /// Who is in the cluster.
+    /// The cluster's hosts, processes and settings.
     pub topology: Topology,
     /// A hash of the topology file.
     pub topology_hash: u32,
     /// Which process this is.
     pub me: ProcessId,
-    /// Drawn at random for this start.
+    /// A random number drawn for this start, by which peers recognise a restart.
     pub boot_id: u64,
-    /// The operating system's number of this process.
+    /// The process id in the operating system.
     pub pid: u32,
-    /// Seeds every choice that the node makes by chance.
+    /// The seed for all of the node's random choices.
     pub seed: u64,
-    /// What this process understands: nothing newer is written, nor expected.
+    /// The format versions that this process supports. It neither writes nor expects newer ones.
     pub versions: Versions,
-    /// Entries of the log that have one digest: the same everywhere, and in its store.
+    /// The number of log entries that one digest covers. All processes and stores must use the same value.
     pub block: u64,
-    /// The time of the newest entry in its store.
+    /// The timestamp of the newest entry in the store.
     pub newest: Hlc,
 }
 
 /// Plain data about a node, for tests and logs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeStatus {
-    /// Which process.
+    /// The node's process.
     pub me: ProcessId,
     /// Its host.
     pub host: HostId,
@@ -95,7 +104,7 @@ pub struct NodeStatus {
     pub epoch: Epoch,
 }
 
-/// One process's decisions.
+/// The state machine of one process. See the [module documentation](self) for how to drive it.
 #[derive(Debug)]
 pub struct Node {
     config: NodeConfig,
@@ -121,12 +130,12 @@ pub struct Node {
     correction_checks: CorrectionChecks,
     steady_clock: SteadyClock,
     heartbeats: schedule::Schedule,
-    /// When timeouts were last looked at: silences that were suspicious then are not news.
+    /// When timeouts were last handled. Failure detectors that had expired by then need no further timeout.
     looked_at: Instant,
 }
 
 impl Node {
-    /// A node that knows nothing yet. The process must be in the topology.
+    /// Creates a node without duties or peers. Panics if the process is not in the topology.
     pub fn new(config: NodeConfig, now: Now) -> Self {
         let (me, topology, at) = (config.me, &config.topology, now.mono);
         #[expect(clippy::panic, reason = "the caller must name a process of the topology")]
@@ -162,7 +171,7 @@ impl Node {
         }
     }
 
-    /// Takes an input.
+    /// Handles an event, and appends its effects to `out`.
     pub fn handle_input(&mut self, now: Now, input: Input, out: &mut Outputs) {
         if self.phase == Phase::Gone {
             return;
@@ -174,7 +183,7 @@ impl Node {
         self.finish(now, first, out);
     }
 
-    /// Does what is due.
+    /// Handles all timeouts that have expired, and appends their effects to `out`.
     pub fn handle_timeout(&mut self, now: Now, out: &mut Outputs) {
         if self.phase == Phase::Gone {
             return;
@@ -198,7 +207,8 @@ impl Node {
         self.finish(now, first, out);
     }
 
-    /// Heartbeats alone make a timeout every `QUIET_HEARTBEAT`: a longer gap means that this process did not run.
+    /// Detects that this process was paused, so that it does not blame its peers for the silence. A running process
+    /// handles a timeout at least every `QUIET_HEARTBEAT`.
     fn notice_own_pause(&mut self, now: Now) {
         if now.mono >= self.looked_at + limits::QUIET_HEARTBEAT * 2 {
             self.members.on_own_pause(now.mono);
@@ -206,7 +216,7 @@ impl Node {
         }
     }
 
-    /// When something is due next.
+    /// When [`Self::handle_timeout`] must be called next, or `None` after the node has emitted `Exit`.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let leaving = match self.phase {
             Phase::Running => None,
@@ -225,7 +235,7 @@ impl Node {
         parts.into_iter().flatten().min()
     }
 
-    /// What it is doing.
+    /// The node's current duties and epoch.
     pub fn snapshot(&self) -> NodeStatus {
         let (me, host, duties) = (self.config.me, self.host, self.held_duties());
         NodeStatus { me, host, duties, epoch: self.duties.epoch() }
@@ -237,7 +247,7 @@ impl Node {
         [Duty::Direct, Duty::Serve, Duty::Relay].into_iter().filter(held).collect()
     }
 
-    /// What must always hold; for tests and the simulator.
+    /// Panics if an invariant is violated. Tests and the simulator call this.
     pub fn check_invariants(&self) {
         if let Some(primary) = self.serving.primary() {
             primary.check_invariants();
@@ -316,12 +326,13 @@ impl Node {
         }
     }
 
-    /// The last step of every call. In order, it
-    /// - turns "not known" into `Behind` if another host may know it,
-    /// - tells clients if this process begins or ceases to serve,
-    /// - tells the monitor of the last write,
-    /// - puts the time into each answer's token,
-    /// - drops messages that their receiver's version does not understand.
+    /// Post-processes the outputs from index `first` on, as the last step of every call. It
+    ///
+    /// - turns "not found" errors into `Behind` if another host may have the data,
+    /// - notifies clients if this process has started or stopped serving,
+    /// - reports the last write to the disk monitor,
+    /// - puts the host's time into each response's token,
+    /// - drops messages that are too new for their recipient.
     fn amend_outputs(&mut self, now: Now, first: usize, out: &mut Outputs) {
         self.doubt_refusals(now.mono, &mut out[first..]);
         self.sessions.on_serving(self.serving.open_epoch(), self.duties.epoch(), out);
@@ -343,7 +354,7 @@ impl Node {
     /// Handles this node's messages to itself until there are none, then amends the outputs.
     fn finish(&mut self, now: Now, first: usize, out: &mut Outputs) {
         let me = self.config.me;
-        // A message to oneself may cause another, but no chain is longer than committed, read, progress, committed.
+        // One such message may cause another, but the longest chain is committed, read, progress, committed.
         for _ in 0..16 {
             let to_me = |output: &mut Output| matches!(output, Output::Send { to, .. } if *to == me);
             let mine: Vec<Output> = out.extract_if(first.., to_me).collect();
@@ -359,7 +370,7 @@ impl Node {
         debug_assert!(false, "messages to oneself go round in circles");
     }
 
-    /// As the primary: tells the relay what is committed, with the entries that this host has just made.
+    /// If this process is the primary, sends the relay its vector and the entries that it has just created.
     fn notify_relay(&self, made: Option<EntryBatch>, out: &mut Outputs) {
         if let (Some(primary), Some(to)) = (self.serving.primary(), self.duties.leader(Duty::Relay)) {
             let vector = primary.store_state().vector.clone();
@@ -367,7 +378,7 @@ impl Node {
         }
     }
 
-    /// Looks at every election, and does what follows from it.
+    /// Evaluates all elections, acts on their results and publishes any changes.
     fn decide(&mut self, now: Now, out: &mut Outputs) {
         for duty in Duties::ALL {
             let verdict = self.duties.evaluate(now.mono, duty, &self.members, out);
@@ -379,7 +390,7 @@ impl Node {
         self.leave_if_done(now, out);
     }
 
-    /// Tells other hosts' relays and the clients what has changed for them.
+    /// Sends changes in routing to the other hosts' relays and to the clients.
     fn spread_changes(&mut self, now: Now, out: &mut Outputs) {
         let director = self.current_director(now);
         let has_audience = self.director.has_audience(director);
@@ -393,9 +404,10 @@ impl Node {
         }
     }
 
+    /// Starts or stops a duty after a step of its election, or brings a new leader up to date.
     fn on_verdict(&mut self, now: Now, duty: Duty, verdict: Verdict, out: &mut Outputs) {
         match verdict {
-            // A primary tells of itself once the store has given it the epoch.
+            // A new primary logs its win once it has the epoch.
             Verdict::Won if duty != Duty::Serve => tracing::info!(?duty, "won the election"),
             Verdict::Lost => tracing::info!(?duty, "stepped down"),
             Verdict::Won | Verdict::Follow | Verdict::Same => {}
@@ -426,6 +438,7 @@ impl Node {
         }
     }
 
+    /// Starts serving if the store has granted the epoch.
     fn on_epoch_taken(&mut self, now: Now, result: Result<StoreState, CommitError>, out: &mut Outputs) {
         match result {
             Err(CommitError::Failed(reason)) => return self.fail(reason, out),
@@ -433,7 +446,7 @@ impl Node {
                 return self.fail(too_old(state.version, self.config.versions.newest), out);
             }
             Err(CommitError::Full | CommitError::Fenced(_)) => self.on_deposed(now, Epoch::ZERO, out),
-            // Drained or leaving meanwhile: the successor need not wait for this process.
+            // This process was drained meanwhile. Step down at once, so that the successor need not wait.
             Ok(state) if self.members.is_drained(self.config.me) && self.members.has_successor(now.mono) => {
                 self.on_deposed(now, state.epoch, out);
             }
@@ -450,6 +463,7 @@ impl Node {
         self.decide(now, out);
     }
 
+    /// Handles the result of a commit. Only from here on may its entries reach clients or other hosts.
     fn on_persisted(
         &mut self,
         now: Now,
@@ -469,8 +483,8 @@ impl Node {
                 self.serving.on_persisted(now, committed, out);
                 self.correct_dates(now, out);
                 self.report_store_version(out);
-                // The relay rarely sends what other hosts made, so a heartbeat tells it of that in time. But it passes on
-                // the last entries of a host where nobody serves, and somebody may wait for them.
+                // The relay rarely forwards other hosts' entries, so it can learn of them from the next heartbeat. The
+                // exception is a host without a primary, whose last entries a client may be waiting for.
                 let all_serve = self.members.views().all(|view| view.serving().is_some());
                 let has_news = made.is_some() || !all_serve || self.relay.is_active();
                 self.stopped_readers.kill(bytes, &self.members, out);
@@ -498,13 +512,13 @@ impl Node {
         }
     }
 
-    /// This process does not get the epoch, or another one has a newer one and serves.
+    /// Steps down, because this process could not take the epoch or another one has taken a newer one.
     fn on_deposed(&mut self, now: Now, newest: Epoch, out: &mut Outputs) {
         self.serving.step_down(out);
         self.duties.on_epoch_lost(now.mono, newest);
     }
 
-    /// The store cannot be believed any more: the host rejoins as after a crash.
+    /// Exits because the store cannot be used. The restart then recovers as it would after a crash.
     fn fail(&mut self, reason: String, out: &mut Outputs) {
         self.phase = Phase::Gone;
         out.push(Output::Exit { failure: Some(reason) });
@@ -512,7 +526,7 @@ impl Node {
 
     /// As the primary: removes expired posts and overwritten records, if that is due.
     fn trim_posts(&mut self, now: Now, out: &mut Outputs) {
-        // What the clock does matters only to who removes posts by age.
+        // Clock jumps matter only to a primary that removes posts by age.
         let has_age = self.config.topology.posts.max_age.is_some() && self.serving.settled_primary().is_some();
         let steady = if has_age { self.steady_clock.look(now) } else { Duration::ZERO };
         let agreement = self.agreement(now);
@@ -522,8 +536,8 @@ impl Node {
         }
     }
 
-    /// Whether every host is well and agrees with this one on the time and on the topology file, which says what is kept.
-    /// One host alone may have a wrong clock, or a setting that no other host knows of.
+    /// Whether all hosts are up and agree on the time and on the topology file, which configures retention, and the
+    /// local disk responds. A host must not remove data on its own, because its clock or its settings may be wrong.
     fn agreement(&self, now: Now) -> Agreement {
         let agrees = |HostView { record, up }: &HostView| {
             let offset = Duration::from_micros(record.wall.0.abs_diff(now.wall.0));
@@ -535,7 +549,7 @@ impl Node {
     }
 }
 
-/// Why a process cannot serve a store that newer ones have written to.
+/// The error message of a program that is older than its store's cluster version.
 pub fn too_old(store: u16, program: u16) -> String {
     format!(
         "the cluster was upgraded to version {store}, and this program understands version {program} at most: start a \

@@ -1,12 +1,13 @@
-//! How long the log is kept, and when posts are looked through for those that are too old or too many.
+//! Decides when a primary truncates the log, and when it removes posts that are too old or too many.
 //!
-//! The log is cut below what all hosts have, and past a limit anyway.
-//! Whoever lacks what was cut takes a snapshot (see [`crate::core::replication::replication_sender`]), so a cut costs time, never data. Both
-//! limits count entries of one origin. Cuts are small and follow each other, so that none holds the store's lock for
-//! long. Pure; the primary asks after each commit.
+//! [`Retention`] truncates (*cuts*) each origin's log below what all hosts hold, and beyond a maximum length even if a
+//! host lags. That host then needs a snapshot (see [`crate::core::replication::replication_sender`]), so a cut costs
+//! time but never data. The primary checks after each commit, and cuts in small steps, so that none holds the store's
+//! write lock for long.
 //!
-//! Posts are removed by an entry (see [`crate::service::trim`]) that any primary may make: doubles do no harm. So that
-//! they are rare, each host looks at its own interval, which begins anew when anybody's trim comes in.
+//! [`Trimming`] schedules the removal of posts. A *trim* is a replicated entry (see [`crate::service::trim`]) that any
+//! primary may create. Duplicates are harmless. To keep them rare, each host checks at a different interval, which
+//! restarts when a trim arrives from any host.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,19 +19,21 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant, Now, Wall, micros};
 use gaggle_base::topology::PostsKept;
 
-/// What the topology says about the log.
+/// The configured limits on the number of entries in each origin's log.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Retention {
-    /// Kept although every host has them: a host that was away briefly needs no snapshot.
+    /// This many entries are kept even if every host has them, so that a brief absence needs no snapshot.
     pub(crate) kept: u64,
-    /// Above this the log is cut although a host may lack them.
+    /// Entries beyond this many are cut even if a host lacks them.
     pub(crate) max: u64,
 }
 
 impl Retention {
-    /// How far each origin's log may be cut now; nothing if it is not worth a transaction. `others` holds what every
-    /// other host is known to hold; a host that has not been heard of (there are `hosts` in all) holds nothing. Of a log that
-    /// `has_ended` nothing is kept: no newer entries would ever take the place of what was deleted.
+    /// How far to cut each origin's log now, or `None` if that is not worth a transaction.
+    ///
+    /// `cut` is the current truncation point, and `hosts` is the size of the cluster. A host that is missing from
+    /// `others` is assumed to hold nothing. A log that `has_ended` keeps no reserve, because no newer entries would
+    /// ever push out the text of deleted posts.
     pub(crate) fn next_cut(
         self,
         own: &VersionVector,
@@ -52,34 +55,34 @@ impl Retention {
         (!next.is_empty()).then_some(next)
     }
 
-    /// A log that is short by configuration is cut in short steps.
+    /// The fewest entries that are worth a cut. A log that is configured to be short is cut in short steps.
     fn step(self) -> u64 {
         (self.kept / 8).clamp(1, limits::CUT_ENTRIES_MAX / 8)
     }
 }
 
-/// The last seq of an origin that everybody holds.
+/// The highest sequence number of an origin that all hosts hold.
 fn common(own: Seq, origin: Origin, others: &BTreeMap<HostId, VersionVector>) -> u64 {
     others.values().map(|vector| vector.get(origin)).fold(own, Seq::min).0
 }
 
-/// Whether posts may be removed. What is removed cannot be had back, by anybody.
+/// Whether the hosts agree enough for posts to be removed. Removal is irreversible on all of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Agreement {
     /// Every host of the topology is up, with the same time and the same topology file.
     All,
     /// A host is down, or disagrees: nothing is removed, whether by age or by count.
     NotAll,
-    /// They agree, but a host has not removed yet what was to be removed last. If more came meanwhile, each commit there would take longer than
-    /// the one before.
+    /// The hosts agree, but one has not applied the last trim yet. Further trims would pile up there, and make each of
+    /// its commits slower than the one before.
     NotYet,
 }
 
-/// The machine's clock, while nobody sets it.
+/// Measures how long the wall clock has run without a jump. A wrong clock must not expire posts.
 #[derive(Debug)]
 pub(crate) struct SteadyClock {
     since: Instant,
-    /// By how much it is ahead of the clock that nobody sets.
+    /// The wall clock's offset from the boot clock, which cannot be set.
     ahead: i64,
 }
 
@@ -88,7 +91,7 @@ impl SteadyClock {
         Self { since: now.boot, ahead: now.ahead(now.wall) }
     }
 
-    /// For how long the clock has run without being set. A new process does not know what was before it.
+    /// Checks for a jump, and returns the time since the last one or since the start of this process.
     pub(crate) fn look(&mut self, now: Now) -> Duration {
         let by = now.ahead(now.wall).saturating_sub(self.ahead);
         if by.unsigned_abs() > micros(limits::TRIM_SKEW_MAX) {
@@ -99,73 +102,74 @@ impl SteadyClock {
     }
 }
 
-/// Whether the last trim was this host's.
+/// Whether this host has requested a trim in the current interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Asked {
+enum Requested {
     No,
     Yes,
 }
 
-/// When a primary looks for posts to remove.
+/// The schedule on which a primary checks for posts to remove.
 #[derive(Debug)]
 pub(crate) struct Trimming {
     kept: PostsKept,
     every: Duration,
     next: Instant,
     trim: Hlc,
-    asked: Asked,
+    requested: Requested,
     rows_min: usize,
 }
 
 impl Trimming {
-    /// The host with this place among all looks; `trim` is how far it is trimmed.
+    /// Creates the schedule. `place` is the host's index, which scales its interval, and `trim` is the current cutoff.
     pub(crate) fn new(now: Instant, kept: PostsKept, place: u32, trim: Hlc) -> Self {
         let of_age = kept.max_age.map(|age| (age / 64).clamp(Duration::from_secs(1), limits::TRIM_INTERVAL_MAX));
         let of_count = kept.max_count.map(|_| limits::TRIM_INTERVAL_COUNT);
         let every = of_age.into_iter().chain(of_count).min().unwrap_or(limits::TRIM_INTERVAL_MAX) * (place + 1);
-        let mut trimming = Self { kept, every, next: now, trim, asked: Asked::No, rows_min: 0 };
-        trimming.rest(now);
+        let mut trimming = Self { kept, every, next: now, trim, requested: Requested::No, rows_min: 0 };
+        trimming.restart_interval(now);
         trimming
     }
 
-    /// Looks again after the whole interval.
-    fn rest(&mut self, now: Instant) {
+    /// Schedules the next check after a full interval.
+    fn restart_interval(&mut self, now: Instant) {
         self.next = now + self.every;
-        self.asked = Asked::No;
-        // A share of what is kept, so that steady posting makes few trims.
+        self.requested = Requested::No;
+        // Wait until a fraction of the limit can be removed, so that steady posting causes few trims.
         let share = self.kept.max_count.filter(|_| self.kept.max_age.is_none()).unwrap_or(0) / 1_024;
         self.rows_min = to_usize(share).clamp(1, limits::TRIM_ROWS_MAX);
     }
 
-    /// The store is trimmed this far. Says whether that is new.
+    /// Records the store's cutoff after a commit, and returns whether it has advanced.
     pub(crate) fn on_committed(&mut self, now: Instant, trim: Hlc) -> bool {
         if trim <= self.trim {
             return false;
         }
         self.trim = trim;
         tracing::info!(before = ?trim.wall(), "trimmed old posts");
-        match self.asked {
-            Asked::No => self.rest(now),
-            // Perhaps there is more than one trim takes.
-            Asked::Yes => {
-                self.rest(now);
+        match self.requested {
+            Requested::No => self.restart_interval(now),
+            // One trim removes a limited number of rows, so check again soon.
+            Requested::Yes => {
+                self.restart_interval(now);
                 (self.next, self.rows_min) = (now + limits::TRIM_PAUSE, limits::TRIM_ROWS_MAX);
             }
         }
         true
     }
 
-    /// When the next look is due.
+    /// When the next check is due, or `None` if all posts are kept.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         (self.kept != PostsKept::default()).then_some(self.next)
     }
 
-    /// Whether a look is due.
+    /// Whether a check is due.
     pub(crate) fn is_due(&self, now: Instant) -> bool {
         self.poll_timeout().is_some_and(|next| now >= next)
     }
 
-    /// What is to be kept, if a look is due. The machine's clock has been steady for so long.
+    /// Returns the limits to enforce, if a check is due and the hosts agree. The age limit applies only if the clock
+    /// has been `steady` for long enough.
     pub(crate) fn on_timeout(&mut self, now: Now, agreement: Agreement, steady: Duration) -> Option<RetentionLimits> {
         if !self.is_due(now.mono) {
             return None;
@@ -175,14 +179,14 @@ impl Trimming {
             return None;
         }
         let rows_min = self.rows_min;
-        self.rest(now.mono);
+        self.restart_interval(now.mono);
         let since = |age: Duration| Hlc::at(Wall(now.wall.0.saturating_sub(micros(age))));
         if agreement == Agreement::NotAll {
             return None;
         }
         let age = self.kept.max_age.filter(|age| steady >= limits::TRIM_CLOCK_STEADY.min(*age));
         let since = age.map_or(Hlc::ZERO, since);
-        self.asked = Asked::Yes;
+        self.requested = Requested::Yes;
         Some(RetentionLimits { since, posts: self.kept.max_count, rows_min })
     }
 }
@@ -204,14 +208,14 @@ mod tests {
     }
 
     #[test]
-    fn by_default_nothing_is_looked_through() {
+    fn no_posts_are_trimmed_by_default() {
         let mut trimming = Trimming::new(at(0).mono, PostsKept::default(), 0, Hlc::ZERO);
         assert_eq!(trimming.poll_timeout(), None);
         assert_eq!(trimming.on_timeout(at(9_000_000), Agreement::All, HOUR), None);
     }
 
     #[test]
-    fn posts_go_by_age_or_count_only_while_all_hosts_agree() {
+    fn posts_are_trimmed_only_while_all_hosts_agree() {
         let by_age = PostsKept { max_age: Some(HOUR), max_count: None };
         let by_count = PostsKept { max_age: None, max_count: Some(1 << 20) };
         let older = Hlc::at(Wall((1 << 50) - 3_300_000_000));
@@ -227,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_was_set_removes_nothing_by_age_for_a_while() {
+    fn a_clock_jump_suspends_trimming_by_age() {
         let kept = PostsKept { max_age: Some(10 * HOUR), max_count: Some(5) };
         let mut clock = SteadyClock::new(at(0));
         let mut looks = |seconds: u64, set_s: u64| {
@@ -243,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn who_trimmed_looks_again_soon_and_the_others_begin_their_wait_anew() {
+    fn the_host_that_trimmed_checks_again_soon_and_the_others_restart_their_interval() {
         let kept = PostsKept { max_age: None, max_count: Some(5) };
         let mut first = Trimming::new(at(0).mono, kept, 0, Hlc::ZERO);
         let mut second = Trimming::new(at(0).mono, kept, 1, Hlc::ZERO);
@@ -275,14 +279,14 @@ mod tests {
     }
 
     #[test]
-    fn what_everybody_has_is_cut_but_for_what_is_kept() {
+    fn entries_that_all_hosts_hold_are_cut_except_for_a_reserve() {
         assert_eq!(cut(&upto(500), &VersionVector::new(), &others(500, 450)), Some(upto(400)));
         assert_eq!(cut(&upto(500), &VersionVector::new(), &others(500, 90)), Some(upto(90)));
         assert_eq!(cut(&upto(500), &upto(395), &others(500, 500)), None, "not worth a transaction");
     }
 
     #[test]
-    fn of_a_log_that_has_ended_nothing_is_kept() {
+    fn a_log_that_has_ended_keeps_no_reserve() {
         let cut = |held| LIMITS.next_cut(&upto(50), &upto(45), &others(50, held), 3, |_| true);
         assert_eq!([cut(50), cut(45)], [Some(upto(50)), None]);
     }
