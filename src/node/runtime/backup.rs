@@ -1,11 +1,11 @@
 //! Creates, verifies and restores backups of a host.
 //!
-//! A backup is one read transaction on the host's store, whose processes may run meanwhile. The file gets its name only after it has
-//! been verified.
+//! A backup is one read transaction on the host's store, whose processes may keep running. The file gets its final name
+//! only after it has been verified.
 //!
-//! A restore verifies the file again, fills a temporary folder, and moves the new store into place with one rename, so a failure leaves
-//! no store behind, only verified media files. It refuses to run while a process of the host does. To find out, it looks at the pid files and, because the data
-//! folder may be a new one, at the ports.
+//! A restore verifies the file again, fills a temporary folder, and moves the new store into place with one rename. So
+//! a failure leaves no store behind, only verified media files. A restore refuses to run while a process of the host is
+//! running. It checks the pid files for that, and also the ports, because the data folder may be a new one.
 //!
 //! The file format is in `store/backup.rs`. `tests/it/backups.rs` restores hosts of a running cluster.
 
@@ -40,14 +40,14 @@ pub use media::{MediaSource, restore_to_bucket};
 /// Bytes read or written at once.
 const BUFFER_BYTES: usize = 1 << 16;
 
-/// Whose fault an error is.
+/// The kind of cause that a [`BackupError`] has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Blame {
-    /// The caller's: the request makes no sense.
+    /// The caller's request is invalid.
     Request,
-    /// The machine's: a file, a disk, or a running process.
+    /// A file, a disk or a running process on this machine prevented the operation.
     Machine,
-    /// Nobody's: the caller has cancelled it.
+    /// The caller cancelled the operation.
     Interrupted,
 }
 
@@ -55,11 +55,11 @@ pub enum Blame {
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct BackupError {
-    /// Whose fault it is.
+    /// The kind of cause.
     pub blame: Blame,
-    /// What happened, and to what.
+    /// A description of the failure.
     pub message: String,
-    /// What to do about it.
+    /// What the operator can do about it.
     pub hint: String,
 }
 
@@ -132,7 +132,7 @@ pub fn create_backup(place: &HostPlace, path: &Path, cancel: &CancellationToken)
     create(place, None, path, cancel).map(|contents| contents.summary)
 }
 
-/// [`create_backup`], with a report on the media.
+/// Like [`create_backup`], but also reports on the media files.
 pub fn create(
     place: &HostPlace,
     bucket: Option<&BucketConfig>,
@@ -140,7 +140,7 @@ pub fn create(
     cancel: &CancellationToken,
 ) -> Result<BackupContents, BackupError> {
     if path.symlink_metadata().is_ok() {
-        return Err(taken(path));
+        return Err(already_exists(path));
     }
     let (store, mut source) = open_host(place, bucket, path)?;
     let mut open = |hash, bytes| source.open(Content { hash, bytes });
@@ -151,15 +151,15 @@ pub fn create(
 
 /// A verified backup without media files, and the files that it needs.
 pub struct RowsBackup {
-    /// What it holds.
+    /// The backup's header, row count and size.
     pub summary: BackupSummary,
     /// The media files that its rows need.
     pub needed: Vec<Content>,
-    /// Opens those files. None is collected while this exists.
+    /// The source of those files. No media file is garbage-collected while it exists.
     pub source: MediaSource,
 }
 
-/// [`create`], for a caller that stores the media files separately.
+/// Like [`create`], for a caller that stores the media files separately.
 pub fn create_rows(
     place: &HostPlace,
     bucket: Option<&BucketConfig>,
@@ -172,7 +172,7 @@ pub fn create_rows(
     Ok(RowsBackup { summary, needed, source })
 }
 
-/// Opens what the backup at `path` reads.
+/// Opens the store and the media source for a backup to `path`.
 fn open_host(
     place: &HostPlace,
     bucket: Option<&BucketConfig>,
@@ -202,12 +202,12 @@ fn save(
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
     let contents = verify(file.path(), path, cancel).map_err(|error| {
-        // It may be a true copy of a store that has lost rows.
+        // The file may be a faithful copy of a store that has lost rows. Report the store's damage in that case.
         let found = if cancel.is_cancelled() { None } else { store.verify().err() };
         found.map_or(error, |found| BackupError::store(place, &found))
     })?;
     file.persist_noclobber(path).map_err(|error| match error.error.kind() == ErrorKind::AlreadyExists {
-        true => taken(path),
+        true => already_exists(path),
         false => failed(error.error),
     })?;
     sync_folder(&parent(path)).map_err(failed)?;
@@ -218,7 +218,7 @@ fn draft_prefix() -> String {
     format!(".gaggle-backup-{}-", std::process::id())
 }
 
-/// Removes what this process has written of the backup at `path`. After a crash in the store, no destructor does.
+/// Removes this process's temporary files for the backup at `path`. No destructor runs after a crash in the store.
 pub fn remove_drafts(path: &Path) {
     for file in std::fs::read_dir(parent(path)).into_iter().flatten().flatten() {
         if file.file_name().to_string_lossy().starts_with(&draft_prefix()) {
@@ -252,7 +252,8 @@ fn write(
     })
 }
 
-/// The file of a backup. If it is on the disk of the host's data, it leaves room there: without any, the host takes no posts.
+/// A backup file that leaves free space if it shares a disk with the host's data. On a full disk, the host would reject
+/// posts.
 struct SparingFile<'a> {
     file: &'a File,
     folder: PathBuf,
@@ -292,7 +293,7 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-fn taken(path: &Path) -> BackupError {
+fn already_exists(path: &Path) -> BackupError {
     BackupError::machine(format!("{} already exists", path.display()), "choose another name, or move the existing file")
 }
 
@@ -313,7 +314,7 @@ fn open(path: &Path, name: &Path) -> Result<BackupReader<BufReader<File>>, Backu
     BackupReader::open(BufReader::with_capacity(BUFFER_BYTES, file)).map_err(|error| BackupError::invalid(name, &error))
 }
 
-/// [`verify_backup`], with a report on the media. Errors call the file `name`.
+/// Like [`verify_backup`], but also reports on the media files. Errors call the file `name`.
 pub fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<BackupContents, BackupError> {
     let mut reader = open(path, name)?;
     while reader.step(&mut |_, _, _| {}).map_err(|error| BackupError::invalid(name, &error))? == Progress::More {
@@ -335,11 +336,11 @@ pub fn restore_backup(
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupSummary, BackupError> {
-    // The topology file is unknown here.
+    // This function does not get the topology file, so it must assume that the file names a bucket.
     restore_host(place, None, BucketUse::Possible, path, cancel).map(|contents| contents.summary)
 }
 
-/// [`restore_backup`], with a report on the media.
+/// Like [`restore_backup`], but also reports on the media files.
 pub fn restore(
     place: &HostPlace,
     bucket: Option<&BucketConfig>,
@@ -409,18 +410,18 @@ fn record(place: &HostPlace, found: &str, done: String) {
     EventFolder::new(&place.folder(), place.host).record(&Event::new(EventKind::Backup, found, done), None);
 }
 
-/// A running process would lose its writes, or find another store than the one it has open.
+/// Fails if a process of the host is running. It would lose its writes, or have its open store replaced.
 fn check_stopped(place: &HostPlace) -> Result<(), BackupError> {
     let HostPlace { topology, base, host } = place;
     let hint = "stop all processes of the host, then run the command again";
     let message = match occupied(topology, base, *host).map_err(|error| BackupError::io(&place.folder(), &error))? {
         None => return Ok(()),
-        // Nobody would open the store here, and the cluster would begin empty.
+        // No process would open a store on this machine, and the cluster would start empty.
         Some(Occupied::Elsewhere(id, addr)) => {
             let message = format!("{addr}, the address of {id} of {host}, is not an address of this machine");
             return Err(BackupError::new(Blame::Request, message, format!("restore it on the machine of {host}")));
         }
-        // Only the address in the mesh tells of a process of the host.
+        // A busy HTTP or metrics port does not show that the host is running. Only its mesh address does.
         Some(Occupied::InUse(id, addr)) if topology.process(id).is_some_and(|one| one.addr != addr) => return Ok(()),
         Some(Occupied::Running(running)) => {
             let running: Vec<String> = running.iter().map(|(id, pid)| format!("{id} (pid {pid})")).collect();

@@ -1,8 +1,8 @@
-//! Connections of clients. Each has a stream for requests and one for each live feed, so a slow feed delays nothing
-//! else.
+//! Serves client connections. Each has one QUIC stream for requests and one for each live feed, so a slow feed delays
+//! nothing else.
 //!
-//! These tasks only decode and write; the node answers. The driver holds the sending end of each stream. If it drops
-//! that of a feed, the feed ends; if it drops that of the requests, the connection does.
+//! These tasks only decode and write frames; the node produces the responses. The driver holds the sender of each
+//! stream's queue. Dropping a feed's sender ends that feed, and dropping the sender for responses ends the connection.
 
 pub(super) mod memory;
 
@@ -42,7 +42,7 @@ pub(super) async fn serve(shared: &Arc<Shared>, link: &Link) {
     link.close(code, &reason);
 }
 
-/// Why a connection is closed, for programs and for people.
+/// Why a connection is closed: a code, and a readable explanation.
 type Ended = (CloseCode, String);
 
 /// A client, the wire version that its connection uses, and what it may do.
@@ -97,7 +97,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         ended = read_requests(shared, Caller { client, version, rank }, reader) => ended,
         code = accept_feeds(shared, Caller { client, version, rank }, link) => end(code),
         written = writer.run() => match written {
-            // The driver has ended the connection, and all is written. Wait until the client has it.
+            // The driver has ended the connection, and all frames are written. Give them time to arrive.
             Ok(()) => {
                 let _ = timeout(LINGER, link.closed()).await;
                 end(CloseCode::Goodbye)
@@ -105,7 +105,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
             Err(error) => (CloseCode::TooSlow, error.to_string()),
         },
         reason = link.wastes_memory() => (CloseCode::TooSlow, reason.to_owned()),
-        // Unread, a byte of these keeps the whole packet that it came in.
+        // Nothing reads these, and one unread byte would keep its whole packet in memory.
         Ok(_) = link.read_datagram() => (CloseCode::BadFrame, "clients send no datagrams".to_owned()),
         Ok(_) = link.accept_uni() => (CloseCode::BadFrame, "clients open no unidirectional streams".to_owned()),
         _ = link.closed() => end(CloseCode::Goodbye),
@@ -134,7 +134,7 @@ async fn read_requests(
                 return (CloseCode::BadFrame, "a frame that is not a request".to_owned());
             }
             Err(ReadError::Frame(error)) => return (CloseCode::BadFrame, error.to_string()),
-            // The client has no more requests, but may still wait for answers.
+            // The client has no more requests, but may still wait for responses.
             Ok(None) => std::future::pending().await,
             Err(ReadError::Truncated | ReadError::Closed(_) | ReadError::Timeout(_)) => return end(CloseCode::Goodbye),
         };
@@ -180,7 +180,7 @@ async fn serve_feed(
     (mut send, mut recv): (SendStream, RecvStream),
 ) {
     let Some(permit) = permit else {
-        // Unread: what it asks for would be kept for as long as the client does not take the refusal.
+        // Drop the subscription unread. It would otherwise stay in memory until the client reads the error.
         drop(recv);
         let refusal = Refusal::new(ErrorCode::Busy, "too many streams on one connection: close one");
         let _ = write(&mut send, &FeedFrame::Ended(refusal)).await;
@@ -227,7 +227,8 @@ async fn serve_feed(
     let _ = shared.client_events.send(Event::Input(Input::FeedClosed { feed })).await;
 }
 
-/// Writes frames until the driver or the client ends the feed, or a frame is not taken in time. A slow reader delays only this stream.
+/// Writes frames until the driver or the client ends the feed, or a write times out. A slow reader delays only this
+/// stream.
 async fn write_feed(
     shared: &Shared,
     feed: FeedId,

@@ -16,7 +16,7 @@ pub(crate) struct Clock {
     pub(super) skipped_us: Option<&'static AtomicU64>,
 }
 
-/// Sleeps until all processes of the host wake up for what they do so often.
+/// Sleeps until the next shared tick of this interval, so that the periodic tasks of a host wake up together.
 pub(super) async fn sleep_until_beat(interval: Duration) {
     tokio::time::sleep(Clock::start().now().until_beat(interval)).await;
 }
@@ -27,7 +27,7 @@ impl Clock {
         Self { start: TokioInstant::now(), skipped_us: None }
     }
 
-    /// All clocks.
+    /// Reads the monotonic, boot-time and wall clocks.
     #[expect(clippy::disallowed_methods, reason = "the only reading of the wall clock")]
     pub(crate) fn now(&self) -> Now {
         let mono = Instant::from_micros(micros(self.start.elapsed()));

@@ -1,8 +1,8 @@
-//! Runs a process inside another program: the same driver and tasks, with the program's socket and store, and by the
-//! clock of its tokio runtime, which may be paused. `tests/turmoil` and `tests/api` do this.
+//! Runs a process inside another program, as `tests/turmoil` and `tests/api` do. It has the usual driver and tasks, but
+//! uses the program's socket and store, and the clock of its tokio runtime, which may be paused.
 //!
-//! Such a process is alone on its host, because only the kernel can report deaths of others. It has no pid file, no
-//! signals and no supervisor. Writes to the store take no time.
+//! Such a process is alone on its host, because only the kernel can report the death of a sibling. It has no pid file,
+//! no signals and no supervisor. Writes to the store take no simulated time.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

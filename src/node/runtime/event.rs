@@ -1,4 +1,4 @@
-//! What the driver receives: inputs for the node, and the channels for its answers.
+//! The events that tasks and threads send to the driver: inputs for the node, and the channels for its outputs.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -18,13 +18,13 @@ use gaggle_net::{FrameSender, Usage};
 /// An event for the driver. Each task uses one channel, so its events arrive in order.
 #[derive(Debug)]
 pub(super) enum Event {
-    /// For the node.
+    /// An input for the node.
     Input(Input),
     /// Our connection to a peer is ready to send.
     LinkUp {
         /// The peer.
         peer: ProcessId,
-        /// What it said.
+        /// The peer's `Hello`, with its versions and boot id.
         hello: PeerHello,
         /// Where messages to it go.
         lanes: Lanes,
@@ -33,7 +33,7 @@ pub(super) enum Event {
     LinkDown {
         /// The peer.
         peer: ProcessId,
-        /// Which of our connections to it.
+        /// The connection's serial number, so that a late event cannot close a newer connection.
         serial: u64,
     },
     /// A peer has connected to us. If it was restarted, our connection to it is dead.
@@ -49,9 +49,9 @@ pub(super) enum Event {
         client: ClientId,
         /// The key that it has proved.
         key: Option<PublicKey>,
-        /// What it may do.
+        /// Whether the key is an operator's or a user's.
         rank: Rank,
-        /// Where it comes from.
+        /// The client's network address.
         addr: IpAddr,
         /// The wire version of its connection.
         version: u16,
@@ -68,7 +68,8 @@ pub(super) enum Event {
         request: Request,
         /// Set if it is an app's act.
         terms: Option<ActTerms>,
-        /// Its place in the queue. Each connection has a few, and gets them back when the driver drops them.
+        /// The request's slot in the queue. Each connection has only a few, so that it cannot crowd out others. The
+        /// driver frees the slot by dropping it.
         permit: OwnedSemaphorePermit,
     },
     /// A client has opened a live feed.
@@ -84,7 +85,7 @@ pub(super) enum Event {
     },
     /// One frame of each of these streams was written to a gateway.
     FeedsWritten(Vec<FeedId>),
-    /// Somebody wants to know how this process sees the cluster.
+    /// A request for this process's view of the cluster.
     Status(oneshot::Sender<(ClusterStatus, ClusterHealth)>),
     /// The store has failed.
     Failed(String),

@@ -1,8 +1,17 @@
 //! Outgoing connections to other processes.
 //!
 //! A process sends only on connections that it has opened itself, so two processes never have to agree on which of two
-//! connections to use. A link has two streams, or lanes, so that bulk data never delays an election. It is up when the
-//! other side has said `Hello`. If it is lost, its task opens it again as soon as the node has something to send.
+//! connections to use. A link has two streams, or lanes, so that bulk data never delays an election.
+//!
+//! Each link has a task, which cycles through these states:
+//!
+//! 1. **Idle**, until the node has something to send.
+//! 2. **Connecting**, until the peer's `Hello` arrives. A failure leads back to idle after an exponential backoff,
+//!    which ends early if the peer restarts and connects to this process.
+//! 3. **Up**, until the connection breaks, a send queue overflows, or the peer dies or restarts.
+//!
+//! The node gets `PeerUp` when a link comes up, and one `PeerDown` when it ends. Messages for a link that is not up are
+//! dropped, so the node must be able to resend them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -41,9 +50,9 @@ pub(super) const fn lane_byte(lane: Lane) -> u8 {
 /// What the driver knows of one peer.
 #[derive(Debug)]
 struct Peer {
-    /// The node has something to send: connect.
+    /// Wakes the link's task when the node has something to send.
     wanted: Arc<Notify>,
-    /// The peer has just connected to us: try again at once.
+    /// Makes the task retry at once, because the peer has just connected to this process.
     retry: Arc<Notify>,
     lanes: Option<Lanes>,
     /// The last two boot ids with which it connected to us. Those of a clone and its original alternate.
@@ -54,7 +63,7 @@ struct Peer {
 pub(super) struct Links {
     shared: Arc<Shared>,
     peers: BTreeMap<ProcessId, Peer>,
-    /// Whether the log says that heartbeats are too long. Once is enough.
+    /// Whether the warning about oversized heartbeats has been logged. It is logged only once.
     shortened_logged: bool,
 }
 
@@ -114,14 +123,14 @@ impl Links {
         }
     }
 
-    /// A link is up.
+    /// Stores the lanes of a new link, and returns the input that announces it to the node.
     pub(super) fn on_up(&mut self, id: ProcessId, hello: PeerHello, lanes: Lanes) -> Option<Input> {
         let peer = self.peers.get_mut(&id)?;
         peer.lanes = Some(lanes);
         Some(Input::PeerUp { peer: id, hello })
     }
 
-    /// A link has ended. The node is told once.
+    /// Handles the end of a link. Returns `PeerDown`, unless the node has already had it for this link.
     pub(super) fn on_down(&mut self, id: ProcessId, serial: u64) -> Option<Input> {
         let peer = self.peers.get_mut(&id)?;
         peer.lanes.take_if(|lanes| lanes.serial == serial)?;
@@ -144,7 +153,7 @@ impl Links {
         self.close(id, CloseCode::Replaced)
     }
 
-    /// The kernel has reported the death of this process.
+    /// Closes the link to a sibling whose death the kernel has reported.
     pub(super) fn close_dead(&mut self, id: ProcessId) -> Option<Input> {
         self.close(id, CloseCode::Goodbye)
     }
@@ -155,7 +164,7 @@ impl Links {
         Some(Input::PeerDown { peer: id })
     }
 
-    /// The peer, whose task opens the link if it is down.
+    /// Returns a peer's state. Starts its task on first use, and asks the task to connect if the link is down.
     fn want(&mut self, id: ProcessId) -> Option<&Peer> {
         if !self.peers.contains_key(&id) {
             let addr = self.shared.topology.process(id)?.addr;
@@ -190,17 +199,17 @@ struct Connector {
     retry: Arc<Notify>,
     /// The last error in the log, so that it is not repeated.
     last_error: String,
-    /// Whether the log says that the peer is not believed.
+    /// Whether a failure of authentication has been logged since the last successful connection.
     distrusted: bool,
 }
 
 /// Why there is no link.
 #[derive(Debug, thiserror::Error)]
 enum OpenError {
-    /// The peer is not who it should be, or believes that of this process. A person must do something.
+    /// One side rejects the other's key, cluster or version. An operator must fix that.
     #[error("{0}")]
     Distrust(String),
-    /// Anything else: it may be over soon.
+    /// Any other failure, which may be temporary.
     #[error("{0}")]
     Network(String),
 }
@@ -261,7 +270,8 @@ impl Connector {
         }
     }
 
-    /// While a cluster starts for the first time, keys are missing for a moment: that is not worth a warning.
+    /// Logs a failed attempt. Authentication failures become a warning only at the longest backoff, because keys are
+    /// briefly missing when a cluster first starts.
     fn log(&mut self, error: OpenError, pause: Duration) {
         let is_distrust = matches!(error, OpenError::Distrust(_));
         let reason = error.to_string();
@@ -297,7 +307,8 @@ impl Connector {
         })?;
         let bulk = open_lane(&link, Lane::Bulk, &[]).await?;
         let (control, control_writer) = FrameWriter::new(control, limits::PEER_FRAMES_WAITING_MAX);
-        // QUIC makes room in steps of 156 KB, which on a thin line are many seconds apart. A dead peer ends the link by its silence.
+        // QUIC's flow control opens in steps of 156 KB, which are many seconds apart on a slow link. The long write
+        // timeout is safe, because the idle timeout detects a dead peer.
         let (bulk, bulk_writer) =
             FrameWriter::with_wait(bulk, limits::PEER_FRAMES_WAITING_MAX, limits::REPLICATION_STALL_MAX);
         let pulses =
@@ -333,8 +344,8 @@ pub(super) fn check_hello(hello: &PeerHello, ours: &PeerHello) -> Result<u16, (C
     ours.versions.common(hello.versions).ok_or((CloseCode::Version, "no common wire version"))
 }
 
-/// Encodes a heartbeat, and says whether parts of its status had to be omitted. What shows which hosts are alive and
-/// serving always fits into a datagram.
+/// Encodes a heartbeat, and returns whether parts of its status had to be omitted. The parts that show which hosts are
+/// alive and serving always fit into a datagram.
 fn encode_heartbeat(heartbeat: Heartbeat) -> (Vec<u8>, bool) {
     let processes: fn(&mut Heartbeat) = |beat| beat.view.iter_mut().for_each(|view| view.record.processes.clear());
     let vector: fn(&mut Heartbeat) =
@@ -368,7 +379,7 @@ async fn open_lane(link: &Link, lane: Lane, first: &[u8]) -> Result<quinn::SendS
     Ok(stream)
 }
 
-/// The other side says why it does not believe this process.
+/// Classifies the reason for which a connection was closed during its setup.
 fn refused(end: CloseReason) -> OpenError {
     let distrusts = [CloseCode::WrongCluster, CloseCode::WrongIdentity, CloseCode::Version];
     let reason = end.to_string();

@@ -1,17 +1,22 @@
-//! Runs one process: joins core, store and net, and supervises child processes.
+//! Runs one process: it connects the pure core to the store, the network and the operating system. It also supervises
+//! child processes.
 //!
-//! A process has one async thread, because ten processes may share a machine with few cores, one thread that writes to the store,
-//! and a few that [read](reader) for users. The tasks are:
+//! A process has a single async thread, because ten processes may share a machine with few cores. One further thread
+//! writes to the store, and a few [read](reader) for users. The async tasks are:
 //!
 //! - the [`driver`], which owns the node and performs its outputs in order;
-//! - one for each peer that this process connects to ([`links`]), and for each that connects to it ([`inbound`]);
-//! - one for each client and each live feed ([`clients`]);
-//! - one that watches the other processes of the host ([`siblings`]), one for signals, and one that starts this process again
+//! - one for each outgoing connection to a peer ([`links`]), and one for each incoming connection ([`inbound`]);
+//! - one for each client and each live stream ([`clients`]);
+//! - one that watches the host's other processes ([`siblings`]), one for signals, and one that restarts this process
 //!   ([`restart`]);
 //! - those that check the store and replace it if it is damaged ([`repair`]).
 //!
-//! Every channel is bounded by [`gaggle_base::limits`]. Nothing here decides anything about the domain, so the tests are
-//! about what only a real process has: threads, pids, signals and connections.
+//! For example, a client's task decodes a write and sends it to the driver. The node outputs `Persist`, which the
+//! driver queues for the writer thread. After the sync, that thread sends `Persisted` back. Once enough hosts hold the
+//! write, the node outputs `Reply`, which the driver queues for the client's task.
+//!
+//! Every channel is bounded by [`gaggle_base::limits`]. The runtime makes no decisions about the domain, so its tests
+//! cover what only a real process has: threads, pids, signals and connections.
 
 mod backup;
 mod clients;

@@ -1,6 +1,7 @@
-//! What other tools watch a process by: `/metrics` for Prometheus, `/livez` and `/readyz`, where the topology says so.
+//! The monitoring endpoints of a process: `/metrics` for Prometheus, `/livez` and `/readyz`. They are served if the
+//! topology gives the process a `metrics` address.
 //!
-//! Everything comes from the status that the process itself gives, so that it has no counters of its own and says nothing that
+//! All values come from the node's status. This module has no counters of its own, so it reports nothing that
 //! `gaggle status` does not. `docs/reference/metrics.md` lists the metrics.
 
 use std::future::ready;
@@ -31,10 +32,11 @@ use gaggle_engine::wire::heartbeat::Life;
 use gaggle_engine::wire::report::HostHealth;
 use gaggle_net::{LocalStatus, Places};
 
-/// Bytes of the headers of a request.
+/// The most bytes of a request's headers.
 const HEADERS_MAX: usize = 16 << 10;
-/// Connections in all, and of one address: the process needs its open files for other things.
+/// The most connections in total. The process needs its file descriptors for other work.
 const CONNECTIONS_MAX: usize = 128;
+/// The most connections from one address.
 const ADDRESS_CONNECTIONS_MAX: usize = 16;
 
 /// Why an endpoint responds with 503.
@@ -50,14 +52,14 @@ enum Unavailable {
     NoPrimary(HostId),
     #[error("the cluster is enabling its features")]
     Starting,
-    /// With the code of its alarm.
+    /// The process's gateway has an alarm with this code.
     #[error("its gateway reports {0}")]
     Gateway(String),
     #[error(transparent)]
     Encoding(#[from] std::fmt::Error),
 }
 
-/// The process, and the way to its driver.
+/// The monitored process, and the channel to its driver.
 #[derive(Debug, Clone)]
 struct Watched {
     me: ProcessId,
@@ -89,7 +91,7 @@ async fn report(me: ProcessId, events: mpsc::Sender<Event>) {
         if is_new && watched.events.send(Event::Input(Input::Reported(report))).await.is_err() {
             return;
         }
-        // A gateway that confirms an unchanged state wakes nobody, so one that has expired is polled.
+        // A gateway that confirms an unchanged state does not wake this task, so an expired report is polled.
         let next = expiry.unwrap_or_else(Instant::now).max(Instant::now() + limits::REPORT_INTERVAL);
         tokio::select! {
             Ok(()) = parts.changed() => {}
@@ -105,7 +107,7 @@ async fn report(me: ProcessId, events: mpsc::Sender<Event>) {
     }
 }
 
-/// Answers until the process ends.
+/// Serves the endpoints until the process ends.
 async fn serve(listener: TcpListener, me: ProcessId, events: mpsc::Sender<Event>) -> std::io::Result<()> {
     let routes = Router::new()
         .route("/metrics", get(metrics))
@@ -140,7 +142,7 @@ async fn metrics(State(watched): State<Watched>) -> axum::response::Response {
 }
 
 impl Watched {
-    /// What the process knows now. One that hangs does not answer.
+    /// Asks the driver for the node's status. Fails after a timeout if the driver hangs.
     async fn status(&self) -> Result<(ClusterStatus, ClusterHealth), Unavailable> {
         let (answer, status) = oneshot::channel();
         let ask = async {
@@ -162,7 +164,7 @@ impl Watched {
     }
 }
 
-/// Whether people can be sent to this process: another one may do the work, but one must.
+/// Checks that users can be sent to this process: it is not drained, and some process of its host is the primary.
 fn readiness(status: &ClusterStatus, me: ProcessId) -> Result<(), Unavailable> {
     let is_mine = |host: &&HostStatus| host.processes.iter().any(|process| process.id == me);
     let host = status.hosts.iter().find(is_mine).ok_or(Unavailable::NotMember(me))?;
@@ -314,7 +316,7 @@ mod tests {
         assert_eq!(names(page), names(&text));
         assert!(names(board).is_subset(&names(&text)), "{:?}", names(board));
         assert!(serde_json::from_str::<serde_json::Value>(board).is_ok());
-        // What is left of a report that is old.
+        // An outdated report has only default values, which must not be exported.
         status.hosts[0].report.iter_mut().for_each(|report| report.health = HostHealth::default());
         assert!(!encode(&status, &health).unwrap().contains("gaggle_host_disk_free_bytes{"));
     }

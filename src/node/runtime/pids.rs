@@ -1,7 +1,7 @@
-//! Processes of the operating system: which of them live, and how to signal exactly the right one.
+//! Pid files, and safe ways to check and signal the processes that they name.
 //!
-//! A pid alone identifies nobody, because the system uses it again. So a pid file also has the start time, and a signal
-//! goes through a pidfd that was opened before the start time was compared.
+//! A pid alone does not identify a process, because the system reuses pids. So a pid file also has the start time, and
+//! a signal goes through a pidfd that was opened before the start time was compared.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind};
@@ -16,8 +16,9 @@ use gaggle_base::id::{HostId, ProcessId};
 
 /// The content of the pid file of a process that was shut down.
 const LEFT: &str = "left";
-/// A text that is new at each boot, and the extension of its copy beside a pid file.
+/// The kernel's identifier of the current boot.
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+/// The extension of the file beside a pid file that records the boot id.
 const BOOT: &str = "boot";
 /// Bytes of `/proc/PID/stat` that are read: up to field 22, after a command of at most 64 bytes.
 const STAT_BYTES: usize = 1_024;
@@ -90,8 +91,8 @@ pub(super) fn read_pid_file(path: &Path) -> io::Result<PidFile> {
     Ok(process.filter(|_| !is_of_earlier_boot(path, text)).map_or(PidFile::Missing, PidFile::Process))
 }
 
-/// Whether the machine has crashed since a pid file was written. Small ones boot so alike that another process may have the same pid
-/// and start time. A file beside the pid file has its text, and in a second line the boot.
+/// Whether a pid file was written before the current boot. Small machines boot so predictably that another process may
+/// have the same pid and start time. The `.boot` file holds the pid file's text, and the boot id on a second line.
 fn is_of_earlier_boot(path: &Path, text: &str) -> bool {
     let (Ok(noted), Ok(now)) = (fs::read_to_string(path.with_extension(BOOT)), fs::read_to_string(BOOT_ID)) else {
         return false;
@@ -102,7 +103,7 @@ fn is_of_earlier_boot(path: &Path, text: &str) -> bool {
 /// Writes a process into its pid file.
 pub(super) fn write_pid_file(path: &Path, process: OsProcess) -> io::Result<()> {
     let text = format!("{} {}\n", process.pid, process.start);
-    // If this fails, as on a full disk, the pid file is believed.
+    // If this fails, as on a full disk, readers trust the pid file without checking the boot.
     let _ = fs::read_to_string(BOOT_ID).and_then(|boot| fs::write(path.with_extension(BOOT), text.clone() + &boot));
     replace(path, &text)
 }
@@ -110,23 +111,23 @@ pub(super) fn write_pid_file(path: &Path, process: OsProcess) -> io::Result<()> 
 /// Writes the pid file of this process, and its folder.
 pub(super) fn write_own(path: &Path) -> io::Result<OsProcess> {
     let me = OsProcess::current()?;
-    // Whoever can open the files there can hold their locks.
+    // The folder is private, because any user who can open its files can hold their locks.
     path.parent().map_or(Ok(()), |folder| DirBuilder::new().recursive(true).mode(0o700).create(folder))?;
     write_pid_file(path, me).map(|()| me)
 }
 
-/// Writes it again if somebody has removed it: whoever starts next would take this process for dead.
+/// Rewrites this process's pid file if it was removed. A sibling that starts later would otherwise consider it dead.
 pub(super) fn write_again_if_gone(path: &Path) -> io::Result<()> {
     if path.try_exists()? { Ok(()) } else { write_own(path).map(drop) }
 }
 
-/// Notes in the pid file that the process was shut down, so that nobody starts it again.
+/// Records in the pid file that the process was shut down deliberately and did not crash.
 pub(super) fn write_left(path: &Path) -> io::Result<()> {
     replace(path, &format!("{LEFT}\n"))
 }
 
 fn replace(path: &Path, text: &str) -> io::Result<()> {
-    // Not synced: after a crash of the machine no pid means anything.
+    // No sync is needed, because all pids are meaningless after the machine crashes.
     let new = path.with_extension("new");
     let replaced = fs::write(&new, text).and_then(|()| fs::rename(&new, path));
     let is_full = |error: &io::Error| matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded);
@@ -163,7 +164,7 @@ pub(super) enum ProcessState {
     Running,
     /// SIGSTOP, or a debugger.
     Stopped,
-    /// It has ended, even if nobody has waited for it yet.
+    /// It has ended, even if its parent has not reaped it yet.
     Gone,
 }
 
@@ -180,7 +181,7 @@ impl ProcessHandle {
     pub(super) fn open(process: OsProcess) -> io::Result<Option<Self>> {
         let Some(pid) = i32::try_from(process.pid).ok().and_then(Pid::from_raw) else { return Ok(None) };
         let pidfd = match pidfd_open(pid, PidfdFlags::empty()) {
-            // Nobody has this number, or only a thread does.
+            // No process has this pid, although a thread may.
             Err(Errno::SRCH | Errno::INVAL | Errno::NOENT) => return Ok(None),
             opened => opened?,
         };
@@ -203,7 +204,7 @@ impl ProcessHandle {
         let count = match self.stat.read_at(&mut bytes, 0) {
             Ok(count) => count,
             Err(error) if error.raw_os_error() == Some(Errno::SRCH.raw_os_error()) => return ProcessState::Gone,
-            // For example, no memory. That is no reason to call it dead, and the pidfd reports its death anyway.
+            // An error such as a lack of memory does not mean that it is dead. The pidfd reports a death anyway.
             Err(_) => return ProcessState::Running,
         };
         match parse_stat(&bytes[..count]) {

@@ -1,4 +1,4 @@
-//! Where the data of a host is on this machine.
+//! The location of a host's data on this machine.
 
 use std::path::{Path, PathBuf};
 
@@ -37,7 +37,7 @@ impl HostPlace {
         LmdbStore::open_existing(&self.folder(), &self.identity())
     }
 
-    /// What says that a store is this host's.
+    /// The cluster and host names that this host's store must carry.
     pub(super) fn identity(&self) -> StoreIdentity {
         StoreIdentity { cluster: self.topology.cluster.clone(), host: self.host }
     }
@@ -49,8 +49,9 @@ pub fn hosts_here(topology: &Topology, base: &Path) -> Vec<HostId> {
     topology.hosts.iter().map(|host| host.id).filter(|host| place(*host).has_store()).collect()
 }
 
-/// Refuses to begin empty beside the store of a host of this cluster that the topology does not have: that was probably renamed. If another
-/// host has its store here, no data is left behind.
+/// Fails if this machine's only stores of the cluster belong to hosts that are not in the topology. Such a host was
+/// probably renamed, and would start empty beside its data. The check passes if a host of the topology has a store
+/// here, because no data is left behind then.
 pub fn check_no_host_is_renamed(topology: &Topology, base: &Path) -> Result<(), String> {
     if !hosts_here(topology, base).is_empty() {
         return Ok(());

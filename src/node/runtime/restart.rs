@@ -1,14 +1,23 @@
-//! Restarts this process in place: when its topology file or a setting has changed, or when `gaggle restart` asks for it.
-//! A change of only [`live`] settings is applied without a restart.
+//! Restarts this process in place when its topology file or a setting has changed, or when `gaggle restart` asks for
+//! it. A change of only [`live`] settings is applied without a restart.
 //!
-//! The process hands its duties over as at a shutdown, closes the store, and executes its successor. It keeps its pid, so
-//! its supervisor notices nothing. The processes of a host take turns by the lock on `run/turn`. The successor inherits
-//! the lock as its standard input, and the kernel releases it if the successor fails. The file also names the process that
-//! restarted last: while that one does not run, no other restarts, because all might fail alike. Hosts take turns too
-//! ([`cluster_turn`]).
+//! A restart has these steps:
 //!
-//! A topology file or a program with which the successor could not start changes nothing. The log says why, and a file
-//! beside the pid file reports it to `gaggle restart`.
+//! 1. **Validate.** The configuration must be the same in two consecutive checks, and usable by this process. An edit
+//!    that would lose data waits for `gaggle restart` to confirm it.
+//! 2. **Wait for the turn.** The processes of a host take turns through the lock on `run/turn`. Hosts take turns too
+//!    ([`cluster_turn`]).
+//! 3. **Check the program**, by running it with `--check`.
+//! 4. **Execute the successor.** The process hands over its duties as at a shutdown, closes the store, and calls
+//!    `exec`. It keeps its pid, so its supervisor notices nothing.
+//! 5. **Release the turn.** The successor inherits the lock as its standard input, and releases it after it has had
+//!    time to find its peers. The kernel releases it if the successor fails.
+//!
+//! The lock file also names the process that restarted last. While that one is down, no other restarts, because all
+//! might fail in the same way.
+//!
+//! If a check fails, the process keeps running unchanged. It logs the reason, and reports it to `gaggle restart` in a
+//! file beside its pid file.
 
 mod cluster_turn;
 
@@ -39,27 +48,27 @@ use gaggle_base::topology::{ProcessSpec, Settings, Topology, TopologyError};
 use gaggle_engine::core::io::Input;
 use gaggle_net::{Handover, lookup};
 
-/// Between two looks at the topology file.
-const LOOK: Duration = Duration::from_millis(500);
-/// The same after the program could not start: each attempt costs a process.
-const LOOK_AFTER_TRIAL: Duration = Duration::from_secs(5);
+/// The interval between checks of the topology file.
+const POLL: Duration = Duration::from_millis(500);
+/// The interval after the program has failed its trial run. It is longer, because each trial spawns a process.
+const POLL_AFTER_TRIAL: Duration = Duration::from_secs(5);
 /// The interval at which the DNS names of processes are resolved again.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
-/// How long a successor has to find the others, before the next process of its host may go.
+/// How long a successor has to find its peers before the next process of its host may restart.
 const SETTLE: Duration = Duration::from_secs(1);
-/// So often is looked whether somebody starts a process again that has ended, 50 ms apart.
-const ENDED_LOOKS_MAX: u32 = 40;
+/// How many times, 50 ms apart, `gaggle restart` checks whether a process that has exited is started again.
+const EXIT_POLLS_MAX: u32 = 40;
 /// How long a new program has to say whether it could start.
 const PROGRAM_WAIT: Duration = Duration::from_secs(5);
 
-/// Why this process ends, if nobody has ended it.
+/// What replaces this process when it ends on its own initiative.
 #[derive(Debug)]
 pub(super) enum Successor {
-    /// The same process, which gets the lock.
+    /// The process restarts in place, and passes on this locked turn file.
     Itself(File),
-    /// The same process, which repairs its store or opens the replacement. It does not wait for its turn.
+    /// The process restarts in place to repair its store or open the replacement. It does not wait for its turn.
     AfterDamage,
-    /// None: the topology does not have this process any more.
+    /// Nothing replaces it, because it was removed from the topology.
     None,
 }
 
@@ -67,14 +76,15 @@ pub(super) enum Successor {
 #[derive(Debug, PartialEq, Eq)]
 enum Change {
     Nothing,
-    /// Not known yet: half a file may be a topology, too. So it must look the same twice.
+    /// The file has just changed. A half-written file can be valid too, so it must be the same at the next check.
     Unsettled,
-    /// Only settings that need no restart.
+    /// Only settings that need no restart have changed.
     Live,
+    /// The change needs a restart.
     Something,
-    /// It does not have this process any more.
+    /// This process was removed from the topology.
     Removed,
-    /// An edit costs data. A typing mistake could not be undone, so saving the file is not enough.
+    /// The edit would lose data. A typing mistake could not be undone, so it needs confirmation.
     Costs(Vec<Loss>),
 }
 
@@ -103,7 +113,7 @@ type Applied = watch::Sender<Option<Layers>>;
 /// The environment variable that passes the running process's gateway address to `--check`.
 pub const OPEN_DOOR: &str = "GAGGLE_OPEN_DOOR";
 
-/// Waits until the process must start again.
+/// The task that decides when this process restarts.
 #[derive(Debug)]
 pub(super) struct Restart {
     pub(super) me: ProcessId,
@@ -117,19 +127,19 @@ pub(super) struct Restart {
     pub(super) layers: Option<Layers>,
     /// The host's store.
     pub(super) store: Weak<LmdbStore>,
-    /// The file whose lock says whose turn it is.
+    /// The file that a process locks for its turn to restart.
     pub(super) turn: PathBuf,
-    /// What the successor runs.
+    /// The executable of the successor.
     pub(super) program: PathBuf,
 }
 
-/// What asks a process to start again.
+/// Listens for SIGUSR1, by which `gaggle restart` requests a restart.
 pub(super) fn asked() -> io::Result<Signal> {
     signal(SignalKind::user_defined1())
 }
 
 impl Restart {
-    /// Has the process end when it must start again.
+    /// Waits until a restart is due, drains the gateway, sends the successor on `ending`, and shuts the node down.
     pub(super) async fn run(
         mut self,
         asked: Signal,
@@ -150,7 +160,7 @@ impl Restart {
     async fn settle(&self, cluster: &mut ClusterTurn) {
         if is_successor(&self.turn, self.me) {
             cluster.finish(SETTLE).await;
-            // The next one may restart, whatever becomes of this one later.
+            // This restart has succeeded, so a later death of this process must not block the next one.
             let _ = std::fs::write(&self.turn, "");
         } else {
             tokio::time::sleep(SETTLE).await;
@@ -164,7 +174,7 @@ impl Restart {
         let (mut last, mut cluster) = (self.layers.clone(), ClusterTurn::new(&self.topology, self.me));
         self.settle(&mut cluster).await;
         let (mut refused, mut asked, mut has_moved) = (String::new(), false, false);
-        let mut pause = LOOK;
+        let mut pause = POLL;
         let mut moved = std::pin::pin!(moved(self.topology.clone(), self.settings.clone()).fuse());
         loop {
             tokio::select! {
@@ -172,9 +182,9 @@ impl Restart {
                 _ = signal.recv() => asked = true,
                 () = &mut moved => has_moved = true,
             }
-            pause = LOOK;
+            pause = POLL;
             let mut is_waiting = false;
-            let change = self.look(&mut last, applied);
+            let change = self.poll_change(&mut last, applied);
             let is_changed = !matches!(change, Ok(Change::Nothing));
             let reason = match change {
                 Ok(Change::Unsettled | Change::Live) => continue,
@@ -192,7 +202,7 @@ impl Restart {
                         Ok(Some(successor)) => return successor,
                         Ok(None) => continue,
                         Err(error) => {
-                            pause = LOOK_AFTER_TRIAL;
+                            pause = POLL_AFTER_TRIAL;
                             error.to_string()
                         }
                     },
@@ -209,10 +219,10 @@ impl Restart {
                 tracing::warn!(file = %self.file.display(), reason, "not restarting: the process keeps running unchanged");
                 let _ = is_changed.then(|| std::fs::write(outdated_path(&pid_path), &reason));
             }
-            // It may be mended since.
+            // If another request has arrived, the cause may have been fixed meanwhile, so check again first.
             let is_asked_again = asked && signal.recv().now_or_never().is_some();
             if asked && !is_asked_again {
-                // The log has it, too.
+                // A failure is ignored, because the reason is in the log too.
                 let _ = std::fs::write(refusal_path(&pid_path), &reason);
             }
             (refused, asked) = (reason, is_asked_again || is_waiting);
@@ -225,18 +235,18 @@ impl Restart {
             return Ok(None);
         }
         try_program(&self.program, self.topology.process(self.me).and_then(|process| process.http)).await?;
-        // Another host's claim may have been late.
+        // Check again, because another host's claim may have arrived during the trial run.
         if !cluster.try_take().await {
             return Ok(None);
         }
-        // On a full disk the next process restarts, whatever becomes of this one.
+        // If this fails, as on a full disk, the next process restarts even if this one does not come back.
         let _ = std::fs::write(&self.turn, self.me.to_string());
         Ok(Some(Successor::Itself(lock)))
     }
 
-    /// What the file and the cluster's settings mean now. `last` is what they were at the previous read, and `applied` is
-    /// known to change nothing: parsing them each time would be a twelfth of an idle process's work.
-    fn look(&mut self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, RestartError> {
+    /// Checks the file and the cluster's settings for changes. `last` holds them as of the previous read. Layers that
+    /// equal `applied` are not parsed again, which would be a twelfth of an idle process's work.
+    fn poll_change(&mut self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, RestartError> {
         let Some(layers) = last.as_ref().filter(|layers| layers.is_current()) else {
             *last = Some(Layers::read(&self.file)?);
             return Ok(Change::Unsettled);
@@ -273,7 +283,7 @@ impl Restart {
         if fixed(&topology) != fixed(&self.topology) {
             return Err(RestartError::FixedKey);
         }
-        // Also another host: it would refuse the file, and go on alone.
+        // Reject the renaming of another host too. That host would reject the file, and be left running alone.
         let runs = |host| self.topology.host(host).is_some();
         let is_renamed = |old: &&ProcessSpec| {
             topology.renames(old.host, (old.id, Some(old.addr).filter(|addr| !addr.ip().is_unspecified())), runs)
@@ -305,12 +315,12 @@ impl Restart {
         let store_bytes = || self.store.upgrade()?.taken().ok();
         let mut losses = Loss::of((&self.topology, &self.settings), (&topology, &settings), store_bytes);
         // `gaggle config` has asked for confirmation already.
-        losses.retain(|loss| Key::named(loss.key()).is_none_or(|key| self.is_typed(layers, key)));
+        losses.retain(|loss| Key::named(loss.key()).is_none_or(|key| self.is_set_by_file(layers, key)));
         Ok(if losses.is_empty() { needed } else { Change::Costs(losses) })
     }
 
     /// Whether the file decides the new value of a key: it has the value, or its line was deleted.
-    fn is_typed(&self, layers: &Layers, key: &Key) -> bool {
+    fn is_set_by_file(&self, layers: &Layers, key: &Key) -> bool {
         match layers.origin(key) {
             Origin::File => true,
             Origin::Default => !layers.is_in_file(key) && self.layers.as_ref().is_none_or(|old| old.is_in_file(key)),
@@ -318,7 +328,7 @@ impl Restart {
         }
     }
 
-    /// The lock, if it is this process's turn.
+    /// Takes the host's restart lock, if it is free and the previous restart has succeeded.
     fn try_turn(&self, layers: Option<&Layers>) -> Result<File, TryLockError> {
         let file = File::options().create(true).append(true).open(&self.turn).map_err(TryLockError::Error)?;
         file.try_lock()?;
@@ -326,8 +336,8 @@ impl Restart {
         Ok(file)
     }
 
-    /// Fails if the process that went last is dead, or has only just been started again: it may die each time. Not if this host does
-    /// not have it any more.
+    /// Fails if the process that restarted last is dead, or has only just started and may be in a crash loop. A process
+    /// that no longer belongs to this host is ignored.
     fn check_last(&self, layers: &Layers) -> io::Result<()> {
         let last = std::fs::read_to_string(&self.turn)?.parse::<ProcessId>().ok();
         let host_in = |topology: &Topology, id| topology.process(id).map(|process| process.host);
@@ -388,17 +398,17 @@ pub(super) async fn try_program(program: &Path, gateway: Option<SocketAddr>) -> 
     }
 }
 
-/// Where the process with this pid file says why it does not start again.
+/// The file in which a process explains why it rejected a request to restart.
 fn refusal_path(pid_path: &Path) -> PathBuf {
     pid_path.with_extension("refused")
 }
 
-/// Where it says why it runs with another topology than the file has, for as long as it does.
+/// The file in which a process explains why it has not applied the topology file. It exists only while that is so.
 fn outdated_path(pid_path: &Path) -> PathBuf {
     pid_path.with_extension("outdated")
 }
 
-/// Lets the next process of the host go, if this one has its standard input from its predecessor.
+/// Releases an inherited restart lock by replacing standard input, so that the host's next process can restart.
 fn release_turn() {
     if let Err(error) = File::open("/dev/null").and_then(|null| Ok(rustix::stdio::dup2_stdin(null)?)) {
         tracing::warn!(%error, "cannot release the restart lock: the other processes of this host cannot restart until this one exits");
@@ -410,7 +420,7 @@ pub(super) fn is_successor(turn: &Path, me: ProcessId) -> bool {
     std::fs::read_to_string(turn).is_ok_and(|last| last == me.to_string())
 }
 
-/// Becomes the successor. Returns only if that fails.
+/// Replaces this process with its successor. Returns only if `exec` fails.
 pub(super) fn become_successor(program: &PathBuf, lock: File) -> io::Error {
     Command::new(program).args(std::env::args_os().skip(1)).stdin(Handover::get().successor_input(lock)).exec()
 }
@@ -442,18 +452,18 @@ impl LocalNode {
         (handle.state() == ProcessState::Stopped).then(|| handle.process().pid)
     }
 
-    /// The file of the program that it runs, if that can be seen.
+    /// The path of its executable, if this user may read that from `/proc`.
     pub fn program(&self) -> Option<PathBuf> {
         let pid = running(&self.pid_path).ok()??.process().pid;
         std::fs::read_link(format!("/proc/{pid}/exe")).ok()
     }
 
-    /// Why it has not taken over what the topology file says now, if it has not.
+    /// The reason why it has not applied the current topology file, if any.
     pub fn outdated(&self) -> Option<String> {
         std::fs::read_to_string(outdated_path(&self.pid_path)).ok()
     }
 
-    /// Has it start again in its place. Returns when it runs again, has ended, or refuses.
+    /// Asks it to restart in place, and waits until it has. Fails if it refuses, or exits and is not started again.
     pub async fn restart(&self) -> io::Result<()> {
         let refusal = refusal_path(&self.pid_path);
         if refusal.exists() {
@@ -463,7 +473,7 @@ impl LocalNode {
         let written =
             || std::fs::metadata(&self.pid_path).map(|found| (found.ino(), found.mtime(), found.mtime_nsec()));
         let before = written()?;
-        // Not one that was found earlier: it may have died since, and have been started again.
+        // Look the process up again, because it may have died and been restarted since it was listed.
         let process = running(&self.pid_path)?;
         if let Some(process) = &process
             && let Err(error) = process.signal(rustix::process::Signal::USR1)
@@ -471,19 +481,19 @@ impl LocalNode {
         {
             return Err(error);
         }
-        let mut looks_after_end = 0;
+        let mut polls_after_exit = 0;
         while written()? == before {
             if process.as_ref().is_none_or(|process| process.state() == ProcessState::Gone) {
-                looks_after_end += 1;
+                polls_after_exit += 1;
             }
-            if looks_after_end > ENDED_LOOKS_MAX {
+            if polls_after_exit > EXIT_POLLS_MAX {
                 return Err(io::Error::other("it exited and was not started again"));
             }
-            // It may be there before the reason is in it.
+            // The file is briefly empty while the reason is being written.
             if let Some(reason) = std::fs::read_to_string(&refusal).ok().filter(|reason| !reason.is_empty()) {
                 return Err(io::Error::other(reason.lines().collect::<Vec<_>>().join("; ")));
             }
-            tokio::time::sleep(LOOK / 10).await;
+            tokio::time::sleep(POLL / 10).await;
         }
         Ok(())
     }

@@ -33,7 +33,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// How long one request may take.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// One process's part in it.
+/// The task that synchronises the settings. Every process runs it, but only the store's writer acts.
 pub(super) struct SettingsSync {
     pub(super) place: HostPlace,
     /// The topology file.
@@ -128,8 +128,8 @@ pub(super) enum BucketUse {
 
 /// Turns `media.s3_delete` off before the restored store in the folder `draft` is installed.
 ///
-/// The original cluster may still run. To this one, the original's newer files look unused, and nothing tells a copy
-/// from a successor. So only an operator can allow deletions again.
+/// The original cluster may still be running, and its newer files would look unused to the restored one. Gaggle cannot
+/// tell whether a restore copies a cluster or replaces it, so only an operator can allow deletions again.
 pub(super) fn protect_bucket(place: &HostPlace, draft: &Path, usage: BucketUse) -> io::Result<()> {
     let store = LmdbStore::open_existing(draft, &place.identity()).map_err(io::Error::other)?;
     let mut stored = LocalCopy::default();

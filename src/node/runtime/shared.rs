@@ -19,7 +19,7 @@ use gaggle_engine::wire::peer::PeerHello;
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, Keyring, Link, NodeEndpoint};
 
-/// Between two looks at the files of the public keys: what an operator replaces there is worthless after that.
+/// The interval at which the public key files are reloaded. A replaced key stops working within this time.
 const KEYS_PAUSE: Duration = Duration::from_millis(500);
 
 /// What all network tasks of a process share. Only the keyring and the counter ever change.
@@ -34,13 +34,13 @@ pub(super) struct Shared {
     pub(super) host: HostId,
     /// Our `Hello` to peers.
     pub(super) hello: PeerHello,
-    /// To the driver.
+    /// The driver's queue for everything but client traffic.
     pub(super) events: mpsc::Sender<Event>,
-    /// To the driver, for what clients send.
+    /// The driver's queue for client traffic, which has a lower priority.
     pub(super) client_events: mpsc::Sender<Event>,
     /// Owns the tasks.
     pub(super) tasks: Tracker,
-    /// Ends them.
+    /// Cancels the tasks at shutdown.
     pub(super) cancel: CancellationToken,
     /// The keys of all processes. A connection ends when the key that it was proved with is replaced.
     pub(super) keyring: watch::Sender<Keyring>,
@@ -62,7 +62,7 @@ impl Shared {
         process.filter(|id| *id != self.me && self.topology.process(*id).is_some())
     }
 
-    /// What a client with this key may do. Does not read the folder again, because most keys are of strangers.
+    /// The privileges of a client with this key. A miss does not reload the keyring, because most keys belong to users.
     pub(super) fn rank_of(&self, key: Option<&PublicKey>) -> Rank {
         match key.and_then(|key| self.keyring.borrow().process(key)) {
             Some(_) => Rank::Operator,
@@ -70,7 +70,7 @@ impl Shared {
         }
     }
 
-    /// Looks into the keyring, and reads the folder again if that finds nothing.
+    /// Searches the keyring, and reloads it from disk if that finds nothing.
     fn find<T>(&self, look: impl Fn(&Keyring) -> Option<T>) -> Option<T> {
         let found = look(&self.keyring.borrow());
         found.or_else(|| {
@@ -79,7 +79,7 @@ impl Shared {
         })
     }
 
-    /// Looks at the files of the keys until the process ends.
+    /// Reloads the keyring periodically until the process ends.
     pub(super) async fn watch_keys(self: Arc<Self>) {
         while self.cancel.run_until_cancelled(sleep_until_beat(KEYS_PAUSE)).await.is_some() {
             self.keyring.send_if_modified(Keyring::refresh);
@@ -110,12 +110,12 @@ impl Shared {
         }
     }
 
-    /// A number for a client.
+    /// Allocates a client id.
     pub(super) fn next_client(&self) -> ClientId {
         ClientId(self.numbers.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// A number for a feed.
+    /// Allocates a feed id.
     pub(super) fn next_feed(&self) -> FeedId {
         FeedId(self.numbers.fetch_add(1, Ordering::Relaxed))
     }

@@ -1,8 +1,9 @@
-//! Watches the other processes of this host: their deaths by pidfd, SIGSTOP by `/proc`, new starts by pid file.
+//! Watches the *siblings*: the other processes of this host. A pidfd reveals a death at once, `/proc` shows a SIGSTOP,
+//! and the pid file shows a new start.
 //!
-//! The watcher draws no conclusions. It sends `Input::Sibling` for each process once at the start, and then at each
-//! change. Twenty times a second, and less often while nobody is served, it does one short read for each process, of `/proc`
-//! or of the pid file.
+//! The watcher only reports, and the node decides what follows. It sends `Input::Sibling` for each process at the
+//! start, and then at each change. It polls twenty times a second, and less often while the node is idle. A poll is one
+//! short read per process, of `/proc` or of the pid file.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -27,12 +28,12 @@ use gaggle_net::tasks::Tracker;
 /// Commands queued for the watcher.
 const COMMANDS_WAITING_MAX: usize = 64;
 
-/// What the watcher is told to do.
+/// A command for the watcher.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Command {
-    /// Look now, because something has probably changed.
+    /// Poll now, because something has probably changed.
     Look,
-    /// Look so often from now on.
+    /// Change the polling interval.
     LookEvery(Duration),
     /// Send SIGKILL.
     Kill(ProcessId),
@@ -46,7 +47,7 @@ struct Sibling {
     id: ProcessId,
     pid_path: PathBuf,
     handle: Option<ProcessHandle>,
-    /// What the node was last told.
+    /// The state and pid that were last reported to the node.
     reported: Option<(Life, u32)>,
 }
 
@@ -72,12 +73,12 @@ impl SiblingWatcher {
         Self { siblings: others.map(sibling).collect(), commands, sender }
     }
 
-    /// Sends commands to the watcher.
+    /// Returns a sender for commands to the watcher.
     pub(super) fn commands(&self) -> mpsc::Sender<Command> {
         self.sender.clone()
     }
 
-    /// Looks at every process, and returns what has changed.
+    /// Polls every sibling, and returns an input for each whose state has changed.
     pub(super) fn look(&mut self) -> Vec<Input> {
         self.siblings.iter_mut().filter_map(Sibling::look).collect()
     }
@@ -126,7 +127,7 @@ impl SiblingWatcher {
                         }
                     });
                 }
-                // The regular looks will find its end, a little later.
+                // Polling will still detect its end, a little later.
                 Err(error) => tracing::warn!(sibling = %sibling.id, %error, "cannot wait on a pidfd"),
             }
         }
@@ -141,7 +142,8 @@ impl SiblingWatcher {
         }
     }
 
-    /// Drops the handle of a process that has ended. The next look finds out how it ended.
+    /// Drops the handle of a process that has ended. The next poll reads from its pid file whether it shut down
+    /// cleanly.
     fn on_ended(&mut self, id: ProcessId, process: OsProcess) {
         for sibling in self.siblings.iter_mut().filter(|sibling| sibling.id == id) {
             sibling.handle.take_if(|handle| handle.process() == process);
@@ -150,7 +152,7 @@ impl SiblingWatcher {
 }
 
 impl Sibling {
-    /// Its state, if that has changed.
+    /// Polls the process, and returns an input if its state has changed.
     fn look(&mut self) -> Option<Input> {
         let found = match self.handle.as_ref().map(|handle| (handle.state(), handle.process().pid)) {
             Some((ProcessState::Running, pid)) => Ok((Life::Up, pid)),
@@ -159,7 +161,7 @@ impl Sibling {
         };
         let (life, pid) = match found {
             Ok(found) => found,
-            // For example, no free descriptor. That does not mean that it is dead, so nothing is reported.
+            // An error such as a lack of file descriptors does not mean that it is dead, so nothing is reported.
             Err(error) => {
                 tracing::debug!(sibling = %self.id, %error, "cannot check whether the process is alive");
                 return None;
@@ -170,7 +172,7 @@ impl Sibling {
         changed.then_some(Input::Sibling { process: self.id, life, pid })
     }
 
-    /// The state of a process without a handle: it is dead, or was started since.
+    /// Finds the state of a sibling without a live handle. It is either down, or has been started again.
     fn look_at_pid_file(&mut self) -> io::Result<(Life, u32)> {
         self.handle = None;
         let process = match read_pid_file(&self.pid_path)? {
@@ -234,7 +236,7 @@ mod tests {
         signal(&child, Signal::CONT);
         assert_eq!(next(&mut inbox).await, report(Life::Up, child.id()));
         commands.send(Command::Kill(id)).await.unwrap();
-        assert_eq!(next(&mut inbox).await, report(Life::Dead, 0), "even before anybody has waited for it");
+        assert_eq!(next(&mut inbox).await, report(Life::Dead, 0), "even before it is reaped");
         child.wait().unwrap();
 
         let mut child = sleeper();

@@ -19,7 +19,7 @@ use gaggle_base::id::ProcessId;
 
 pub(crate) use messages::{ChildMessage, PARENT};
 
-/// Events that wait for their receiver.
+/// The capacity of the queue of events for the caller.
 const EVENTS_WAITING_MAX: usize = 4_096;
 
 /// Owns the children; they end with it.
@@ -50,8 +50,8 @@ impl Supervisor {
         Ok((Self { stop, signals, stopped }, inbox))
     }
 
-    /// Sends a signal to some children. It goes through the pidfd that was opened when the child was started, so it can
-    /// reach nobody else. If one of them has ended, the others get it all the same, and the result is an error.
+    /// Sends a signal to some children. It uses the pidfd from each child's start, so it cannot reach another process.
+    /// If one of them has ended, the others still get the signal, and the result is an error.
     pub async fn signal(&self, ids: Vec<ProcessId>, signal: Signal) -> std::io::Result<()> {
         let (sent, done) = oneshot::channel();
         let gone = || std::io::Error::other("the supervisor has exited");

@@ -1,8 +1,8 @@
-//! The writer thread: the only one in this process that writes to the store.
+//! The writer thread, which performs all of the node's writes to the store.
 //!
-//! It may wait for the store's write lock without limit, and the driver must not. All writes that wait under the same
-//! epoch go into one commit and share its sync. Commands are performed in order, so a write that came before
-//! `TakeEpoch` is answered before it.
+//! It is a separate thread because it may wait indefinitely for the store's write lock, which the driver must not.
+//! Consecutive queued writes of the same epoch share one transaction and one sync (group commit). Commands are
+//! performed in order, so a write that precedes `TakeEpoch` also gets its result first.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -18,13 +18,13 @@ use gaggle_engine::core::io::{CommitError, Input};
 use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
 use gaggle_net::tasks::Tracker;
 
-/// What the writer is told to do.
+/// A command from the driver to the writer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "nearly every command is the large one")]
 pub(super) enum WriteCommand {
-    /// `Output::TakeEpoch`.
+    /// Take the next epoch, which fences all earlier writers. The result is `Input::EpochTaken`.
     TakeEpoch,
-    /// `Output::Persist`.
+    /// Commit a write under this epoch. The result is `Input::Persisted`.
     Persist(WriteId, Epoch, Write),
 }
 
@@ -40,7 +40,7 @@ impl WriterClock {
         Self { clock, bounds: Arc::default() }
     }
 
-    /// `Output::BoundClock`.
+    /// Sets the bounds on the wall time of later commits, as `Output::BoundClock` requests.
     pub(super) fn set_bounds(&self, bounds: ClockBounds) {
         *self.bounds.lock().unwrap_or_else(PoisonError::into_inner) = bounds;
     }
@@ -50,8 +50,8 @@ impl WriterClock {
     }
 }
 
-/// Commands that may wait: as many writes of people and batches of other hosts as the core allows, and some more. One
-/// over the limit is refused as on a full disk.
+/// The capacity of the command queue: all the users' writes and replicated batches that the core allows, plus a margin.
+/// A command beyond it is rejected as if the disk were full.
 const COMMANDS_WAITING_MAX: usize =
     limits::WRITES_WAITING_MAX + limits::BATCH_PARTS_WAITING_MAX * (limits::HOSTS_MAX - 1) + 1_024;
 
@@ -60,11 +60,11 @@ const COMMANDS_WAITING_MAX: usize =
 pub(super) enum RunIn {
     /// In a thread of its own.
     Thread,
-    /// In an async task. This needs a store that never blocks, and is for simulated clocks, which know no threads.
+    /// In an async task. This is for simulated time, which cannot account for threads. The store must never block.
     Task,
 }
 
-/// Starts the writer. It ends when nobody sends commands or receives events any more.
+/// Starts the writer. It ends when its command channel or its event channel closes.
 pub(super) fn start(
     store: Arc<dyn Store>,
     mark: WriterMark,
@@ -77,7 +77,7 @@ pub(super) fn start(
     let writer = Writer { store, mark, clock, commands, next: None };
     match run_in {
         RunIn::Thread => {
-            // Nobody waits for its end: it may wait for a lock that is never released.
+            // The thread is never joined, because it may be waiting for a lock that is never released.
             std::thread::Builder::new().name("writer".into()).spawn(move || writer.run(&events))?;
         }
         RunIn::Task => drop(tasks.spawn(writer.run_in_task(events))),
@@ -151,7 +151,7 @@ impl Writer {
 fn commit_error(error: StoreError) -> CommitError {
     match error {
         StoreError::Fenced(fenced) => CommitError::Fenced(fenced),
-        // A successor would meet the damaged row as well, and so would the next one.
+        // Damage fails only the write. If it ended the process, each successor would hit the same row and end too.
         StoreError::Full(reason) | StoreError::Damaged(reason) => {
             tracing::warn!(reason, "write failed: nothing was stored");
             CommitError::Full

@@ -15,7 +15,7 @@ use crate::store::{BackupReader, Progress};
 use gaggle_net::Keyring;
 use gaggle_protocol::model::media::files::FileHash;
 
-/// After so many fetches in a row that reached no host, the other hosts are taken to be down. Each attempt waits for a timeout.
+/// After this many consecutive fetches that reach no host, the backup stops trying, because each waits for a timeout.
 const FAILED_FETCHES_MAX: u32 = 5;
 
 /// Where a backup gets its files: from the host's machine, from its bucket, or from another host if repair has not

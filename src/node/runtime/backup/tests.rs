@@ -1,4 +1,4 @@
-//! What is refused, and that a failure leaves nothing behind.
+//! Tests of which backups and restores are rejected, and that a failure leaves nothing behind.
 
 use std::io::Write as _;
 use std::net::UdpSocket;
@@ -69,7 +69,7 @@ fn a_backup_is_private_and_never_overwritten() {
 }
 
 #[test]
-fn a_backup_leaves_some_room_to_the_data_on_its_disk() {
+fn a_backup_leaves_free_space_on_the_data_disk() {
     let base = tempfile::tempdir().unwrap();
     let place = place(base.path());
     let file = tempfile::tempfile_in(base.path()).unwrap();
@@ -80,7 +80,7 @@ fn a_backup_leaves_some_room_to_the_data_on_its_disk() {
     assert_eq!(out.write_all(b"one more").unwrap_err().kind(), ErrorKind::StorageFull);
 }
 
-/// No process could start with what was restored.
+/// This program could not start with the store that such a backup restores.
 #[test]
 fn a_backup_that_only_a_newer_program_understands_is_refused() {
     let base = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! Clients that send too much, over real connections.
+//! Tests of the limits on clients, over real connections.
 
 use super::super::testing::{End, PATIENCE, pair, soon};
 use super::*;
@@ -52,7 +52,7 @@ fn request(number: u64, name: String) -> ClientFrame {
     ClientFrame::Request(Request { number, token: SessionToken::default(), key: None, body })
 }
 
-/// A request whose frame has so many bytes.
+/// An encoded request whose frame has `length` bytes after its prefix.
 fn request_of(length: usize) -> Vec<u8> {
     let rest = bytes(&request(1, "n".repeat(1 << 14))).len() - frame::PREFIX_BYTES - (1 << 14);
     let made = bytes(&request(1, "n".repeat(length - rest)));
@@ -60,7 +60,7 @@ fn request_of(length: usize) -> Vec<u8> {
     made
 }
 
-/// The client whose connection is the next to be opened, and where its replies go: the connection ends without it.
+/// Waits for the next client to connect. Returns its id and its response sender, which keeps the connection open.
 async fn opened(end: &mut End) -> (ClientId, FrameSender) {
     let (client, _, frames) = opened_as(end).await;
     (client, frames)
@@ -73,9 +73,9 @@ async fn opened_as(end: &mut End) -> (ClientId, Rank, FrameSender) {
     (client, rank, frames)
 }
 
-/// Nobody has to restart anything to be rid of a key.
+/// Revoking a key needs no restart.
 #[tokio::test]
-async fn a_replaced_key_of_a_process_is_worthless_at_once() {
+async fn a_replaced_process_key_loses_its_privileges_without_a_restart() {
     let [mut end, _other] = pair();
     let identity = Identity::generate().unwrap();
     let file = end.certs.path().join("M1.pub");
@@ -119,7 +119,7 @@ async fn a_feed_is_not_opened_by_a_frame_over_the_limit() {
     let follow = bytes(&ClientFrame::Follow { list: LiveList::Home.into(), token: SessionToken::default(), since });
     assert!(follow.len() > limits::CLIENT_FRAME_BYTES_MAX + frame::PREFIX_BYTES);
     let (mut send, mut receive) = soon(caller.link.open_bi()).await.unwrap();
-    // It may be stopped before all is written.
+    // The server may stop the stream before the whole frame is written.
     let _ = soon(send.write_all(&follow)).await;
     let answer = soon(async {
         tokio::select! {
@@ -202,11 +202,11 @@ async fn one_feed_too_many_on_a_connection_is_refused() {
     };
     let Ok(Ok(FeedFrame::Ended(refusal))) = refused(&mut end).await else { panic!("it is not refused") };
     assert_eq!(refusal.code, ErrorCode::Busy);
-    // Nothing of it is read, and so nothing is kept.
+    // The server rejects the stream without reading it, so it buffers nothing.
     let (mut send, receive) = soon(caller.link.open_bi()).await.unwrap();
     soon(send.write_all(&follow[..1])).await.unwrap();
     assert!(matches!(FrameReader::new(receive).read_within(PATIENCE).await, Ok(FeedFrame::Ended(_))));
-    // A feed that has ended makes room.
+    // Ending a feed frees its slot.
     drop(feeds.pop());
     let closed = soon(end.client_events.recv()).await;
     assert!(matches!(closed, Some(Event::Input(Input::FeedClosed { .. }))), "{closed:?}");
@@ -220,15 +220,16 @@ async fn one_feed_too_many_on_a_connection_is_refused() {
     assert!(matches!(opened.await, Some(Event::FeedOpened { .. })));
 }
 
-/// Its key may be revoked by now, and it has one of its owner's places.
+/// A stalled feed occupies one of its owner's slots, even if its key has been revoked meanwhile.
 #[tokio::test(start_paused = true)]
-async fn a_feed_whose_frame_is_not_taken_ends() {
+async fn a_feed_ends_when_writing_a_frame_times_out() {
     let (mut send, _unread) = tokio::io::duplex(1);
     let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, "more than a byte"));
     assert_eq!(timeout(2 * limits::FEED_FRAME_TIMEOUT, write(&mut send, &frame)).await, Ok(None));
 }
 
-/// Nobody would read it, and QUIC would keep the whole packets that it came in. Our clients cannot even send a datagram.
+/// The stream would stay unread, and QUIC would keep its packets in memory. Datagrams are not tested, because the
+/// client endpoint cannot send any.
 #[tokio::test]
 async fn a_client_that_opens_a_stream_in_one_direction_is_closed() {
     let [end, _other] = pair();

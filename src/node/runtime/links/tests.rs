@@ -34,7 +34,7 @@ async fn up(end: &mut End, links: &mut Links) {
                 return drop(links.on_up(peer, hello, lanes).unwrap());
             }
             if let Event::LinkDown { peer, serial } = event {
-                assert_eq!(links.on_down(peer, serial), None, "the node was told before");
+                assert_eq!(links.on_down(peer, serial), None, "the node has already had PeerDown");
             }
         }
     })
@@ -57,7 +57,7 @@ async fn received(end: &mut End, wanted: &PeerMessage) {
 }
 
 #[tokio::test]
-async fn a_link_with_a_full_queue_is_opened_anew() {
+async fn a_link_with_a_full_queue_is_reopened() {
     let [mut end, mut other] = pair();
     let mut links = linked(&mut end).await;
     // There is no await here, so nothing is written meanwhile.

@@ -58,7 +58,7 @@ pub fn exit_on_crash(place: &HostPlace, report: impl FnOnce(String) + Send + 'st
     })
 }
 
-/// The same for any store below `data`, such as that of a renamed host. It records nothing.
+/// Like [`exit_on_crash`], for any store below `data`, such as that of a renamed host. It records nothing.
 pub fn exit_on_crash_below(data: PathBuf, report: impl FnOnce(String) + Send + 'static) -> io::Result<()> {
     on_crash(move |signal| report(format!("a store in {} is damaged: {}", data.display(), damage(signal))))
 }

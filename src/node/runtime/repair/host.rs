@@ -1,4 +1,8 @@
 //! Sets a damaged store aside once a peer can replace it. Any process of the host may be the one that does.
+//!
+//! There are two paths. At startup, [`Repair::open`] retries until the store opens or has been set aside. While the
+//! process serves, [`Repair::watch`] waits for a recorded finding of damage. Both ask the peers what they hold, and
+//! leave the decision to the engine. [`super::refill`] continues with the new, empty store.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -78,7 +82,7 @@ pub(in crate::runtime) fn is_writer(store: &LmdbStore) -> bool {
         && writer.is_some_and(|writer| writer.pid == std::process::id())
 }
 
-/// One process's means to repair its host.
+/// What one process needs to repair its host's store.
 #[derive(Clone)]
 pub(in crate::runtime) struct Repair {
     pub(super) me: ProcessId,
@@ -91,7 +95,7 @@ pub(in crate::runtime) struct Repair {
 }
 
 impl Repair {
-    /// From now on, a crash in the store restarts this process.
+    /// Also installs a handler that restarts this process after a crash in the store.
     pub(in crate::runtime) fn new(me: ProcessId, place: HostPlace, files: Files, program: PathBuf) -> io::Result<Self> {
         let (folder, opened) = (DataFolder(place.folder()), OpenedStore::default());
         restart_on_crash(folder.clone(), opened.clone(), program.clone())?;
@@ -113,7 +117,7 @@ impl Repair {
             let finding = match self.folder.finding().filter(|_| self.folder.has_crashed()) {
                 // A child process finds out whether opening it crashes too.
                 Some(finding) if try_program(&self.program, None).await.is_err() => finding,
-                // It may crash again before the running process could decide.
+                // The store opens, but may crash the process again before `watch` can act, so try a repair first.
                 Some(finding)
                     if self
                         .attempt(&finding, Condition::Readable(Duration::MAX), None, &mut reported)
@@ -137,7 +141,7 @@ impl Repair {
 
     /// Opens the store, and checks that no damage hides its state.
     fn open_once(&self) -> Result<LmdbStore, Unopened> {
-        // In a rolling restart, the next host waits only a few seconds for this one.
+        // Skip shrinking in a rolling restart, where the next host waits only a few seconds for this one.
         if !is_successor(&turn_path(&self.place.base.join(&self.place.topology.data), self.place.host), self.me) {
             LmdbStore::shrink(&self.folder.0, &self.place.identity(), limits::SHRINK_BYTES_MIN);
             self.opened.set(self.folder.store_id());
@@ -231,7 +235,7 @@ impl Repair {
             done += &format!("; {missing} entries of its log are neither readable nor on a reachable host");
         }
         tracing::warn!("{found}: {done}");
-        // Not through the queue, because this process is about to restart.
+        // Write the event directly, because this process may restart before its queue is flushed.
         self.files.events().record(&Event::new(EventKind::Damage, found, done), Some(self.me));
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Starts [handovers](crate::files::handover) while this process is the primary of a host that hears no other.
+//! Starts [handovers](crate::files::handover) while this process is its host's primary and all other hosts appear down.
 
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
-//! A damaged store that no other host can replace fills the others with what is readable. They can then replace it.
+//! Sends the readable rows of a damaged store to other hosts, if none of them can replace it. Afterwards, they can.
 //!
-//! An ordinary snapshot fails at the first damaged row, or crashes in a damaged page. This one is carved out of the files.
+//! An ordinary snapshot fails at the first damaged row, or crashes in a damaged page. This snapshot is *carved*
+//! instead: its rows are found by scanning the store's files.
 //!
 //! A host that is empty, or whose store does not open, fills from it and salvages its own files. Such a snapshot reads
 //! the data file twice for every 64 MiB of requests.

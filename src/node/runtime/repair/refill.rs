@@ -1,5 +1,10 @@
-//! Finishes a repair. Replication fills the new store as it would an empty disk. This module says when the store may
-//! serve, and then has the primary commit the entries and rows that only the damaged files had.
+//! Finishes a repair after the damaged store has been set aside. It has three phases:
+//!
+//! 1. **Refill.** Replication fills the new store as it would an empty disk. The store serves no client meanwhile.
+//! 2. **Log salvage.** The primary commits the log entries that only the damaged files have.
+//! 3. **Row salvage.** The primary merges the requests that the new store still lacks from the damaged files' rows.
+//!
+//! Whether the refill and the salvage are finished is recorded on disk, so another process can continue after a crash.
 
 use std::io;
 use std::sync::Arc;
@@ -23,7 +28,7 @@ use gaggle_net::tasks::spawn_blocking;
 /// The pause between two steps.
 const STEP: Duration = Duration::from_millis(500);
 
-/// One process's part in the refill. Only the writer acts; the others follow the files.
+/// One process's part in the refill. Only the store's writer acts; the others watch the progress on disk.
 pub(in crate::runtime) struct Refiller {
     pub(in crate::runtime) repair: Repair,
     pub(in crate::runtime) store: Arc<LmdbStore>,
@@ -31,7 +36,7 @@ pub(in crate::runtime) struct Refiller {
 }
 
 impl Refiller {
-    /// Runs until no repair is unfinished. A later one restarts the process.
+    /// Runs until all repairs are finished. Later damage restarts the process, which runs this again.
     pub(in crate::runtime) async fn run(self) {
         while let Err(error) = self.finish_all().await {
             tracing::warn!(%error, "cannot finish the repair: retrying");
@@ -48,7 +53,7 @@ impl Refiller {
         if self.repair.folder.is_salvaging() {
             self.send(Upkeep::Salvaging).await;
         }
-        // Together, because the entries of one may depend on those of another.
+        // Salvage all stores concurrently, because the entries of one may depend on those of another.
         futures_util::future::try_join_all(all.iter().map(|aside| self.salvage(aside))).await?;
         self.send(Upkeep::Refilled).await;
         Ok(())
@@ -70,7 +75,7 @@ impl Refiller {
         self.conclude(aside, entries + requests).await
     }
 
-    /// Commits entries up to the first that nobody can read, and counts them. `None` if another process has finished.
+    /// Commits entries up to the first unreadable one, and counts them. Returns `None` if another process has finished.
     async fn salvage_log(&self, aside: &SetAside) -> io::Result<Option<u64>> {
         let (mut pending, mut count) = (None, 0);
         while let Some(held) = self.next_salvage_step(aside).await? {
@@ -92,8 +97,8 @@ impl Refiller {
         Ok(None)
     }
 
-    /// The same for the requests that the store still lacks. Their entries count as held only after all are merged, so that
-    /// readers never see a post without the block before it.
+    /// Like [`Self::salvage_log`], for the requests that the store still lacks. Their entries count as held only after
+    /// all are merged, so that readers never see a post without a block that preceded it.
     async fn salvage_rows(&self, aside: &SetAside) -> io::Result<Option<u64>> {
         let (mut at, mut range, mut count, mut counted) = (Vec::new(), None::<Arc<Carved>>, 0, None);
         while let Some(held) = self.next_salvage_step(aside).await? {

@@ -35,7 +35,7 @@ const PACKING_PAUSE: Duration = Duration::from_millis(5);
 pub(in crate::runtime) struct Checks {
     repair: Repair,
     store: Arc<LmdbStore>,
-    /// Has the history merged with other hosts'.
+    /// Triggers a merge of the event history with other hosts'.
     history: Arc<Notify>,
     /// `None` while another process is the writer.
     scrub: Option<Scrub>,
@@ -194,7 +194,8 @@ fn is_disk_failure(error: &io::Error) -> bool {
     error.kind() == ErrorKind::ReadOnlyFilesystem || error.raw_os_error() == Some(libc::EIO)
 }
 
-/// Nobody continues the origins of a removed host. Heartbeats omit a long vector, so only the host itself can count them.
+/// The alarm for too many origins, which removed hosts leave behind. Heartbeats omit a long version vector, so only the
+/// host itself can count them.
 fn origins_alarm(origins: usize) -> Option<Alarm> {
     let max = limits::ENROLMENT_ORIGINS_MAX;
     let problem = || format!("former hosts have left {origins} origins, and from {max} no machine can be added");

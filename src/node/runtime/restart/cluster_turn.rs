@@ -1,11 +1,11 @@
 //! Keeps two hosts from being out of service for a restart at the same time.
 //!
 //! A process needs the cluster's turn if no sibling can replace it: it has a gateway, or is its host's only worker. It
-//! claims the turn with a gauge, waits for that to spread, and restarts if no other host claims it. Of two that claim at
-//! once, the higher id withdraws. The successor keeps the claim until its gateway serves.
+//! claims the turn by setting a gauge in its status report, waits for that to spread, and restarts if no other host
+//! claims it. If two claim it at once, the higher id withdraws. The successor keeps the claim until its gateway serves.
 //!
-//! The turn only spares users a pause, and no data depends on it. So every wait has a limit, and a host that cannot hear
-//! the others restarts without them.
+//! This is not strict mutual exclusion. The turn only spares users a pause, and no data depends on it. So every wait
+//! has a limit, and a host that cannot reach the others restarts without them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use gaggle_net::LocalStatus;
 const SPREAD: Duration = Duration::from_millis(300);
 /// How long a claim counts after its process has stopped reporting, as it does while it restarts.
 const CLAIM_MEMORY: Duration = Duration::from_secs(10);
-/// The same for a process that was silent from the first check on. It is more likely to be down.
+/// How long a process that was already silent at the first check is assumed to be restarting. It is more likely down.
 const SILENCE_WAIT: Duration = Duration::from_secs(3);
 /// How long a successor keeps the claim while its gateway does not serve.
 const READY_WAIT: Duration = Duration::from_secs(5);

@@ -43,12 +43,12 @@ fn restart_with(layers: Layers, turn: PathBuf) -> Restart {
 }
 
 #[test]
-fn nobody_goes_while_who_went_last_is_dead() {
+fn no_process_restarts_while_the_previous_one_is_down() {
     let folder = tempfile::tempdir().unwrap();
     let pair = TWO_HOSTS.replace("[[host]]\n    name = \"b\"", "");
     let restart = restart(&pair, folder.path().join("turn"));
     std::fs::write(&restart.turn, "").unwrap();
-    assert!(restart.check_last(&file(&pair)).is_ok(), "nobody has gone yet");
+    assert!(restart.check_last(&file(&pair)).is_ok(), "no process has restarted yet");
     std::fs::write(&restart.turn, "W2").unwrap();
     let (path, me) = (folder.path().join("W2"), OsProcess::current().unwrap());
     pids::write_pid_file(&path, OsProcess { start: me.start + 1, ..me }).unwrap();
@@ -86,7 +86,7 @@ fn a_file_with_which_the_process_could_not_start_is_refused() {
     assert_eq!(change("127.0.0.1:7002", "127.0.0.1:7003").unwrap(), Change::Something);
     assert_eq!(change("127.0.0.1:7001", "127.0.0.9:10009").unwrap(), Change::Something);
     assert_eq!(change("W1", "W3").unwrap(), Change::Removed);
-    // An address of no machine.
+    // This address is reserved for documentation, so it cannot be bound.
     assert!(
         change("127.0.0.1:7001", "192.0.2.1:1").unwrap_err().to_string().starts_with("W1 cannot use its new address")
     );
@@ -94,7 +94,7 @@ fn a_file_with_which_the_process_could_not_start_is_refused() {
     assert!(change("\"a\"", "\"z\"").unwrap_err().to_string().contains("cannot be renamed"));
     let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"").replace("W1", "Z1");
     assert!(restart.change(&file(&renamed)).unwrap_err().to_string().contains("cannot be renamed"));
-    assert!(change("\"b\"", "\"z\"").unwrap_err().to_string().contains("cannot be renamed"), "it would go on alone");
+    assert!(change("\"b\"", "\"z\"").unwrap_err().to_string().contains("cannot be renamed"), "b would be left alone");
     let moved = TWO_HOSTS.replace("W1", "Wx").replace("W2", "W1").replace("Wx", "W2");
     assert_eq!(
         restart.change(&file(&moved.replace(":7002", ":0").replace(":7001", ":7002").replace(":0", ":7001"))).unwrap(),

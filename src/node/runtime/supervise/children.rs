@@ -1,4 +1,9 @@
-//! The state of all children. One task owns it, starts and restarts them, and stops them.
+//! The supervisor's state machine. One task owns all children, and starts, restarts and stops them.
+//!
+//! A child is `Due` until its start time, `Starting` once it is spawned, and `Running` once it reports that it is
+//! ready. When it ends, it is `Due` again after an exponential backoff. The backoff is much longer if it failed without
+//! ever having been ready. A child that reports its removal from the topology is `Removed` until the file lists it
+//! again.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -23,20 +28,20 @@ use gaggle_net::tasks::Tracker;
 
 /// How long children have to shut down.
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(3);
-/// How often we look whether a process that the topology had no more is back in it.
-const TOPOLOGY_LOOK: Duration = Duration::from_secs(1);
+/// The interval between checks of whether a removed process is back in the topology.
+const TOPOLOGY_POLL: Duration = Duration::from_secs(1);
 /// The first and the longest pause before another start.
 type Pauses = (Duration, Duration);
 const AFTER_DEATH: Pauses = (limits::RESTART_BACKOFF, limits::RESTART_BACKOFF_MAX);
-/// Of what has never run: somebody may have mended the reason.
+/// The pauses for a child that has never been ready. It is still retried, because an operator may fix the cause.
 const AFTER_FAILURE: Pauses = (Duration::from_secs(10), Duration::from_secs(600));
-/// Pauses double so often, which is more than the longest ones need.
+/// The most doublings of a pause, which is enough to reach either maximum.
 const DOUBLINGS_MAX: u32 = 10;
 /// Log lines that are kept of each child, to explain why it could not start.
 const LAST_LINES_MAX: usize = 5;
-/// Reports queued for the owner. Those who read from the children wait for room.
+/// The capacity of the queue of reports. The tasks that read from the children wait while it is full.
 const REPORTS_WAITING_MAX: usize = 1_024;
-/// Places in the queue of events that log lines leave free.
+/// The slots in the event queue that log lines may not use.
 const EVENTS_RESERVED: usize = 1_024;
 
 /// What the tasks that watch the children report.
@@ -56,7 +61,7 @@ enum Stage {
     Running,
     /// It will be started at this time.
     Due(Instant),
-    /// The topology does not have it any more. At this time we look whether it is back.
+    /// It was removed from the topology. The file is checked again at this time.
     Removed(Instant),
 }
 
@@ -80,7 +85,7 @@ struct ChildState {
 }
 
 impl ChildState {
-    /// Plans the next start after an end. Each end that comes soon doubles the pause.
+    /// Schedules the next start, and returns the pause. Each exit soon after a start doubles the pause.
     fn start_later(&mut self, now: Instant, (first, longest): Pauses) -> Duration {
         if now.duration_since(self.started_at) >= limits::RESTART_BACKOFF_RESET {
             self.ends = 0;
@@ -168,7 +173,7 @@ impl Children {
     /// Starts the children that are due.
     fn start_due(&mut self) {
         let now = self.clock.tokio_now();
-        // Read only if something is missing there, and once for all that is.
+        // Load the file only if a removed child needs checking, and at most once.
         let topology = LazyCell::new(|| topology::load(&self.topology_path).map(|(topology, _)| topology));
         let is_back = |id| topology.as_ref().is_some_and(|topology| topology.process(id).is_some());
         let mut ids = Vec::new();
@@ -176,7 +181,7 @@ impl Children {
             match state.stage {
                 Stage::Due(at) if at <= now => ids.push(*id),
                 Stage::Removed(at) if at <= now && state.handle.is_none() && is_back(*id) => ids.push(*id),
-                Stage::Removed(at) if at <= now => state.stage = Stage::Removed(now + TOPOLOGY_LOOK),
+                Stage::Removed(at) if at <= now => state.stage = Stage::Removed(now + TOPOLOGY_POLL),
                 Stage::Due(_) | Stage::Removed(_) | Stage::Starting | Stage::Running => {}
             }
         }
@@ -187,11 +192,11 @@ impl Children {
             let was_ready = state.was_ready;
             let after = state.start_later(now, if was_ready { AFTER_DEATH } else { AFTER_FAILURE });
             if was_ready {
-                // The reason may pass, such as a lack of memory.
-                self.tell(ChildEvent::Line { id, text: message });
-                self.tell(ChildEvent::Restarting { id, after });
+                // The cause may be temporary, such as a lack of memory.
+                self.emit(ChildEvent::Line { id, text: message });
+                self.emit(ChildEvent::Restarting { id, after });
             } else {
-                self.tell(ChildEvent::Failed { id, status: None, message });
+                self.emit(ChildEvent::Failed { id, status: None, message });
             }
         }
     }
@@ -210,8 +215,8 @@ impl Children {
         let mut child = command.spawn()?;
         let pid = child.id().unwrap_or(0);
         let Some(state) = self.children.get_mut(&id) else { return Ok(()) };
-        // The child was not waited for, so its pid is still its own. If this fails, the child is killed: we could not
-        // stop it.
+        // The child has not been reaped, so its pid cannot have been reused. If this fails, dropping the child kills
+        // it, because it could not be stopped later without a handle.
         state.handle = OsProcess::with_pid(pid).and_then(ProcessHandle::open)?;
         state.stage = Stage::Starting;
         state.last_lines.clear();
@@ -222,13 +227,13 @@ impl Children {
         let sender = self.sender.clone();
         self.tasks.spawn(async move {
             let status = wait(child).await;
-            // Its last lines first: they say why it ended.
+            // Report its last lines before its end, because they explain why it ended.
             for reader in [out, err].into_iter().flatten() {
                 let _ = tokio::time::timeout(Duration::from_millis(200), reader).await;
             }
             let _ = sender.send(Report::Ended(id, status)).await;
         });
-        self.tell(ChildEvent::Started { id, pid });
+        self.emit(ChildEvent::Started { id, pid });
         Ok(())
     }
 
@@ -259,7 +264,7 @@ impl Children {
                 if state.last_lines.len() > LAST_LINES_MAX {
                     state.last_lines.pop_front();
                 }
-                self.tell(ChildEvent::Line { id, text });
+                self.emit(ChildEvent::Line { id, text });
             }
             Report::Message(id, ChildMessage::Ready { .. }) => {
                 let Some(state) = self.children.get_mut(&id) else { return };
@@ -267,11 +272,11 @@ impl Children {
                 if state.stage == Stage::Starting {
                     state.stage = Stage::Running;
                 }
-                self.tell(ChildEvent::Ready { id });
+                self.emit(ChildEvent::Ready { id });
             }
             Report::Message(id, ChildMessage::Removed { .. }) => {
                 if let Some(state) = self.children.get_mut(&id) {
-                    state.stage = Stage::Removed(self.clock.tokio_now() + TOPOLOGY_LOOK);
+                    state.stage = Stage::Removed(self.clock.tokio_now() + TOPOLOGY_POLL);
                 }
             }
             Report::Ended(id, status) => self.on_end(id, status),
@@ -292,10 +297,10 @@ impl Children {
         let after = (!is_removed).then(|| state.start_later(now, if has_failed { AFTER_FAILURE } else { AFTER_DEATH }));
         let words: Vec<_> = state.last_lines.iter().map(String::as_str).collect();
         let message = if words.is_empty() { how.clone() } else { words.join("\n") };
-        self.tell(ChildEvent::Died { id, how });
+        self.emit(ChildEvent::Died { id, how });
         match after.filter(|_| !self.stopping) {
-            Some(_) if has_failed => self.tell(ChildEvent::Failed { id, status: code, message }),
-            Some(after) => self.tell(ChildEvent::Restarting { id, after }),
+            Some(_) if has_failed => self.emit(ChildEvent::Failed { id, status: code, message }),
+            Some(after) => self.emit(ChildEvent::Restarting { id, after }),
             None => {}
         }
     }
@@ -318,7 +323,7 @@ impl Children {
         }
     }
 
-    /// Signals all of these. If one has ended already, the others get the signal all the same, and the result is an error.
+    /// Signals these children. If one has ended, the others still get the signal, and the result is an error.
     fn signal_some(&self, ids: &[ProcessId], signal: Signal) -> std::io::Result<()> {
         let mut result = Ok(());
         for id in ids {
@@ -341,8 +346,9 @@ impl Children {
         }
     }
 
-    /// Reports an event, unless the receiver is too slow. Log lines leave some room for the events that matter.
-    fn tell(&self, event: ChildEvent) {
+    /// Emits an event, or drops it if the queue is full. Log lines are dropped earlier, to leave space for other
+    /// events.
+    fn emit(&self, event: ChildEvent) {
         if !matches!(event, ChildEvent::Line { .. }) || self.events.capacity() > EVENTS_RESERVED {
             let _ = self.events.try_send(event);
         }

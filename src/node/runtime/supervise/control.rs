@@ -14,11 +14,11 @@ use gaggle_base::topology::Topology;
 pub struct UpOptions {
     /// The topology file, which the children read.
     pub topology_path: PathBuf,
-    /// The same, parsed.
+    /// The parsed contents of that file.
     pub topology: Topology,
     /// The hosts whose processes to run. Empty means all.
     pub hosts: Vec<HostId>,
-    /// What they log. If none, the environment says it.
+    /// The children's log filter. With `None`, they take it from the environment.
     pub log: Option<String>,
 }
 
@@ -41,7 +41,7 @@ pub enum ChildEvent {
     Died {
         /// The child.
         id: ProcessId,
-        /// How, for example `exit status: 0` or `signal: 9 (SIGKILL)`.
+        /// How it ended, for example `exit status: 0` or `signal: 9 (SIGKILL)`.
         how: String,
     },
     /// It will be started again after this pause.
@@ -58,7 +58,7 @@ pub enum ChildEvent {
         /// The line.
         text: String,
     },
-    /// It could not start. It is tried again later, and the others go on.
+    /// It could not start. It is retried later, and the other children keep running.
     Failed {
         /// The child.
         id: ProcessId,

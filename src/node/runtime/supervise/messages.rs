@@ -26,7 +26,7 @@ pub(crate) enum ChildMessage {
 }
 
 impl ChildMessage {
-    /// Sends the message, if somebody reads it.
+    /// Sends the message if this process has a supervisor.
     pub(crate) fn send(&self) {
         if std::env::var_os(PARENT).is_none() {
             return;

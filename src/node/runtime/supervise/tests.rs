@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::*;
 use gaggle_engine::core::testing::{TWO_HOSTS, pair};
 
-/// Starts the processes W1 and W2 of a host, played by a script that goes on until it is told to end.
+/// Supervises W1 and W2. Each runs `script`, and then loops until it gets SIGTERM.
 fn start(folder: &Path, script: &str) -> (Supervisor, mpsc::Receiver<ChildEvent>) {
     let program = folder.join("program");
     let begin = format!("#!/bin/sh\ncd {}\nid=$2\ntrap 'exit 0' TERM", folder.display());
@@ -17,7 +17,7 @@ fn start(folder: &Path, script: &str) -> (Supervisor, mpsc::Receiver<ChildEvent>
     Supervisor::start_program(program, options).unwrap()
 }
 
-/// The next event that is no line of a log, with the pid taken out.
+/// Describes the next event without its pid, skipping `Ready` and log lines.
 async fn next(events: &mut mpsc::Receiver<ChildEvent>) -> String {
     loop {
         let event = tokio::time::timeout(Duration::from_secs(20), events.recv()).await.unwrap().unwrap();
@@ -65,7 +65,7 @@ async fn a_dead_child_is_started_again_and_stop_ends_all() {
 #[tokio::test]
 async fn a_failed_restart_is_tried_again() {
     let folder = tempfile::tempdir().unwrap();
-    // W1 dies once, and takes the program with it.
+    // W1 moves the program away and dies, so its restart fails.
     let script = r#"echo "{\"ready\":\"$id\"}"
         if [ $id = W1 ] && [ ! -e died ]; then
             while [ ! -e w2 ]; do sleep 0.05; done
@@ -81,7 +81,7 @@ async fn a_failed_restart_is_tried_again() {
 }
 
 #[tokio::test]
-async fn what_the_topology_has_no_more_comes_back_with_it_and_a_dead_process_does_not_wait() {
+async fn a_removed_child_waits_for_the_topology_while_a_dead_one_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let script = r#"echo "{\"ready\":\"$id\"}"
         if [ $id = W2 ] && [ ! -e back ]; then echo '{"removed":"W2"}'; exit 0; fi
@@ -97,7 +97,7 @@ async fn what_the_topology_has_no_more_comes_back_with_it_and_a_dead_process_doe
 }
 
 #[tokio::test]
-async fn a_child_that_somebody_shuts_down_comes_back() {
+async fn a_child_that_exits_cleanly_is_restarted() {
     let folder = tempfile::tempdir().unwrap();
     let script = r#"echo "{\"ready\":\"$id\"}"
         if [ $id = W2 ] && [ ! -e left ]; then touch left; exit 0; fi"#;
@@ -108,14 +108,14 @@ async fn a_child_that_somebody_shuts_down_comes_back() {
 }
 
 #[tokio::test]
-async fn a_child_that_cannot_start_is_reported_and_tried_again_and_the_others_go_on() {
+async fn a_failed_start_is_reported_and_retried_without_stopping_other_children() {
     let folder = tempfile::tempdir().unwrap();
     let script = r#"if [ $id = W2 ] && [ ! -e mended ]; then echo "port 2 is in use" >&2; exit 1; fi
         echo "{\"ready\":\"$id\"}""#;
     let (supervisor, mut events) = start(folder.path(), script);
     let seen = take(&mut events, 4).await;
     assert_eq!(seen[2..], ["W2 died: exit status: 1", "W2 failed: port 2 is in use"]);
-    assert!(supervisor.signal(vec!["W2".parse().unwrap()], Signal::CONT).await.is_err(), "nobody is there");
+    assert!(supervisor.signal(vec!["W2".parse().unwrap()], Signal::CONT).await.is_err(), "W2 is not running");
     std::fs::write(folder.path().join("mended"), []).unwrap();
     assert_eq!(next(&mut events).await, "W2 started");
     supervisor.stop().await;
@@ -124,7 +124,7 @@ async fn a_child_that_cannot_start_is_reported_and_tried_again_and_the_others_go
 }
 
 #[tokio::test]
-async fn signals_reach_only_the_named_child_and_a_stopped_child_still_says_goodbye() {
+async fn signals_reach_only_the_named_child_and_a_stopped_child_exits_cleanly() {
     let folder = tempfile::tempdir().unwrap();
     let script = r#"echo "{\"ready\":\"$id\"}""#;
     let (supervisor, mut events) = start(folder.path(), script);
