@@ -111,8 +111,8 @@ fn sources(peers: &[Replica]) -> impl Iterator<Item = &VersionVector> {
     peers.iter().filter(|peer| peer.is_intact && !peer.held.is_empty()).map(|peer| &peer.held)
 }
 
-/// Decides whether to set a store aside, given the peers that respond. `salvage` reads the entries beyond a vector from the
-/// damaged files, and is called only if the decision depends on them.
+/// Decides whether to set a store aside, given the peers that respond. `salvage` reads the entries beyond a vector from
+/// the damaged files, and is called only if the decision depends on them.
 pub fn decide(
     store: &DamagedStore,
     peers: &[Replica],
@@ -149,8 +149,8 @@ pub fn is_refilled(held: &VersionVector, target: &VersionVector, peers: &[Replic
     held.covers(target) || best.is_some_and(|best| held.covers(&best) && entries(&best) > entries(target) / 2)
 }
 
-/// Whether all `count` other hosts confirm that they have no entry of `wanted` beyond `held`. Until then, salvage must not
-/// skip an unreadable entry.
+/// Whether all `count` other hosts confirm that they have no entry of `wanted` beyond `held`. Until then, salvage must
+/// not skip an unreadable entry.
 pub fn is_nowhere_else(held: &VersionVector, wanted: &VersionVector, peers: &[Replica], count: usize) -> bool {
     peers.len() == count && peers.iter().all(|peer| peer.is_intact && held.covers(&peer.held.common(wanted)))
 }
@@ -161,7 +161,8 @@ pub fn is_last_replica(obstacle: Obstacle, peers: &[Replica], count: usize) -> b
     peers.len() == count && matches!(obstacle, Obstacle::NoPeer | Obstacle::WouldLose(_))
 }
 
-/// The peers as [`decide`] should see them. If all `count` are damaged, they are still better than a store that does not open.
+/// The peers as [`decide`] should see them. If all `count` are damaged, they are still better than a store that does
+/// not open.
 pub fn candidates(condition: Condition, peers: &[Replica], count: usize) -> Vec<Replica> {
     let takes_any = condition == Condition::Unreadable && peers.len() == count && sources(peers).next().is_none();
     peers.iter().map(|peer| Replica { is_intact: peer.is_intact || takes_any, ..peer.clone() }).collect()

@@ -487,8 +487,8 @@ pub enum Output {
         /// The request.
         request: RepairRequest,
     },
-    /// Advance the streams that keep up, with the process's [`StreamIndex`](crate::service::feed::StreamIndex); followed by
-    /// `StreamsRead`.
+    /// Advance the streams that keep up, with the process's [`StreamIndex`](crate::service::feed::StreamIndex);
+    /// followed by `StreamsRead`.
     ReadLiveStreams {
         /// The read.
         read: ReadId,

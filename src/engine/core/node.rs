@@ -131,7 +131,7 @@ pub struct Node {
     steady_clock: SteadyClock,
     heartbeats: schedule::Schedule,
     /// When timeouts were last handled. Failure detectors that had expired by then need no further timeout.
-    looked_at: Instant,
+    polled_at: Instant,
 }
 
 impl Node {
@@ -166,7 +166,7 @@ impl Node {
             correction_checks: CorrectionChecks::default(),
             steady_clock: SteadyClock::new(now),
             heartbeats: schedule::Schedule::new(at),
-            looked_at: at,
+            polled_at: at,
             config,
         }
     }
@@ -190,7 +190,7 @@ impl Node {
         }
         let first = out.len();
         self.notice_own_pause(now);
-        self.looked_at = now.mono;
+        self.polled_at = now.mono;
         self.send_heartbeats(now, out);
         self.serving.watch_disk(now.mono, &self.monitor, &self.members, out);
         self.serving.compare_with_others(&self.members);
@@ -210,9 +210,9 @@ impl Node {
     /// Detects that this process was paused, so that it does not blame its peers for the silence. A running process
     /// handles a timeout at least every `QUIET_HEARTBEAT`.
     fn notice_own_pause(&mut self, now: Now) {
-        if now.mono >= self.looked_at + limits::QUIET_HEARTBEAT * 2 {
+        if now.mono >= self.polled_at + limits::QUIET_HEARTBEAT * 2 {
             self.members.on_own_pause(now.mono);
-            self.looked_at = now.mono;
+            self.polled_at = now.mono;
         }
     }
 
@@ -226,7 +226,7 @@ impl Node {
         let parts = [
             leaving,
             Some(self.next_heartbeat()),
-            self.members.poll_timeout(self.looked_at),
+            self.members.poll_timeout(self.polled_at),
             self.duties.poll_timeout(),
             self.serving.poll_timeout(),
             self.relay.poll_timeout(),
@@ -334,7 +334,7 @@ impl Node {
     /// - puts the host's time into each response's token,
     /// - drops messages that are too new for their recipient.
     fn amend_outputs(&mut self, now: Now, first: usize, out: &mut Outputs) {
-        self.doubt_refusals(now.mono, &mut out[first..]);
+        self.redirect_not_found(now.mono, &mut out[first..]);
         self.sessions.on_serving(self.serving.open_epoch(), self.duties.epoch(), out);
         let written = |output: &Output| if let Output::Persist { id, .. } = output { Some(*id) } else { None };
         if let Some(last) = out[first..].iter().rev().find_map(written) {
@@ -393,11 +393,11 @@ impl Node {
     /// Sends changes in routing to the other hosts' relays and to the clients.
     fn spread_changes(&mut self, now: Now, out: &mut Outputs) {
         let director = self.current_director(now);
-        let has_audience = self.director.has_audience(director);
-        if self.relay.is_active() || has_audience {
+        let has_recipients = self.director.has_recipients(director);
+        if self.relay.is_active() || has_recipients {
             let own = self.own_record(now);
             self.relay.announce(&own, &self.members, out);
-            if has_audience {
+            if has_recipients {
                 let cluster = self.members.cluster(&self.config.topology, own, director);
                 self.director.update(now.mono, &cluster, &self.sessions, out);
             }

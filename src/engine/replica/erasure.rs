@@ -1,11 +1,12 @@
 //! Erasure: removes requests without leaving a row for each.
 //!
-//! A delete keeps its request's id for ever, so that a late copy stays deleted. That is too much for data that only passes
-//! through, such as other servers' posts. Their entries are instead named in an [`EntrySet`], one bit each, which is
-//! stored as a [cutoff](super::cutoff). An entry in a stored set has no effect, whenever and however it arrives.
+//! A delete keeps its request's id for ever, so that a late copy stays deleted. That is too much for data that only
+//! passes through, such as other servers' posts. Their entries are instead named in an [`EntrySet`], one bit each,
+//! which is stored as a [cutoff](super::cutoff). An entry in a stored set has no effect, whenever and however it
+//! arrives.
 //!
-//! A set replaces those that it covers, and coexists with all others, so merges still commute (P5). The payload says which
-//! requests [may be erased](Payload::is_erasable). A local index finds them by their entries.
+//! A set replaces those that it covers, and coexists with all others, so merges still commute (P5). The payload says
+//! which requests [may be erased](Payload::is_erasable). A local index finds them by their entries.
 //!
 //! A set covers a block of 4,096 entries of one origin, and only up to its newest timestamp, because a fork can reuse a
 //! sequence number. A new entry with an erased request's id has effect. A set cannot name an entry that the merge had

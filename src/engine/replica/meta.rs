@@ -109,7 +109,7 @@ impl Default for StoreDisk {
     }
 }
 
-/// The writer that took an epoch. It shows a successor which process may be holding the lock.
+/// The process that took an epoch, and so may be holding the store's write lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WriterMark {
     /// Its process.
@@ -207,7 +207,8 @@ pub fn take_epoch<P: Payload>(rows: &mut dyn RowsMut, writer: &WriterMark) -> St
     after.store_state::<P>(rows)
 }
 
-/// Forgets the origin after a restore. Its next sequence numbers may be in use elsewhere, so the host must begin a new one.
+/// Forgets the origin after a restore. Its next sequence numbers may be in use elsewhere, so the host must begin a new
+/// one.
 pub fn forget_origin(rows: &mut dyn RowsMut) {
     rows.delete(Table::Meta, ORIGIN);
 }

@@ -132,7 +132,8 @@ pub trait Rows {
         Changed::Unknown
     }
 
-    /// The same rows without a limit on lookups, if these have one. Debug checks use them, so that they cost no lookups.
+    /// The same rows without a limit on lookups, if these have one. Debug checks use them, so that they cost no
+    /// lookups.
     #[doc(hidden)]
     fn unlimited(&self) -> Option<&dyn Rows> {
         None

@@ -86,7 +86,7 @@ impl Duties {
             election.resign(now, Epoch::ZERO);
             return Verdict::Lost;
         }
-        let health = |process| if last_resort { members.ability(now, process) } else { members.health(now, process) };
+        let health = |process| if last_resort { members.liveness(now, process) } else { members.health(now, process) };
         election.evaluate(now, &health, out)
     }
 

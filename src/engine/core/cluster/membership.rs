@@ -56,7 +56,7 @@ pub(crate) struct Membership {
     masters: BTreeMap<ProcessId, Detector>,
     /// The newest record of each other host, and whether it is up.
     views: BTreeMap<HostId, HostView>,
-    /// The round-robin position of `view_in_turn`.
+    /// The round-robin position of `rotate_view`.
     next_view: usize,
     /// The failure detectors for the relays of other hosts. Only the relay uses them.
     relays: BTreeMap<HostId, Detector>,
@@ -122,11 +122,11 @@ impl Membership {
 
     /// A candidate's health for elections, in which a drained process counts as gone.
     pub(crate) fn health(&self, now: Instant, process: ProcessId) -> Health {
-        if self.is_drained(process) { Health::Gone } else { self.ability(now, process) }
+        if self.is_drained(process) { Health::Gone } else { self.liveness(now, process) }
     }
 
     /// A candidate's health regardless of any drain.
-    pub(crate) fn ability(&self, now: Instant, process: ProcessId) -> Health {
+    pub(crate) fn liveness(&self, now: Instant, process: ProcessId) -> Health {
         if process == self.me {
             return Health::Fit;
         }
@@ -300,7 +300,7 @@ impl Membership {
     }
 
     /// Returns the view of one other host, cycling through them on successive calls.
-    pub(crate) fn view_in_turn(&mut self) -> Option<&HostView> {
+    pub(crate) fn rotate_view(&mut self) -> Option<&HostView> {
         self.next_view = self.next_view.wrapping_add(1);
         self.views.values().nth(self.next_view % self.views.len().max(1))
     }
@@ -326,7 +326,7 @@ impl Membership {
         }
         let mut changed = std::mem::replace(&mut known.up, up) != up;
         if view.record.version >= known.record.version {
-            changed |= !steers_alike(&known.record, &view.record);
+            changed |= !has_same_routing(&known.record, &view.record);
             known.record = view.record;
         }
         if changed { Changed::Yes } else { Changed::No }
@@ -412,7 +412,7 @@ impl Membership {
 
     /// The director according to the siblings' heartbeats and the other hosts' records.
     pub(crate) fn director(&self, now: Instant) -> Option<ProcessId> {
-        let near = self.siblings.iter().filter(|(id, _)| self.ability(now, **id) == Health::Fit);
+        let near = self.siblings.iter().filter(|(id, _)| self.liveness(now, **id) == Health::Fit);
         let near = near.filter(|(_, sibling)| sibling.duties.contains(&Duty::Direct)).map(|(id, _)| *id);
         let remote = self.views().filter(|view| view.up).filter_map(|view| view.record.directing);
         // A drained sibling comes last: it either directs as a last resort or has just resigned.
@@ -443,7 +443,7 @@ pub(crate) struct ClusterView<'a> {
 }
 
 /// Whether two records agree on all fields that affect the routing of clients and replication.
-pub(crate) fn steers_alike(one: &HostRecord, other: &HostRecord) -> bool {
+pub(crate) fn has_same_routing(one: &HostRecord, other: &HostRecord) -> bool {
     let key = |record: &HostRecord| (record.serving, record.relaying, record.directing, record.epoch, record.fitness);
     key(one) == key(other)
 }

@@ -234,7 +234,8 @@ impl Reports {
         Some(if is_fresh(now, *at) { report } else { old() })
     }
 
-    /// The newest version that every process of these hosts has said it understands. A host that is silent counts as old.
+    /// The newest version that every process of these hosts has said it understands. A host that is silent counts as
+    /// old.
     pub(crate) fn common_version(&self, now: Instant, hosts: impl Iterator<Item = HostId>) -> u16 {
         hosts.map(|host| self.reported_version(now, host)).min().unwrap_or(VERSION_OLDEST)
     }

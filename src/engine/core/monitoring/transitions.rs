@@ -1,6 +1,7 @@
 //! Turns changes of duties and of liveness into events for the cluster's history.
 //!
-//! A process reports its own duties. Only the relay reports other hosts and its siblings, so a host records each change once.
+//! A process reports its own duties. Only the relay reports other hosts and its siblings, so a host records each change
+//! once.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -26,7 +26,8 @@ fn respond(client: ClientId, number: u64, result: Result<Response, Refusal>, out
 }
 
 impl Node {
-    /// Handles a client's request. The timestamp in its token is ignored, or one client could advance the cluster's clock.
+    /// Handles a client's request. The timestamp in its token is ignored, or one client could advance the cluster's
+    /// clock.
     pub(super) fn on_request(
         &mut self,
         now: Now,
@@ -166,7 +167,7 @@ impl Node {
     }
 
     /// Replaces "not found" errors with `Behind` if a host that is more up to date may have the data.
-    pub(super) fn doubt_refusals(&self, now: Instant, outputs: &mut [Output]) {
+    pub(super) fn redirect_not_found(&self, now: Instant, outputs: &mut [Output]) {
         for output in outputs {
             if let Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }
             | Output::Feed { frame: FeedFrame::Ended(refusal), .. } = output

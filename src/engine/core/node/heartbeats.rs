@@ -31,7 +31,7 @@ impl Node {
     pub(super) fn next_heartbeat(&self) -> Instant {
         let Schedule { processes, relays, were_quiet, .. } = self.heartbeats;
         if were_quiet && !self.is_quiet() {
-            return self.looked_at;
+            return self.polled_at;
         }
         if self.relay.is_active() { processes.min(relays) } else { processes }
     }
@@ -58,7 +58,7 @@ impl Node {
             let is_due = is_quiet || self.duties.leads(Duty::Direct) || self.heartbeats.round % 2 == 1;
             let masters = self.remote_masters.iter().filter(|_| is_due);
             out.extend(masters.map(|to| Output::Heartbeat { to: *to, heartbeat: heartbeat.clone() }));
-            let view = if self.relay.is_active() { self.members.view_in_turn().cloned() } else { None };
+            let view = if self.relay.is_active() { self.members.rotate_view().cloned() } else { None };
             let primary = self.serving.status(now.mono, self.sessions.count());
             let heartbeat = Heartbeat { primary, view, ..heartbeat };
             out.extend(self.members.living().map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));

@@ -68,8 +68,8 @@ impl Node {
         }
     }
 
-    /// Sends a message to every process that may take this one's duties. That includes siblings that are not known to run,
-    /// because one that starts may have its link before the kernel has reported it.
+    /// Sends a message to every process that may take this one's duties. That includes siblings that are not known to
+    /// run, because one that starts may have its link before the kernel has reported it.
     fn send_to_candidates(&self, message: &PeerMessage, out: &mut Outputs) {
         let siblings = self.members.siblings().map(|(process, _)| process);
         let all = siblings.chain(self.remote_masters.iter().copied());

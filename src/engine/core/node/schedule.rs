@@ -24,8 +24,8 @@ impl Schedule {
         Self { processes: now, relays: now, round: 0, turn: 0, were_quiet: false, record: None }
     }
 
-    /// Makes a full heartbeat to the relays due at once. A new relay of another host knows no peer until it gets one, and
-    /// writes on its host wait for their replicas until then.
+    /// Makes a full heartbeat to the relays due at once. A new relay of another host knows no peer until it gets one,
+    /// and writes on its host wait for their replicas until then.
     pub(super) fn expedite_relay_heartbeat(&mut self, now: Instant) {
         (self.relays, self.record) = (now, None);
     }

@@ -67,7 +67,8 @@ impl Primary {
         }
     }
 
-    /// Reads what a command returns. If that would have to wait, the client is acknowledged now and sends the query itself.
+    /// Reads what a command returns. If that would have to wait, the client is acknowledged now and sends the query
+    /// itself.
     fn render(
         &mut self,
         client: ClientId,
@@ -94,7 +95,8 @@ impl Primary {
         self.reads.has((client, number))
     }
 
-    /// The response to the request that a query was evaluated for. A command has taken effect even if its query has failed.
+    /// The response to the request that a query was evaluated for. A command has taken effect even if its query has
+    /// failed.
     pub(crate) fn response_with(
         &mut self,
         client: ClientId,

@@ -145,7 +145,7 @@ impl Relay {
     /// Sends this host's record to the other relays at once if a change affects routing. Other changes wait for the
     /// next heartbeat.
     pub(crate) fn announce(&mut self, record: &HostRecord, members: &Membership, out: &mut Outputs) {
-        let is_old = self.announced.as_ref().is_some_and(|announced| membership::steers_alike(announced, record));
+        let is_old = self.announced.as_ref().is_some_and(|announced| membership::has_same_routing(announced, record));
         if !self.is_active() || is_old {
             return;
         }

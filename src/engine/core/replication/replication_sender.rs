@@ -227,8 +227,8 @@ impl ReplicationSender {
         if stream.state != State::Streaming || stream.is_saturated() {
             return;
         }
-        // A full window stops this host's own entries, but not forwarded ones: the receiver may need those before it can acknowledge
-        // anything. Twice the window stops both.
+        // A full window stops this host's own entries, but not forwarded ones: the receiver may need those before it
+        // can acknowledge anything. Twice the window stops both.
         let full = stream.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
         let overdue = stream.overdue_entries(now, &foreign(&self.committed, self.host));
         let is_forwarded = |origin: Origin| {

@@ -1,11 +1,11 @@
 //! The stable timestamp: no entry with it, or with an earlier one, can still arrive at this host.
 //!
-//! It needs no clocks. A host that holds an entry gives its own entries later timestamps from then on. So once every host
-//! has reported an entry, all earlier ones are among what they have reported, and the entry is stable when readers here see
-//! all of that. While a host is down or cut off, the timestamp stays where it is.
+//! It needs no clocks. A host that holds an entry gives its own entries later timestamps from then on. So once every
+//! host has reported an entry, all earlier ones are among what they have reported, and the entry is stable when readers
+//! here see all of that. While a host is down or cut off, the timestamp stays where it is.
 //!
-//! A host that replaces a damaged store may bring back entries that it no longer reports. It counts as catching up until it
-//! has salvaged them, and the timestamp waits for that too.
+//! A host that replaces a damaged store may bring back entries that it no longer reports. It counts as catching up
+//! until it has salvaged them, and the timestamp waits for that too.
 //!
 //! One candidate timestamp at a time goes from `Spreading` to `Collecting`, and then becomes the stable one. It is
 //! discarded if a host stops being ready, or if the entries that it waits for are lost.

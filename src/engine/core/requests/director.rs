@@ -132,7 +132,7 @@ impl Director {
     }
 
     /// Whether `update` may have something to send, given the current director.
-    pub(crate) fn has_audience(&self, director: Option<ProcessId>) -> bool {
+    pub(crate) fn has_recipients(&self, director: Option<ProcessId>) -> bool {
         !self.watchers.is_empty() || self.is_new(director)
     }
 

@@ -5,13 +5,13 @@
 //! the group, so a commit costs nothing for a member that it does not concern. A stream that is new, or whose client
 //! reads slowly, is *detached*: it has its own cursor, and its next step is read when its frames have been written.
 //!
-//! A detached stream joins when its cursor equals the group's. Under steady writes that would never happen by chance, so
-//! streams that are nearly there are read in *rounds* with the group, to the same high watermark. The next round begins
-//! when all reads of this one are done.
+//! A detached stream joins when its cursor equals the group's. Under steady writes that would never happen by chance,
+//! so streams that are nearly there are read in *rounds* with the group, to the same high watermark. The next round
+//! begins when all reads of this one are done.
 //!
 //! A stream first waits until readers here see everything that its token and its cursor name. Otherwise the host would
-//! deliver posts of an account that the reader has unfollowed, or repeat a post that was delivered elsewhere under another
-//! entry. If no live host has those entries, the stream continues without them.
+//! deliver posts of an account that the reader has unfollowed, or repeat a post that was delivered elsewhere under
+//! another entry. If no live host has those entries, the stream continues without them.
 //!
 //! A stream is authenticated again when a row changes that its access depends on, before its next event. Equal events
 //! cross to a gateway once, and those that wait there share one write.
@@ -126,7 +126,8 @@ pub(crate) struct Feeds {
     round: BTreeSet<ReadId>,
     /// The deadlines of the streams that may be waiting for entries seen elsewhere, earliest first.
     waiting: VecDeque<(Instant, FeedId)>,
-    /// The streams of each account. A closed one counts until its read is done, or one user could queue reads without end.
+    /// The streams of each account. A closed one counts until its read is done, or one user could queue reads without
+    /// end.
     counts: Counts<Share>,
     last_read: u64,
     readers: Readers,

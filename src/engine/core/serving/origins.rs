@@ -4,7 +4,7 @@
 //! timestamps that the host uses, so that two hosts do not create equal ones.
 //!
 //! A host that cannot confirm its log's end retires the origin and draws a new one. A stored confirmation would not do,
-//! because it is rolled back with the disk. An origin costs nothing until its first entry, and then stays in every vector.
+//! because it is rolled back with the disk. An origin is free until its first entry, and then stays in every vector.
 //! So a host with many returns to a retired one, if all peers confirm its end before that entry.
 //!
 //! An origin cannot be dropped: released clients keep every origin that they have seen, and decode at most 1,024.
