@@ -8,7 +8,6 @@ use crate::service::entry::{Entry, Timestamp};
 use crate::service::kind::Payload;
 use crate::service::post::Post;
 use crate::service::query::{Answer, Query, Question, ShownPost};
-use crate::service::set::Value;
 use crate::service::testing::host::{Host, batch, entry, origin, user};
 use crate::service::testing::v1::answer;
 use gaggle_base::id::{Seq, VersionVector};
