@@ -1,6 +1,7 @@
 //! Turns changes of duties and of liveness into events for the cluster's history.
 //!
-//! A process reports its own duties. Only the relay reports other hosts and its siblings, so a host records each change once.
+//! A process reports its own duties. Only the relay reports other hosts and its siblings, so a host records each change
+//! once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +15,7 @@ use gaggle_base::id::{HostId, ProcessId};
 #[derive(Debug, Default)]
 pub(crate) struct Transitions {
     duties: Vec<Duty>,
-    /// Whether each host is up, from the first time that it was.
+    /// Whether each host is up. A host is added when it is first up, so that starting a cluster records no outage.
     hosts: BTreeMap<HostId, bool>,
     running: BTreeSet<ProcessId>,
 }

@@ -3,6 +3,9 @@
 //! A conversation has no row. It is derived from the lists of its messages, from two markers of each participant, and from
 //! the notice that moves it to the top after a message has [arrived late](super::notifications::late).
 
+#[cfg(test)]
+mod tests;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -82,7 +85,8 @@ pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
 fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let (view, user) = (reader.viewer.view, reader.viewer.user);
     let viewer = reader.viewer;
-    // All messages have the same participants, so anybody else stops at the first. Their exclusions differ.
+    // All messages have the same participants, so the scan stops at the first message if the viewer is not among them.
+    // Exclusions differ between messages, and are ignored for this check.
     let participants = |audience: Audience| build!(Audience { exclusions: None, ..audience });
     let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
         .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).map(participants).as_ref()));
