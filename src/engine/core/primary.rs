@@ -1,11 +1,21 @@
-//! The primary: takes writes, waits for their copies, and answers reads once their token is shown here.
+//! The primary: serves a host's clients and writes its store, for the length of one epoch.
 //!
-//! Order of events for a write: `Persist` -> `Persisted` -> copies -> `Reply` (P1). Nothing is answered or shown before the
-//! store has persisted it. A write that has not got its copies after `ACK_WAIT` is answered with how many there are.
-//! Requests of one connection are taken in order, also while one of them waits for its token.
+//! A request passes through these stages, and skips those that it need not wait in:
 //!
-//! Invariants: `store_state.vector` never falls; every request of a client that stays is answered or handed back (`NotServing`)
-//! exactly once. What a primary holds in memory it has learnt in its own epoch: promotion starts from the store.
+//! 1. `waiting`, until the high watermark (the entries that readers may see) covers its session token. This gives the
+//!    session guarantees of Terry et al. (1994) on any host. A connection's requests start in order.
+//! 2. `reads` or `at_store`, while the store evaluates the read or commits the write.
+//! 3. `pending`, until enough hosts hold the write. After `ACK_WAIT`, it is acknowledged with the copies that it has.
+//! 4. `rendering`, while the result of a command is read.
+//!
+//! The primary also receives replication, runs repairs and schedules the removal of old data.
+//!
+//! # Invariants
+//!
+//! - No write is acknowledged or visible before the store has persisted it (guarantee P1).
+//! - The store's vector never decreases, and always covers the high watermark.
+//! - Every request of a connected client gets exactly one response, which is `NotServing` if the primary steps down.
+//! - A new primary starts from the store alone, so a failover transfers no state between processes.
 
 mod feeds;
 mod repairs;
@@ -44,7 +54,7 @@ use crate::wire::heartbeat::HostView;
 use gaggle_base::capability;
 pub(crate) use settings::PrimarySettings;
 
-/// A request whose write is at the store.
+/// A client's write that the store has not finished.
 #[derive(Debug, Clone, Copy)]
 struct AtStore {
     client: ClientId,
@@ -57,14 +67,14 @@ struct AtStore {
     is_act: bool,
 }
 
-/// What the disk has room for.
+/// Which writes the free disk space allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Room {
-    /// Everything.
+    /// All writes are accepted.
     Enough,
-    /// What the reserve is for.
+    /// Only the reserve is left, so clients may only make writes that free space.
     Reserve,
-    /// The store has refused a write. It is asked again at this time.
+    /// A commit has failed for lack of space. The store is tried again at this time.
     None(Instant),
 }
 
@@ -82,36 +92,37 @@ pub(crate) struct Primary {
     elected_at: Instant,
     feeds: Feeds,
     at_store: BTreeMap<WriteId, AtStore>,
-    /// Whose those are.
+    /// The number of writes in `at_store` for each user.
     writers: Counts<Share>,
     pending: PendingAcks,
     budget: PersonBudget,
-    /// When the entries up to this vector should have their copies.
+    /// Deadlines, each with the entries that should have enough copies by then.
     copies_due: VecDeque<(Instant, VersionVector)>,
     waiting: WaitingRequests,
     /// Whether new writes wait for the next primary, because this process stops.
     is_holding_writes: bool,
-    /// What the host held when this epoch began, until readers are shown all of it.
+    /// What the host held when this epoch began. Reads wait until all of it is visible, and then it is cleared.
     unshown: VersionVector,
     reads: PersonReads,
     /// The commands whose results are being read.
     rendering: BTreeMap<(ClientId, u64), (Option<Written>, Box<Outcome>)>,
     room: Room,
-    /// The incarnation that the store has not begun yet. No request is taken before: the old one's seqs may be taken.
+    /// A new origin that is not committed yet. Requests wait for it, because the old origin's next sequence numbers may
+    /// already be in use.
     beginning: Option<Origin>,
     /// How far the store was asked to cut the log. It may not have done so yet.
     cut: VersionVector,
     compaction: Compaction,
     purge: Compaction,
     trimming: Trimming,
-    /// What was held when posts were removed last.
+    /// This host's vector after the last trim. The next trim waits until all hosts hold it.
     trimmed: VersionVector,
     /// The last step of [`Self::tidy_up`], and once it is done or refused, when the next one may follow.
     tidying: Option<(WriteId, Option<Instant>)>,
 }
 
 impl Primary {
-    /// A primary of this state's epoch.
+    /// Creates the primary for the epoch in `store_state`.
     pub(crate) fn new(now: Now, settings: PrimarySettings, store_state: StoreState) -> Self {
         let (place, epoch, vector) = (settings.place(), store_state.epoch, store_state.vector.clone());
         let mut primary = Self {
@@ -166,19 +177,21 @@ impl Primary {
         self.store_state.disk.free >= limits::DISK_RESERVE * 2
     }
 
-    /// What other hosts have taken may use half of the reserve.
+    /// Whether replicated entries are stored. Other hosts have already accepted them, so they may use half of the
+    /// reserve.
     fn takes_entries(&self) -> bool {
         self.is_writable() || self.store_state.disk.free >= limits::DISK_RESERVE / 2
     }
 
-    /// Judges the free space that the store has told. Once short of room, it needs twice the reserve, so that it does not flap.
+    /// Updates `room` from the store's free space. Recovery needs twice the reserve, so that the state does not flap.
     fn look_for_room(&mut self) {
         let needed = if self.is_writable() { limits::DISK_RESERVE } else { limits::DISK_RESERVE * 2 };
         let is_short = self.store_state.disk.free < needed;
         self.room = if is_short { Room::Reserve } else { Room::Enough };
     }
 
-    /// The disk has so much free space now. When that is little, the store says with each commit what its rows can use.
+    /// Handles a measurement of the disk. If space is short, an empty commit makes the store report how much it can
+    /// use.
     pub(crate) fn on_disk(&mut self, free: u64, out: &mut Outputs) {
         if self.can_make_room()
             && (self.room == Room::Reserve || free < limits::DISK_RESERVE || !self.takes_remote_writes())
@@ -193,7 +206,7 @@ impl Primary {
         self.writer.persist(Write::SetOrigin(origin), out);
     }
 
-    /// Has the store do nothing: when it says that this is done, everything before it is known here.
+    /// Commits an empty write as a barrier: when it returns, the results of all earlier writes are known.
     pub(crate) fn ask_store(&mut self, out: &mut Outputs) -> WriteId {
         self.writer.persist(Write::Truncate(VersionVector::new()), out)
     }
@@ -207,17 +220,18 @@ impl Primary {
         }
     }
 
-    /// Whether the store knows the incarnation that goes on here.
+    /// Whether the store has committed the origin under which this primary writes.
     pub(crate) fn has_begun(&self) -> bool {
         self.beginning.is_none()
     }
 
-    /// The store has done a write, or could not: the request, if it was one.
+    /// Removes a finished or failed write from `at_store`. Returns `None` if it was not a client's.
     fn back_from_store(&mut self, id: WriteId) -> Option<AtStore> {
         self.at_store.remove(&id).inspect(|request| self.writers.remove(&request.share))
     }
 
-    /// The store has committed writes.
+    /// Handles a commit: responds to the writes that have enough copies, acknowledges replicated entries, and schedules
+    /// maintenance.
     pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
         let Committed { outcomes, store_state, mut proved, made: _ } = committed;
         assert!(store_state.vector.covers(&self.store_state.vector), "the store went back");
@@ -246,7 +260,7 @@ impl Primary {
         if let Some((step, until)) = &mut self.tidying
             && let Some((_, outcome)) = outcomes.iter().find(|(id, _)| id == step)
         {
-            // One that was refused has met a damaged row, and may again.
+            // A rejected step has met a damaged row, and an immediate retry would probably meet it again.
             let pause = if *outcome == WriteOutcome::Done { Duration::ZERO } else { limits::TIDY_PAUSE };
             *until = Some(now.mono + pause);
         }
@@ -257,7 +271,7 @@ impl Primary {
         }
     }
 
-    /// Has the log cut below what it need not hold.
+    /// Truncates the log as far as retention allows.
     fn cut_log(&mut self, now: Instant, out: &mut Outputs) {
         self.cut.merge(&self.store_state.cut);
         if let Some(cut) = self.progress.next_cut(self.settings.retention, &self.cut, now.since(self.elected_at)) {
@@ -266,26 +280,27 @@ impl Primary {
         }
     }
 
-    /// Whether the store can take a write after which there is more room.
+    /// Whether the store can accept maintenance writes, which may use the reserve.
     fn can_make_room(&self) -> bool {
         self.has_begun() && !matches!(self.room, Room::None(_))
     }
 
-    /// Has rows taken out that came with a snapshot, of entries that nobody holds any more; otherwise, has posts indexed.
+    /// Starts one step of maintenance. A sweep removes rows that a snapshot brought for entries which no host holds any
+    /// more. If none is needed, posts are indexed.
     fn tidy_up(&mut self, out: &mut Outputs) {
         if self.tidying.is_some() || !self.can_make_room() || !self.receiver.has_no_snapshot() {
             return;
         }
         let ahead = &self.store_state.unheld;
-        // A sweep makes lost deletes again, as entries of this host's log.
+        // A sweep needs an origin, because it recreates lost deletes as entries of this host.
         let is_lost = !ahead.is_empty() && self.store_state.origin.is_some() && self.progress.is_lost(ahead);
-        // The last room of a disk is for what makes more.
+        // Indexing must not use the reserve.
         let is_index_due = self.store_state.is_index_due && self.is_writable();
         let step = if is_lost { Some(Write::Sweep) } else { is_index_due.then_some(Write::Index) };
         self.tidying = step.map(|step| (self.writer.persist(step, out), None));
     }
 
-    /// Every process of the cluster understands this version: entries of its kinds may be made from now on.
+    /// Raises the store's cluster version, which enables newer kinds of entries. Every process must support it.
     pub(crate) fn raise_version(&mut self, version: u16, out: &mut Outputs) {
         if version > self.store_state.version {
             tracing::info!(version, "cluster version raised");
@@ -305,12 +320,12 @@ impl Primary {
         }
     }
 
-    /// Has posts removed that need not be kept, if a look for them is due.
+    /// Removes the posts that exceed the retention limits, if a check is due.
     pub(crate) fn trim_posts(&mut self, now: Now, agreement: Agreement, steady: Duration, out: &mut Outputs) {
         if !self.trimming.is_due(now.mono) {
             return;
         }
-        // Full hosts take no entries of each other, and would wait for ever.
+        // A full host does not wait for the others. Full hosts reject each other's entries, so they would deadlock.
         let is_behind =
             agreement == Agreement::All && self.is_writable() && !self.progress.is_held_by_all(&self.trimmed);
         let keep = self.trimming.on_timeout(now, if is_behind { Agreement::NotYet } else { agreement }, steady);
@@ -322,14 +337,15 @@ impl Primary {
         }
     }
 
-    /// Has dates corrected, if they are ahead of this time.
+    /// Asks the store to correct dates that are ahead of `time`.
     pub(crate) fn correct_clock(&mut self, time: Wall, out: &mut Outputs) {
         if self.can_make_room() {
             self.writer.persist(Write::CorrectClock(time), out);
         }
     }
 
-    /// Notes when everything held should have its copies. That includes entries of other hosts, which may be down by now.
+    /// Sets a deadline for the copies of all entries held. That includes entries of other hosts, which may be down by
+    /// now.
     fn expect_copies(&mut self, now: Now) {
         let held = &self.store_state.vector;
         let waits = !self.progress.high_watermark().covers(held) || !self.pending.is_empty();
@@ -338,7 +354,7 @@ impl Primary {
         }
     }
 
-    /// What the reader of an answer of now has seen.
+    /// The session token for a response: everything that readers can see now.
     pub(crate) fn token(&self) -> SessionToken {
         SessionToken { vector: self.progress.high_watermark().clone(), hlc: self.store_state.hlc }
     }
@@ -348,7 +364,7 @@ impl Primary {
         out.push(Output::Reply { client, frame });
     }
 
-    /// A query was answered. Returns a token with all that its client has seen, and perhaps more.
+    /// Ends a read. Returns a token that covers at least what the read has seen.
     pub(crate) fn on_query_done(&mut self, client: ClientId, number: u64) -> SessionToken {
         self.reads.remove((client, number));
         self.token()
@@ -359,7 +375,7 @@ impl Primary {
         self.stability.on_hosts(others, &self.progress);
     }
 
-    /// Another host says what it holds durably.
+    /// Records what another host holds durably, and acknowledges the writes that now have enough copies.
     pub(crate) fn on_held(&mut self, host: HostId, vector: &VersionVector, out: &mut Outputs) {
         self.progress.on_held(host, vector);
         for ack in self.pending.take_acknowledged(vector, &self.progress) {
@@ -369,7 +385,8 @@ impl Primary {
         self.tidy_up(out);
     }
 
-    /// The high watermark may have risen, or a request has given up waiting for it: others go on, and feeds move.
+    /// Resumes waiting requests and advances streams, after the high watermark has risen or a request has left the
+    /// queue.
     fn on_progress(&mut self, out: &mut Outputs) {
         if self.progress.high_watermark().covers(&self.unshown) {
             self.unshown = VersionVector::new();
@@ -382,7 +399,7 @@ impl Primary {
         self.feeds.advance(.., self.progress.high_watermark(), out);
     }
 
-    /// The store has no room. The writes of this batch are handed back; room is asked for again later.
+    /// Handles a commit that failed for lack of space: rejects its requests, and schedules another try of the store.
     pub(crate) fn on_full(&mut self, now: Now, writes: &[WriteId], out: &mut Outputs) {
         self.room = Room::None(now.mono + limits::DISK_LOOK_INTERVAL);
         self.cut.clone_from(&self.store_state.cut);
@@ -411,8 +428,7 @@ impl Primary {
         Refusal::new(ErrorCode::DiskFull, message)
     }
 
-    /// Does what is due: copies that did not come, tokens that are not shown, room asked for again. `is_up` tells of other
-    /// hosts.
+    /// Handles overdue copies, retries a full store, and expires requests that wait for their tokens.
     pub(crate) fn handle_timeout(&mut self, now: Now, is_up: impl Fn(HostId) -> bool, out: &mut Outputs) {
         while let Some((_, held)) = self.copies_due.pop_front_if(|(at, _)| now.mono >= *at) {
             self.on_copies_missed(&held, out);
@@ -436,13 +452,14 @@ impl Primary {
         self.feeds.handle_timeout(now.mono, self.progress.high_watermark(), availability, &behind, out);
     }
 
-    /// What a client is told that has seen more than this host holds.
+    /// The error for a client that has seen more than this host holds.
     fn behind(&self) -> Refusal {
         let message = format!("{} is behind what you have seen: try another host", self.settings.host);
         Refusal::new(ErrorCode::Behind, message)
     }
 
-    /// What waits for copies of entries up to this vector has waited long enough.
+    /// Stops waiting for copies of the entries in `held`: marks the hosts that lack them as late, and acknowledges the
+    /// writes.
     fn on_copies_missed(&mut self, held: &VersionVector, out: &mut Outputs) {
         for (origin, seq) in held.iter() {
             let newest = EntryId { origin, seq };
@@ -457,7 +474,8 @@ impl Primary {
         self.on_progress(out);
     }
 
-    /// A request has waited long enough for what its token names. Returns it if it should wait on.
+    /// Handles a request whose token is still not covered. If this host holds the entries, the request is returned to
+    /// wait longer. If other hosts do, the client is sent there. Otherwise the response lists what is missing.
     fn on_token_missed(
         &self,
         request: ClientRequest,
@@ -483,7 +501,7 @@ impl Primary {
         None
     }
 
-    /// The relay of another host says something on its replication stream.
+    /// Handles a replication message from another host's relay.
     pub(crate) fn handle_sender(
         &mut self,
         now: Instant,
@@ -493,7 +511,7 @@ impl Primary {
         out: &mut Outputs,
     ) {
         if !self.takes_entries() {
-            // Their relays ask again.
+            // The relays keep reopening their streams until there is space.
             return self.receiver.close_all(out);
         }
         if self.store_state.version >= capability::REPAIR {
@@ -511,13 +529,13 @@ impl Primary {
         self.receiver.on_link_down(now, peer, out);
     }
 
-    /// A client is gone: its feeds and its waiting requests are dropped. What the store has already goes on.
+    /// Drops the streams and waiting requests of a disconnected client. Its writes at the store still commit.
     pub(crate) fn on_client_closed(&mut self, client: ClientId) {
         self.waiting.on_client_closed(client);
         self.feeds.on_client_closed(client);
     }
 
-    /// Starts no further write. Those wait until they are handed back.
+    /// Queues all further writes until [`Self::hand_back`] rejects them.
     pub(crate) fn hold_writes(&mut self) {
         self.is_holding_writes = true;
     }
@@ -554,7 +572,7 @@ impl Primary {
         parts.into_iter().flatten().chain(self.trimming.poll_timeout()).min()
     }
 
-    /// What must always hold.
+    /// Panics if an invariant is violated.
     pub(crate) fn check_invariants(&self) {
         assert!(self.progress.own().covers(self.progress.high_watermark()), "shown before it is held");
         assert_eq!(self.writers.total(), self.at_store.len());

@@ -1,7 +1,15 @@
-//! Commits: the one procedure that writes to a replica.
+//! The write path of a replica: creates local entries, and applies entries and snapshots from other hosts.
 //!
-//! A [`Commit`] lives inside one transaction of the store, and checks the epoch inside it (P6): a check before the
-//! transaction is not enough.
+//! A [`Commit`] lives inside one transaction of the store. [`Commit::begin`] loads the metadata, any number of writes
+//! follow, and [`Commit::finish`] saves it. The log, the tables, the version vector and the digest therefore change
+//! atomically.
+//!
+//! # Invariants
+//!
+//! - Only the newest epoch commits (guarantee P6). This *fence* is checked inside the transaction, because a primary
+//!   could be deposed between an earlier check and its write.
+//! - Each origin's log has no gap, and the version vector never decreases.
+//! - An entry is applied only after the entries that it depends on (P4).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
@@ -52,7 +60,7 @@ pub(crate) struct Commit<'a, P> {
     pub(crate) rows: Digested<'a>,
     /// The time at which the batch of writes was made.
     pub(crate) wall: Wall,
-    /// New timestamps are above this one, which stands for `wall` while timestamps are ahead of the clock.
+    /// A lower bound for new timestamps. It takes the place of `wall` while timestamps are ahead of the clock.
     pub(crate) floor: Hlc,
     /// The time from which new timestamps are made. It is earlier than `wall` for a write that has waited for this commit.
     pub(crate) stamp: Wall,
@@ -138,7 +146,7 @@ impl<'a, P: Payload> Commit<'a, P> {
         &self.meta
     }
 
-    /// Whether the rows are those of the held entries, and this host can write.
+    /// Whether the tables reflect exactly the held entries, with no unfinished snapshot, and this host has an origin.
     pub(crate) fn is_whole(&self) -> bool {
         self.meta.snapshot.is_none() && self.meta.vector.covers(&self.meta.unheld.vector) && self.meta.origin.is_some()
     }
@@ -162,8 +170,8 @@ impl<'a, P: Payload> Commit<'a, P> {
         Ok(())
     }
 
-    /// Logs and applies a new entry of this host, after all that has arrived since the previous one. An entry that other
-    /// hosts would reject is not created, because they could accept nothing after it.
+    /// Logs and applies a new entry of this host, which depends on all entries that have arrived since the previous
+    /// one. An entry that other hosts would reject is not created, because they could accept nothing after it.
     pub(crate) fn create(&mut self, mut entry: Entry<P>) -> Result<Entry<P>, EntryError> {
         entry.after = self.meta.news.clone();
         let bytes = entry::encode(&entry)?;
@@ -279,7 +287,7 @@ impl<'a, P: Payload> Commit<'a, P> {
         if let Some((origin, _)) = vector.iter().find(|(_, seq)| seq.0 == u64::MAX) {
             return Err(ChunkError::EndlessLog(origin));
         }
-        // The sender may have another branch of what is held here.
+        // After a fork, the sender may have different entries under ids that are held here.
         let held = self.meta.vector.clone();
         let gained = fork::merge::<P>(&mut self.rows, &mut self.meta, &part.bytes, |one| held.holds(one.id()))?;
         self.meta.unheld.add(&part.vector);
@@ -364,7 +372,7 @@ impl<'a, P: Payload> Commit<'a, P> {
             return Ok(());
         }
         self.meta.snapshot = None;
-        // What an orphan deleted or trimmed is gone here, so the other hosts must follow.
+        // Data that a lost entry deleted or trimmed cannot be restored here, so new entries remove it everywhere.
         for (user, request, payload) in sweep::step(&mut self.rows, &mut self.meta) {
             self.create_own(user, request, payload)?;
         }
@@ -381,7 +389,8 @@ impl<'a, P: Payload> Commit<'a, P> {
         }
     }
 
-    /// The log has no gap, so the entries are deleted without being read: reading a damaged one would fail the commit.
+    /// Truncates one log. It has no gap, so its entries are deleted unread: reading a damaged one would fail the
+    /// commit.
     fn truncate_origin(&mut self, origin: Origin, upto: Seq) {
         let (cut, held) = (self.meta.cut.get(origin), self.meta.vector.get(origin));
         for seq in cut.0 + 1..=upto.min(held).0 {

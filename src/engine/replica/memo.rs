@@ -14,9 +14,10 @@ use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
 use gaggle_base::limits;
 
-/// What a value takes besides itself and its texts: its keys, and its small allocations.
+/// The estimated overhead of a cached value: its keys and its small allocations.
 const VALUE_BYTES: usize = 256;
-/// Values that one answer takes from a memo, as it looks at a limited number of rows. It makes any further ones from the rows.
+/// The most values that one query takes from a memo. Further ones are computed from the rows, so that the query's limit
+/// on lookups still bounds its work.
 const HITS_MAX: usize = 200;
 
 /// A value that can be kept.
@@ -59,7 +60,7 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
         self.0.get_mut().hits = 0;
     }
 
-    /// What `make` makes of the rows. It must depend on nothing else but the key.
+    /// Returns the cached value, or computes it with `make`, which must depend only on the rows and the key.
     pub(crate) fn get(&self, rows: &dyn Rows, key: K, make: impl Fn(&dyn Rows) -> V) -> V
     where
         V: Clone + PartialEq + Debug,
@@ -89,7 +90,7 @@ impl<K: Ord + Copy, V: Cached> Memo<K, V> {
         }
         let watched = Watched { rows, prefixes: RefCell::new(Vec::with_capacity(32)) };
         let value = make(&watched);
-        // Without a version, rows were missing.
+        // Rows without a version may be incomplete, so the value is not cached.
         if let Some(copy) = rows.version().and_then(|_| keep(&value)) {
             kept.keep(key, copy, watched.prefixes.into_inner());
         }
@@ -220,7 +221,7 @@ impl<K: Ord + Copy, V: Cached> Kept<K, V> {
         }
     }
 
-    /// A row has come, gone or changed.
+    /// Drops the values that have read a prefix of this key.
     fn forget(&mut self, table: Table, key: &[u8]) {
         for length in self.lengths[table as usize].range(..=key.len()) {
             let Some(at) = self.find(Prefix::of(table, &key[..*length])) else { continue };
@@ -233,7 +234,7 @@ impl<K: Ord + Copy, V: Cached> Kept<K, V> {
     }
 }
 
-/// The beginning of some keys of a table. If two have the same hash, a value is forgotten that could have stayed.
+/// The hash of a key prefix in a table. A collision only invalidates a value needlessly.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Prefix {
     hash: u32,
@@ -242,14 +243,14 @@ pub(super) struct Prefix {
 }
 
 impl Prefix {
-    /// Of more bytes, the first 255 are taken.
+    /// Hashes a prefix, of which at most 255 bytes are used.
     pub(super) fn of(table: Table, bytes: &[u8]) -> Self {
         let length = u8::try_from(bytes.len()).unwrap_or(u8::MAX);
         Self { hash: crc32fast::hash(&bytes[..length.into()]), table, length }
     }
 }
 
-/// Rows that note where they are looked at.
+/// Wraps rows, and records the key prefix of every read.
 pub(super) struct Watched<'a> {
     pub(super) rows: &'a dyn Rows,
     pub(super) prefixes: RefCell<Vec<Prefix>>,
@@ -261,7 +262,7 @@ impl Watched<'_> {
     }
 }
 
-/// How all keys of a range begin.
+/// A prefix that all keys of a range share.
 fn prefix_of<'a>(from: &'a [u8], to: &[u8]) -> &'a [u8] {
     if keys::is_end_of(from, to) {
         return from;
@@ -302,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_goes_with_the_rows_that_it_was_made_from_and_no_others() {
+    fn a_value_is_invalidated_only_by_the_rows_that_it_read() {
         let mut kept = Kept::new();
         kept.keep(person(1), (), vec![Prefix::of(Table::Names, b"ann")]);
         for (table, key) in [(Table::Names, &b"an"[..]), (Table::Names, b"anb"), (Table::Users, b"ann")] {

@@ -1,4 +1,4 @@
-//! The driver: the task that owns the node, hands it every input, and performs its outputs in order.
+//! The driver: the task that owns the node, gives it every input, and performs its outputs in order.
 //!
 //! It waits for nothing but inputs. Messages leave through bounded queues; if one is full, its connection is closed.
 //! Writes go to the writer thread, and most queries to the [`ReaderThreads`] (see [`InlineReads`]). So do the reads for
@@ -45,27 +45,27 @@ use gaggle_protocol::model::requests::query::{Query, Scope};
 /// Events taken from the queue at once. Timeouts are checked in between.
 const EVENTS_AT_ONCE: usize = 128;
 
-/// Client events taken at once. There are fewer, because all else waits meanwhile.
+/// The most client events per batch. The batch is smaller, because all other events wait for it.
 const CLIENT_EVENTS_AT_ONCE: usize = 16;
 
-/// Bytes of answers from which on a client may read too slowly. Most pages have a tenth of them.
+/// The bytes of unsent responses above which a client may be reading too slowly. Most pages have a tenth of this.
 const LARGE_BACKLOG: usize = 64 << 10;
 
 /// If the driver wakes up this much too late, the process was stopped, or the machine was too busy to run it.
 const LATE: Duration = Duration::from_millis(200);
 
-/// How long a key is taken to speak for the same person. After that, a revoked one no longer uses up the share of its owner.
+/// How long a key's account is cached. After that, a revoked key no longer uses its former owner's share of resources.
 const IDENTIFIED_FOR: Duration = Duration::from_secs(1);
 
 /// What the driver reads from and writes to.
 pub(super) struct DriverChannels {
     /// The host's store, for reads.
     pub(super) store: Arc<dyn Store>,
-    /// Everything but what clients send.
+    /// All events except those of clients.
     pub(super) events: mpsc::Receiver<Event>,
-    /// What clients send. It waits behind everything else, so that many clients delay no heartbeat.
+    /// The events of clients. They have a lower priority, so that many clients cannot delay a heartbeat.
     pub(super) client_events: mpsc::Receiver<Event>,
-    /// To the threads that read for people.
+    /// The threads that evaluate users' queries.
     pub(super) readers: ReaderThreads,
     /// To the writer thread.
     pub(super) writer: mpsc::Sender<WriteCommand>,
@@ -84,14 +84,14 @@ pub(super) struct DriverChannels {
 struct Client {
     frames: FrameSender,
     usage: Arc<Usage>,
-    /// Requests without an answer.
+    /// The number of pending requests.
     unanswered: usize,
     key: Option<PublicKey>,
     rank: Rank,
     addr: IpAddr,
     /// The wire version of its connection.
     version: u16,
-    /// Whom its key speaks for, and until when that is believed.
+    /// The account that its key belongs to, and when that cached result expires.
     person: Option<(UserId, Instant)>,
 }
 
@@ -117,7 +117,7 @@ pub(super) struct Driver {
     /// `None` for a store that has no files.
     pub(super) last_replica: Option<Arc<LastReplica>>,
     outcome: Option<Outcome>,
-    /// How often the watcher was told to look.
+    /// The polling interval that was last sent to the sibling watcher.
     look_interval: Duration,
 }
 
@@ -192,7 +192,7 @@ impl Driver {
         }
     }
 
-    /// Has the watcher look less often while nobody is served.
+    /// Slows the sibling watcher's polling while the node is idle.
     fn pace_watcher(&mut self) {
         let is_quiet = self.node.is_quiet();
         let interval = if is_quiet { limits::QUIET_PROC_POLL_INTERVAL } else { limits::PROC_POLL_INTERVAL };
@@ -201,7 +201,7 @@ impl Driver {
         }
     }
 
-    /// Leaves the time out of the node's clock by which the driver woke up too late.
+    /// If the driver woke up much too late, excludes the delay from the node's monotonic clock.
     fn skip_suspension(&mut self, asleep_since: Instant, due: Option<Instant>) {
         let late = lateness(asleep_since, due, self.now().mono);
         if late > LATE {
@@ -231,13 +231,13 @@ impl Driver {
             self.perform_all(out);
             if let Some(process) = dead {
                 self.clear_dead_readers();
-                // The kernel knows it before the network does.
+                // Close the link now, instead of waiting for its idle timeout.
                 self.next.extend(self.channels.links.close_dead(process));
             }
         }
     }
 
-    /// Not in this task, because it may wait for a lock that the dead process held.
+    /// Frees a dead process's reader slots. That runs on another thread, because it may wait for a lock.
     fn clear_dead_readers(&self) {
         let store = Arc::clone(&self.channels.store);
         self.channels.tasks.spawn_blocking(move || store.clear_dead_readers());
@@ -285,7 +285,7 @@ impl Driver {
                 }
             }
             Event::FeedsWritten(feeds) => feeds.into_iter().for_each(|feed| self.on_input(Input::FeedWritten { feed })),
-            // Who does not wait any more needs no answer.
+            // The requester may have stopped waiting.
             Event::Status(answer) => drop(answer.send(self.node.cluster_health(self.now(), Rank::Operator))),
             Event::Failed(reason) => self.fail(&reason),
             Event::Damaged(reason) => _ = self.outcome.get_or_insert(Outcome::Damaged(reason)),
@@ -293,7 +293,7 @@ impl Driver {
         }
     }
 
-    /// Tells the node whom a client's key speaks for. A key without a name may get one at any moment, so it is looked up each time.
+    /// Reports a client's account to the node. An unregistered key may register at any time, so it is never cached.
     fn identify(&mut self, id: ClientId) {
         let now = self.now().mono;
         let Some(client) = self.clients.get_mut(&id).filter(|client| client.rank == Rank::Person) else { return };
@@ -308,8 +308,8 @@ impl Driver {
         self.next.push_back(Input::ClientIdentified { client: id, share: client.share() });
     }
 
-    /// Hands an input to the node, unless its client or feed is gone: the node is told once of each end, and then
-    /// nothing more.
+    /// Queues an input for the node, unless its client or feed is gone. The node learns of each closure once, and gets
+    /// no input from that client or feed afterwards.
     fn on_input(&mut self, input: Input) {
         let known = if let Input::Client { client, request } = &input {
             self.admit(*client, request.number)
@@ -327,7 +327,7 @@ impl Driver {
         }
     }
 
-    /// Whether a client's request goes to the node. One over the limit is refused here.
+    /// Counts a client's request, and returns whether it may go to the node. One over the limit is rejected here.
     fn admit(&mut self, id: ClientId, number: u64) -> bool {
         let Some(client) = self.clients.get_mut(&id) else { return false };
         client.unanswered += 1;
@@ -359,7 +359,7 @@ impl Driver {
             Output::Record(event) => LocalStatus::get().record(event),
             Output::Feed { feed, frame } => self.feed(feed, frame),
             Output::TakeEpoch => {
-                // Others have served meanwhile.
+                // Another process may have written meanwhile, so reset the cache.
                 self.inline = InlineReads::default();
                 self.write(WriteCommand::TakeEpoch);
             }
@@ -434,7 +434,8 @@ impl Driver {
         }
     }
 
-    /// The slowest reader has the most responses waiting on all its connections. A gateway is exempt: it serves many users.
+    /// If unsent responses exceed their total limit, closes the largest connection of the user or address with the
+    /// largest backlog. Gateways are exempt, because they serve many users.
     fn limit_backlogs(&mut self) {
         let people = || self.clients.iter().filter(|(_, client)| client.rank == Rank::Person);
         if people().map(|(_, client)| client.frames.waiting()).sum::<usize>() <= limits::ANSWERS_WAITING_BYTES_MAX {
@@ -476,7 +477,7 @@ impl Driver {
                 Input::QueryDone { client, number, epoch, result: QueryRequest::v1_result(result) }
             }
         };
-        // Clients learn from the probe whether this process is alive.
+        // This is the clients' liveness probe, so it must not queue behind other reads.
         if request.query == Query::WhoAmI {
             return self.read(|rows| done(commit::epoch(rows), request.evaluate(rows)));
         }

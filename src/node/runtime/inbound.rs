@@ -41,7 +41,7 @@ pub(super) async fn accept_all(shared: Arc<Shared>) {
 
 async fn serve(shared: Arc<Shared>, readers: Arc<Readers>, link: Link) {
     tokio::select! {
-        // It comes first, because what the key may do is looked up once, at the beginning.
+        // Poll the key watcher first, because the connection's privileges are looked up only once, at its start.
         biased;
         () = shared.close_with_key(&link) => {}
         () = async {
@@ -72,7 +72,7 @@ struct Reader {
 }
 
 impl Readers {
-    /// Makes a connection the current one. For that of a clone, it fails with the token that the original cancels at its end.
+    /// Makes a connection the current one. For a clone, fails with a token that is cancelled when the original ends.
     fn replace(&self, of: ProcessId, original_ended: Option<CancellationToken>) -> Result<Reader, CancellationToken> {
         let mut readers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let reader = readers.entry(of).or_default();
@@ -196,7 +196,7 @@ async fn read_bulk_lane(shared: &Shared, from: ProcessId, link: &Link) -> Ended 
 async fn read_lane(shared: &Shared, from: ProcessId, mut lane: FrameReader<RecvStream>) -> Ended {
     loop {
         match lane.read::<PeerMessage>().await {
-            // As an older build would, which does not know this message.
+            // Reject the message, as an older build that cannot decode it would.
             Ok(Some(message)) if !shared.hello.versions.knows(message.since()) => {
                 return Some((CloseCode::BadFrame, "the message is newer than the negotiated version".to_owned()));
             }

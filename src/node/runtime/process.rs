@@ -123,7 +123,7 @@ pub fn run_node(options: NodeOptions, file: PathBuf) -> Result<(), RunError> {
 
 /// Like [`run_node`], with the settings that were parsed together with the topology.
 pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) -> Result<(), RunError> {
-    // Its path, also if the file is replaced from now on.
+    // Resolve the executable's path now, because an upgrade may replace the file later.
     let program = std::env::current_exe().map_err(start_error)?;
     follow_parent()?;
     let process = LocalProcess::find(&options)?;
@@ -144,7 +144,7 @@ pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) ->
     }
 }
 
-/// Tells `gaggle up`, if that started this process, that the topology does not have it.
+/// Notifies `gaggle up`, if it started this process, that the process was removed from the topology.
 pub fn tell_removed(id: ProcessId) {
     ChildMessage::Removed { removed: id }.send();
 }
@@ -195,7 +195,7 @@ impl LocalProcess {
         }
     }
 
-    /// What decides when this process starts again.
+    /// Builds the task that decides when this process restarts.
     fn restart(
         &self,
         options: &NodeOptions,
@@ -207,14 +207,14 @@ impl LocalProcess {
         Restart { me: options.id, file, topology: options.topology.clone(), settings, layers, store, turn, program }
     }
 
-    /// Nobody starts it again.
+    /// Records a deliberate shutdown in the pid file.
     fn note_shutdown(&self) {
         if let Err(error) = pids::write_left(&self.pid_path) {
             tracing::warn!(%error, "cannot record the shutdown in the pid file: this process may be restarted");
         }
     }
 
-    /// Its own key, which is got like this, and the public ones.
+    /// Obtains this process's key with `get`, publishes its public key, and loads the keyring.
     fn keys(&self, get: fn(&Path) -> Result<Identity, IdentityError>) -> Result<(Identity, Keyring), RunError> {
         let identity = get(&Keyring::private_key(&self.certs, self.spec.id)).map_err(identity_error)?;
         certs::publish(&self.certs, self.spec.id, &identity.public_key()).map_err(identity_error)?;
@@ -228,25 +228,25 @@ fn running_pid(pid_path: &Path) -> std::io::Result<Option<u32>> {
     Ok(ProcessHandle::open(process)?.map(|_| process.pid))
 }
 
-/// The address for Prometheus and others.
+/// Binds the listener for the monitoring endpoints.
 fn listen(addr: SocketAddr) -> Result<TcpListener, RunError> {
     let listener = TcpListener::bind(addr).and_then(|listener| listener.set_nonblocking(true).map(|()| listener));
     listener.map_err(|error| RunError::Start(format!("cannot use {addr} for metrics: {error}")))
 }
 
-/// Returns what comes after this process, unless it was told to end.
+/// Runs the process until it ends. Returns its successor, or `None` if a signal stopped it.
 async fn run(
     options: &NodeOptions,
     settings: Settings,
     (file, program): (PathBuf, PathBuf),
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
-    // First: after a restart, its pid is known already, and the signal would end it.
+    // Install this handler first. After a restart the pid is already known, and SIGUSR1 would kill the process.
     let asked = restart::asked().map_err(start_error)?;
     let clock = Clock::start();
     process.check_not_running()?;
     check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
-    // Before a key is made: a process that was started on a wrong machine must leave none there.
+    // Bind before creating a key, so that a process started on the wrong machine leaves no key there.
     let (mut socket, mut demo_tasks) = (bind(settings.listen(&process.spec)).map_err(start_error)?, JoinSet::new());
     if let Some(demo) = DemoFolder::find(&options.topology, &options.base) {
         socket = severable(socket, demo.watch_cuts(options.topology.clone(), process.host.id, &mut demo_tasks));
@@ -314,7 +314,7 @@ fn attribute_to_damage(outcome: Outcome, store: &LmdbStore) -> Outcome {
     }
 }
 
-/// Starts recording events, until the handle is dropped. Notifying has the history merged with other hosts'.
+/// Records events until the handle is dropped. The `Notify` triggers a merge of the history with other hosts'.
 fn start_history(repair: &Repair, me: ProcessId) -> (Arc<Notify>, AbortOnDropHandle<()>) {
     let due = Arc::new(Notify::new());
     let work = repair.files.clone().keep_history(me, LocalStatus::get().attach_history(), Arc::clone(&due));
@@ -358,7 +358,7 @@ fn start_upkeep(
     Ok(())
 }
 
-/// What comes after a process whose tasks have ended.
+/// Decides whether a process whose tasks have ended exits, fails or restarts.
 async fn conclude(
     process: &LocalProcess,
     outcome: Outcome,
@@ -368,13 +368,13 @@ async fn conclude(
 ) -> Result<Option<Successor>, RunError> {
     let is_free = outcome != Outcome::ShutDown || successor.is_none() || is_closed(store).await;
     match outcome {
-        // Also one that came just now: the successor would not know of it.
+        // A signal during the shutdown cancels the restart, because the successor would not know of it.
         Outcome::ShutDown if ends.have_come() => {
             process.note_shutdown();
             Ok(None)
         }
         Outcome::ShutDown if !is_free => {
-            // Its slots in the store would remain taken. Whoever supervises this process starts it again.
+            // After `exec`, its reader slots would remain taken. Exit instead, so that the supervisor restarts it.
             Err(RunError::Failed("the store is still in use: restart this process".to_owned()))
         }
         Outcome::ShutDown => Ok(successor),
@@ -383,11 +383,11 @@ async fn conclude(
     }
 }
 
-/// Tells systemd, if that has started this process, that it is ready, and then that it lives. It does not if a task of the
-/// one thread hangs, the driver included.
+/// Notifies systemd, if present, that the process is ready, and then feeds its watchdog. The notifications stop if any
+/// task blocks the async thread, including the driver.
 async fn tell_systemd() {
     let pause = sd_notify::watchdog_enabled().map(|patience| patience / 3);
-    // A process that has started again in its place has only what is left of the patience with its predecessor.
+    // Feed the watchdog at once: after a restart in place, its timer is still running from the predecessor.
     let mut states = &[NotifyState::Ready, NotifyState::Watchdog][..];
     loop {
         if let Err(error) = sd_notify::notify(states) {
@@ -399,13 +399,13 @@ async fn tell_systemd() {
     }
 }
 
-/// Waits until nobody uses the store any more. Says whether it is so.
+/// Waits for the store to be closed. Returns false on a timeout.
 async fn is_closed(store: &Weak<LmdbStore>) -> bool {
     let closed = async {
         while store.strong_count() > 0 {
             tokio::time::sleep(FLUSH_WAIT).await;
         }
-        // Whoever had it last is still closing it.
+        // The last owner may still be running the store's destructor.
         tokio::time::sleep(FLUSH_WAIT).await;
     };
     tokio::time::timeout(CLOSE_WAIT, closed).await.is_ok()
@@ -440,7 +440,7 @@ impl Signals {
         Ok(Self { term: signal(SignalKind::terminate())?, int: signal(SignalKind::interrupt())? })
     }
 
-    /// Whether one has come since `new`.
+    /// Whether either signal has arrived since `new`.
     fn have_come(&mut self) -> bool {
         self.term.recv().now_or_never().is_some() || self.int.recv().now_or_never().is_some()
     }
@@ -471,7 +471,7 @@ fn versions() -> Result<Versions, RunError> {
     })
 }
 
-/// Reads how a store stands.
+/// Reads one value from the store's state.
 fn look<T: Default>(store: &dyn Store, take: impl Fn(StoreState) -> T) -> Result<T, RunError> {
     let mut found = T::default();
     store.read(&mut |rows| found = take(commit::store_state(rows))).map_err(start_error)?;
@@ -502,7 +502,7 @@ pub fn check_node(options: &NodeOptions) -> Result<(), RunError> {
     usable(place.open_existing()).map(|store| store.clear_dead_readers())
 }
 
-/// Reads all rows of a host, even while its processes run, and counts them. None: it has no data yet.
+/// Verifies and counts all rows of a host, even while its processes run. Returns `None` if it has no store yet.
 pub fn check_data(place: &HostPlace) -> Result<Option<u64>, RunError> {
     if !place.has_store() {
         return Ok(None);
@@ -531,15 +531,15 @@ fn random() -> Result<u64, RunError> {
 /// What keeps the processes of a host from being started, or its data from being replaced.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Occupied {
-    /// These of them are running, with these pids.
+    /// These processes are running, with these pids.
     Running(Vec<(ProcessId, u32)>),
-    /// Another program uses the address of this one.
+    /// Another program uses this address of the process.
     InUse(ProcessId, SocketAddr),
-    /// The address of this one is another machine's.
+    /// The process's address does not belong to this machine.
     Elsewhere(ProcessId, SocketAddr),
 }
 
-/// Looks whether processes of a host are running on this machine, or could not use their addresses.
+/// Checks whether processes of a host are running on this machine, or could not use their addresses.
 pub fn occupied(topology: &Topology, base: &Path, host: HostId) -> std::io::Result<Option<Occupied>> {
     let running = running_processes(topology, base, host)?;
     if !running.is_empty() {

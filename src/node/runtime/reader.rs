@@ -167,7 +167,7 @@ pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) 
     }
     match (result, answer) {
         (Ok(()), Some(answer)) => Event::Input(answer),
-        // Another host can answer. If this process ended, its siblings would be asked next, and end as well.
+        // Send the client to another host. If this process exited, its siblings would hit the same row and exit too.
         (Err(StoreError::Damaged(row)), Some(Input::QueryDone { client, number, epoch, .. })) => {
             Event::Input(Input::QueryDone { client, number, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
         }
@@ -187,7 +187,7 @@ pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) 
         (Err(StoreError::Damaged(_)), Some(Input::DigestsRead { .. } | Input::DigestsCompared { .. })) => {
             Event::Input(Input::Damaged)
         }
-        // Only rows with valid checksums travel.
+        // A repair must send only rows with valid checksums.
         (Err(StoreError::Damaged(_)), Some(Input::RepairRead { asker, id, .. })) => {
             Event::Input(Input::RepairRead { asker, id, finding: Finding::Unavailable })
         }
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_for_a_damaged_row_is_sent_to_another_host() {
+    fn a_query_that_hits_a_damaged_row_is_redirected_to_another_host() {
         let (store, clock) = (Damaged(MemoryStore::new()), Clock::start());
         let done = |result| Input::QueryDone { client: ClientId(1), number: 2, epoch: Epoch(3), result };
         let wrong = Answer::Posts { posts: vec![], more: false, cursor: VersionVector::new() };

@@ -129,7 +129,7 @@ struct Files {
 }
 
 impl Files {
-    /// Looks again and again. On a thread of its own, because a disk that hangs must not hold up the others.
+    /// Checks the files periodically. Each check runs on another thread, so that a hung disk cannot block other tasks.
     async fn watch(self, cancel: CancellationToken, events: mpsc::Sender<Event>) {
         loop {
             let files = self.clone();
@@ -144,9 +144,9 @@ impl Files {
         }
     }
 
-    /// Whether they are still there, how much room the disk has, and whether anybody found damage on it.
+    /// Checks that the store and the pid file still exist, and reports the free space and any recorded damage.
     fn look(&self) -> Vec<Event> {
-        // A process that only reads would never notice, and a relay would send from the old log for ever.
+        // A process that only reads would not notice a replaced store, and a relay would keep sending the old log.
         if let Err(error) = self.store.check() {
             return vec![Event::Failed(error.to_string())];
         }
@@ -172,7 +172,7 @@ mod tests {
     use crate::store::{SUBFOLDER, StoreIdentity};
 
     #[test]
-    fn no_process_goes_on_with_a_store_that_was_taken_away() {
+    fn a_process_fails_when_its_store_is_removed() {
         let folder = tempfile::tempdir().unwrap();
         let identity = StoreIdentity { cluster: "test".to_owned(), host: "one".parse().unwrap() };
         let store = Arc::new(LmdbStore::open(folder.path(), &identity).unwrap());

@@ -24,16 +24,16 @@ pub(crate) enum Pass {
 /// The state of a primary's passes of one kind.
 #[derive(Debug)]
 pub(crate) enum Compaction {
-    /// No pass is running. Ids age by the wall clock, so that measures the pause.
+    /// No pass is running. The pause is measured by the wall clock, because request ids expire by that clock.
     Idle { since: Wall, pause: Duration },
-    /// The next step is due.
+    /// The next step waits until it is due and, except in a purge, until all hosts hold the entries that it covers.
     Waiting { due: Instant, step: CompactionStep },
-    /// A step is at the store.
+    /// The store is committing a step.
     Persisting(WriteId),
 }
 
 impl Compaction {
-    /// The state after an election, at the host with this index.
+    /// The state of a new primary. `place` is the host's index, which staggers the first passes of the hosts.
     pub(crate) fn new(now: Now, place: u32) -> Self {
         Self::Idle { since: now.wall, pause: limits::COMPACTION_DELAY * (place + 1) }
     }
@@ -67,7 +67,7 @@ impl Compaction {
         }
     }
 
-    /// The store has finished with a write. There is no outcome if its commit failed.
+    /// Continues or ends the pass if `id` is its step. `outcome` is `None` if the commit failed.
     pub(crate) fn on_persisted(&mut self, now: Now, id: WriteId, outcome: Option<&WriteOutcome>) {
         if !matches!(self, Self::Persisting(own) if *own == id) {
             return;

@@ -14,6 +14,9 @@ mod purge;
 pub(crate) mod removed;
 mod streamed;
 
+#[cfg(test)]
+mod tests;
+
 use crate::replica::commit::Commit;
 use crate::replica::cutoff::Scope;
 use crate::replica::rows::{self, Rows, Table, Walk};

@@ -1,4 +1,4 @@
-//! What the driver does about clients, and its clock.
+//! Tests of the driver's limits on clients, its reads and its clock.
 
 use std::net::Ipv4Addr;
 
@@ -22,7 +22,7 @@ const KEY: PublicKey = PublicKey([7; 32]);
 /// A driver that is fed by hand.
 struct Rig {
     driver: Driver,
-    /// What was read beside the driver.
+    /// The results from the reader threads.
     answers: mpsc::Receiver<Event>,
     _end: End,
 }
@@ -83,7 +83,7 @@ impl Rig {
         (writer, FrameReader::new(far))
     }
 
-    /// The driver takes a request; whether the node is to see it.
+    /// Gives the driver a request, and returns whether it is passed to the node.
     fn ask(&mut self, client: u64, number: u64) -> bool {
         let request = Request { number, token: SessionToken::default(), key: None, body: RequestBody::PROBE };
         let permit = Arc::new(tokio::sync::Semaphore::new(1)).try_acquire_owned().unwrap();
@@ -98,7 +98,7 @@ fn answer(number: u64) -> ServerFrame {
 }
 
 #[tokio::test]
-async fn a_request_too_many_on_a_connection_is_refused_and_the_node_hears_nothing_of_it() {
+async fn a_request_over_the_connection_limit_never_reaches_the_node() {
     let mut rig = Rig::new();
     let (writer, mut reader) = rig.open(1);
     let writing = writer.run();
@@ -139,7 +139,7 @@ async fn a_client_that_reads_too_slowly_is_given_up() {
 }
 
 #[tokio::test]
-async fn who_spreads_unread_answers_over_many_connections_is_given_up_all_the_same() {
+async fn a_backlog_spread_over_many_connections_counts_as_one() {
     let mut rig = Rig::new();
     let of_size = |bytes| {
         let refusal = Refusal::new(ErrorCode::NotJoined, "x".repeat(bytes));
@@ -160,12 +160,12 @@ async fn who_spreads_unread_answers_over_many_connections_is_given_up_all_the_sa
 }
 
 #[tokio::test]
-async fn if_too_much_waits_for_all_clients_who_has_most_is_given_up() {
+async fn the_largest_backlog_is_dropped_when_the_total_exceeds_its_limit() {
     let mut rig = Rig::new();
     let _open: Vec<_> = (1..=6).map(|client| rig.open(client)).collect();
     let refusal = Refusal::new(ErrorCode::NotJoined, "x".repeat(1 << 20));
     let large = ServerFrame::Response { number: 1, token: SessionToken::default(), result: Err(refusal) };
-    // Each megabyte is a little more.
+    // Each frame is slightly larger than a megabyte.
     let last = (limits::ANSWERS_WAITING_BYTES_MAX >> 20) - 1;
     for client in (1..=6).cycle().take(60).chain([2; 4]).take(last) {
         rig.driver.reply(ClientId(client), &large);
@@ -178,7 +178,7 @@ async fn if_too_much_waits_for_all_clients_who_has_most_is_given_up() {
 }
 
 #[tokio::test]
-async fn what_people_ask_for_is_read_beside_the_driver_but_for_their_probes() {
+async fn queries_go_to_reader_threads_but_probes_do_not() {
     let mut rig = Rig::new();
     let user = UserId::of(&KEY);
     let ask = |rig: &mut Rig, question| {
@@ -245,7 +245,7 @@ async fn reads_of_a_store_on_disk_overlap_beside_the_driver() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_key_is_looked_up_until_it_has_a_name_and_then_now_and_again() {
+async fn a_keys_account_is_cached_briefly_once_it_is_registered() {
     let mut rig = Rig::new();
     let _ends = rig.open(1);
     let client = ClientId(1);

@@ -3,7 +3,7 @@
 //!
 //! Parsing decides which index rows a post has, so the rules are versioned. A post or edit records the current rules only if
 //! they read its text differently from those of the first release, or if it exceeds that release's length limit. Every other
-//! entry keeps the bytes that older processes understand. `fuzz/fuzz_targets/text.rs` fuzzes the parser.
+//! entry keeps the bytes that older processes understand. `fuzz/src/text.rs` fuzzes the parser.
 
 mod compose;
 mod first;
