@@ -51,5 +51,6 @@ mod streams;
 mod systemd;
 mod terminal;
 mod topology;
+mod tutorial;
 mod upgrade;
 mod web;
