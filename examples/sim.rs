@@ -298,7 +298,7 @@ fn show_apps(tally: AppTally, runs: u64) {
     let AppTally { timeouts, expired, abandoned, toggles, kept_ids, notified, late, changed_ids, missed } = tally;
     if runs > 0 {
         println!(
-            "P11: apps checked in {runs} seeds; {timeouts} timeouts, {expired} expired leases, {abandoned} abandoned posts \
+            "P11: apps checked in {runs} seeds; {timeouts} timeouts, {expired} returned writes, {abandoned} abandoned posts \
              stored; {toggles} toggles decided; {kept_ids} ids kept against an earlier entry, {changed_ids} allowed to \
              change; {notified} notifications, {late} late, {missed} allowed to be missed"
         );
