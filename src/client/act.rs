@@ -1,6 +1,6 @@
 //! The writes that a gateway sends for one HTTP request.
 //!
-//! A client that [carries](crate::v2::Client::acting) an [`Act`] [sends](crate::act_attempts) each write with the time at
+//! A client that [carries](crate::v2::Client::acting) an [`AppRequest`] [sends](crate::act_attempts) each write with the time at
 //! which the user acted. With an `Idempotency-Key`, the ids and random values of the request derive from that key, so a retry
 //! at any gateway makes the same writes.
 //!
@@ -35,7 +35,7 @@ pub trait Sender: Debug + Send + Sync {
 
 /// One HTTP request that may write.
 #[derive(Debug)]
-pub struct Act {
+pub struct AppRequest {
     pub(crate) sender: Arc<dyn Sender>,
     /// The earliest time at which the user can have acted.
     pub(crate) acted_at: Instant,
@@ -58,7 +58,7 @@ struct Key {
     draws: AtomicU32,
 }
 
-impl Act {
+impl AppRequest {
     /// An act without a key.
     pub fn new(sender: Arc<dyn Sender>, acted_at: Instant, timing: Timing, follows: Option<Predecessors>) -> Self {
         Self { sender, acted_at, timing, follows, key: None, has_written: AtomicBool::new(false) }
@@ -185,7 +185,7 @@ mod tests {
     fn ids_follow_from_the_key_and_the_request() {
         let now = Wall(1_800_000_000_000_000);
         let ids = |key: &str, request: u8| {
-            let act = Act::new(Arc::new(()), Instant::now(), Timing::Prompt, None).with_key(
+            let act = AppRequest::new(Arc::new(()), Instant::now(), Timing::Prompt, None).with_key(
                 key.as_bytes(),
                 &[request; 32],
                 now,

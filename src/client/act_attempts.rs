@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::act::Act;
+use crate::act::AppRequest;
 use crate::error::ClientError;
 use crate::handle::Client;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
@@ -100,7 +100,7 @@ impl Client {
     /// Sends a write of an app's request.
     pub(super) async fn exchange_for_app(
         &self,
-        act: &Act,
+        act: &AppRequest,
         body: RequestBody,
         deadline: Instant,
     ) -> Result<Response, ClientError> {

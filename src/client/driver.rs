@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::backend::{MemoryBackend, Transport};
 use crate::error::ClientError;
-use crate::messages::{Command, Event, FeedBatch, FeedPermit, Shared};
+use crate::messages::{DriverMessage, Event, FeedBatch, FeedPermit, Shared};
 use crate::multiplex::Inboxes;
 use crate::options::{ClientOptions, ServerAddr};
 use crate::session::{
@@ -57,7 +57,7 @@ pub(super) fn start(
     options: ClientOptions,
     shared: Arc<Shared>,
     cancel: CancellationToken,
-) -> Result<(mpsc::Sender<Command>, Tracker), ClientError> {
+) -> Result<(mpsc::Sender<DriverMessage>, Tracker), ClientError> {
     if options.servers.is_empty() {
         return Err(ClientError::Invalid("no server is configured".into()));
     }
@@ -148,7 +148,7 @@ struct Driver {
 impl Driver {
     async fn run(
         mut self,
-        mut command_receiver: mpsc::Receiver<Command>,
+        mut command_receiver: mpsc::Receiver<DriverMessage>,
         mut event_receiver: mpsc::Receiver<Event>,
         owned: Option<ClientEndpoint>,
     ) {
@@ -258,18 +258,18 @@ impl Driver {
         }
     }
 
-    fn on_command(&mut self, command: Command) {
+    fn on_command(&mut self, command: DriverMessage) {
         match command {
-            Command::Call { call, ask, deadline, reply, permit } => {
+            DriverMessage::Call { call, ask, deadline, reply, permit } => {
                 self.calls.insert(call, (reply, permit));
                 let deadline = self.instant(deadline);
                 self.input(Input::Call { call, ask, deadline }, None);
             }
-            Command::Follow { feed, list, since, batches, stop } => {
+            DriverMessage::Follow { feed, list, since, batches, stop } => {
                 self.feeds.insert(feed, FeedTask { batches, stop, stream: None });
                 self.input(Input::FeedWant { feed, list, since }, None);
             }
-            Command::Servers(servers) => self.on_servers(servers),
+            DriverMessage::Servers(servers) => self.on_servers(servers),
         }
     }
 

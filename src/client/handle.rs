@@ -9,10 +9,10 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::act::Act;
+use crate::act::AppRequest;
 use crate::driver;
 use crate::error::ClientError;
-use crate::messages::{Command, Shared};
+use crate::messages::{DriverMessage, Shared};
 use crate::options::{ClientOptions, ServerAddr};
 use crate::session::{Ask, CallId};
 use gaggle_base::convert;
@@ -42,13 +42,13 @@ pub struct Client {
     /// Whether the session's own key is that of a process of the cluster.
     is_process: bool,
     /// The HTTP request that its writes belong to.
-    pub(super) act: Option<Arc<Act>>,
+    pub(super) act: Option<Arc<AppRequest>>,
 }
 
 /// What the clones of a client share.
 #[derive(Debug)]
 pub(super) struct Handle {
-    pub(super) commands: mpsc::Sender<Command>,
+    pub(super) commands: mpsc::Sender<DriverMessage>,
     pub(super) shared: Arc<Shared>,
     permits: Arc<Semaphore>,
     next_id: AtomicU64,
@@ -102,7 +102,7 @@ impl Client {
     pub async fn set_servers(&self, servers: impl IntoIterator<Item = ServerAddr>) {
         let servers = servers.into_iter().collect();
         // A session that has ended needs no servers.
-        let _ = self.session.commands.send(Command::Servers(servers)).await;
+        let _ = self.session.commands.send(DriverMessage::Servers(servers)).await;
     }
 
     /// The caller, if it is not the session's own key.
@@ -195,7 +195,7 @@ impl Client {
         tracing::trace!(for_user = self.key.is_some(), "call");
         let unknown = |id| ClientError::OutcomeUnknown { id, why: "the client was closed".to_owned() };
         let ask = Ask { key: self.key, body, terms };
-        let command = Command::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
+        let command = DriverMessage::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
         match answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))? {
             Err(ClientError::Refused(error))

@@ -139,7 +139,7 @@ pub mod v2;
 mod write;
 
 #[doc(hidden)]
-pub use act::{Act, Sender};
+pub use act::{AppRequest, Sender};
 #[doc(hidden)]
 pub use act_attempts::{Attempts, Timing};
 #[doc(hidden)]

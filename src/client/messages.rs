@@ -22,7 +22,7 @@ const NOTICES_MAX: usize = 64;
 /// From a handle to the driver.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "nearly every command is the large one")]
-pub(super) enum Command {
+pub(super) enum DriverMessage {
     Call {
         call: CallId,
         ask: Ask,

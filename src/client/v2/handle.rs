@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::act::Act;
+use crate::act::AppRequest;
 use crate::error::ClientError;
 use crate::handle;
 use crate::options::ClientOptions;
@@ -77,7 +77,7 @@ impl Client {
     /// The same client, whose writes belong to this HTTP request, or to none.
     #[doc(hidden)]
     #[must_use]
-    pub fn acting(mut self, act: Option<Arc<Act>>) -> Self {
+    pub fn acting(mut self, act: Option<Arc<AppRequest>>) -> Self {
         self.base.act = act;
         self
     }
@@ -91,7 +91,7 @@ impl Client {
 
     /// The HTTP request that its writes belong to.
     #[doc(hidden)]
-    pub fn act(&self) -> Option<&Arc<Act>> {
+    pub fn act(&self) -> Option<&Arc<AppRequest>> {
         self.base.act.as_ref()
     }
 

@@ -5,7 +5,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::handle::Client;
 use crate::error::ClientError;
-use crate::messages::{Command, FeedBatch};
+use crate::messages::{DriverMessage, FeedBatch};
 use crate::session::FeedKey;
 use gaggle_base::id::VersionVector;
 use gaggle_protocol::model::requests::query::StreamKind;
@@ -34,7 +34,7 @@ impl Client {
         let (sender, batches) = mpsc::channel(BATCHES_MAX);
         let stop = CancellationToken::new();
         let (feed, list) = (FeedKey(self.next_id()), StreamRequest { key: self.key(), kind, scope: self.scope });
-        let command = Command::Follow { feed, list, since: since.clone(), batches: sender, stop: stop.clone() };
+        let command = DriverMessage::Follow { feed, list, since: since.clone(), batches: sender, stop: stop.clone() };
         // If the driver has ended, this drops the sender, and the stream ends at once.
         let _ = self.session.commands.send(command).await;
         Stream { batches, ready: Vec::new().into_iter(), cursor: since, reached: None, _stop: stop.drop_guard() }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
 use crate::replica::memory_tables::Tables;
-use crate::replica::payload::{Action, Carrier, KnownRevision, Lifetime, Payload};
+use crate::replica::payload::{Carrier, KnownRevision, Lifetime, MergeAction, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table};
 use crate::replica::snapshot::{self, Chunk, Part};
@@ -147,13 +147,13 @@ fn request_in<P: Payload>(table: Table, key: &[u8], value: &[u8]) -> Option<(Vec
     }
     let entry = (table == Table::Log).then(|| entry::parse::<P>(value))?.ok()?;
     match entry.payload.action() {
-        Action::Effect => Some((keys::request(entry.user, &entry.request), RequestRow::of(&entry))),
-        Action::Revise(user, request, change) => {
+        MergeAction::Effect => Some((keys::request(entry.user, &entry.request), RequestRow::of(&entry))),
+        MergeAction::Revise(user, request, change) => {
             let (carrier, change) = (entry::carrier(&entry), change.clone());
             let revision = KnownRevision { entry: carrier, request: entry.request.clone(), change };
             Some((keys::request(user, request), RequestRow::of_revisions(vec![revision])))
         }
-        Action::Trim(_) => None,
+        MergeAction::Trim(_) => None,
     }
 }
 

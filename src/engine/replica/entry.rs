@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::replica::keys::Timestamp;
-use crate::replica::payload::{Action, Carrier, Payload};
+use crate::replica::payload::{Carrier, MergeAction, Payload};
 use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -106,7 +106,7 @@ pub fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
     let mut bytes = convert::encode(entry);
     if let Some(at) = entry.backdated {
         // An expiring effect has its time in its payload, and a trim has no effect of its own.
-        let is_datable = entry.payload.kind() != P::EXPIRING && !matches!(entry.payload.action(), Action::Trim(_));
+        let is_datable = entry.payload.kind() != P::EXPIRING && !matches!(entry.payload.action(), MergeAction::Trim(_));
         if !is_datable || at == Hlc::ZERO || at >= entry.hlc {
             return Err(EntryError::Malformed("an original timestamp that it cannot have".into()));
         }

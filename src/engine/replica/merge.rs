@@ -12,7 +12,7 @@ use crate::replica::cutoff::{self, Scope};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry};
 use crate::replica::forgotten::each_forgotten;
-use crate::replica::payload::{Action, Cause, Effect, EntrySet, KnownRevision, Payload};
+use crate::replica::payload::{Cause, Effect, EntrySet, KnownRevision, MergeAction, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::replica::{collision, erasure, keys, request_age};
@@ -22,13 +22,13 @@ use gaggle_base::time::Hlc;
 /// Applies an entry. This is idempotent, and any order of entries gives the same rows.
 pub(crate) fn apply<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, entry: &Entry<P>) {
     match entry.payload.action() {
-        Action::Trim(before) => raise_trim::<P>(rows, trim, before),
-        Action::Revise(user, request, change) => {
+        MergeAction::Trim(before) => raise_trim::<P>(rows, trim, before),
+        MergeAction::Revise(user, request, change) => {
             let (carrier, change) = (entry::carrier(entry), change.clone());
             let revision = KnownRevision { entry: carrier, request: entry.request.clone(), change };
             merge::<P>(rows, *trim, user, request, RequestRow::of_revisions(vec![revision]));
         }
-        Action::Effect => {
+        MergeAction::Effect => {
             if entry.payload.cutoff_scope() == Some(Scope::Forgettable) {
                 raise_trim::<P>(rows, trim, cutoff::last_trim_keeping(&entry.request).unwrap_or_default());
             }

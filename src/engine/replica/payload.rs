@@ -32,7 +32,7 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
     const OVERWRITING_TABLE: Table;
 
     /// How the entry changes the tables.
-    fn action(&self) -> Action<'_, Self::Change>;
+    fn action(&self) -> MergeAction<'_, Self::Change>;
     /// The payload of a trim.
     fn trim(before: Hlc) -> Self;
     /// The payload of a [cutoff](super::cutoff). Its request must be kept as long as those in its scope would be.
@@ -104,7 +104,7 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
 }
 
 /// How an entry changes the tables.
-pub enum Action<'a, C> {
+pub enum MergeAction<'a, C> {
     /// It carries a request, whose effect is one row.
     Effect,
     /// It revises the effect of this user's earlier request.

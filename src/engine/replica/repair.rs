@@ -19,7 +19,7 @@ use minicbor::{Decode, Encode};
 use crate::replica::digest::row_hash;
 use crate::replica::log::{LogReader, LogRecord};
 use crate::replica::meta::{self, Meta};
-use crate::replica::payload::{Action, Carrier, Lifetime, Payload};
+use crate::replica::payload::{Carrier, Lifetime, MergeAction, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::snapshot::{self, KnownRequest};
@@ -131,9 +131,9 @@ fn fingerprints<P: Payload>(rows: &dyn Rows, upto: &VersionVector, count: u64) -
     let fingerprint = |record: LogRecord| {
         let entry = entry::parse::<P>(&record.bytes).ok()?;
         let key = match entry.payload.action() {
-            Action::Effect => keys::request(entry.user, &entry.request),
-            Action::Revise(user, request, _) => keys::request(user, request),
-            Action::Trim(_) => return None,
+            MergeAction::Effect => keys::request(entry.user, &entry.request),
+            MergeAction::Revise(user, request, _) => keys::request(user, request),
+            MergeAction::Trim(_) => return None,
         };
         let hash = carrier_hash(&key, &entry::carrier(&entry));
         Some(SpanHash { span: Span { to: keys::after(&key), from: key }, hash }).filter(|one| is_merged::<P>(rows, one))

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, HLC_MAX};
 use crate::replica::meta::{self, Cursor, Meta};
-use crate::replica::payload::{Action, Lifetime, Payload};
+use crate::replica::payload::{Lifetime, MergeAction, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{keys, merge};
@@ -212,7 +212,7 @@ pub(super) fn check<P: Payload>(known: &KnownRequest<P>) -> Result<(), &'static 
     if first.content != entry::content(payload) || row.kind != payload.kind() || row.subject != payload.subject() {
         return Err("not what its first entry does");
     }
-    if !matches!(payload.action(), Action::Effect) {
+    if !matches!(payload.action(), MergeAction::Effect) {
         return Err("an entry that has no request of its own");
     }
     payload.check(*user, first.hlc)

@@ -15,7 +15,7 @@ mod staff;
 
 use plan::{Condition, Facts, Plan};
 
-use crate::model::requests::command::Action;
+use crate::model::requests::command::CommandAction;
 use crate::model::requests::operation::Operation;
 use crate::rejection::bad_request;
 use gaggle_base::error::{Reason, Refusal};
@@ -23,45 +23,47 @@ use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 
 /// Plans the command with this id.
-pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Plan, Refusal> {
+pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &CommandAction) -> Result<Plan, Refusal> {
     let mut plan = Plan::new(id.clone());
     match action {
-        Action::Write(ops) if action.is_sign_up() => ops.iter().for_each(|op| plan.push_login(op.clone())),
-        Action::Write(ops) => write(facts, &mut plan, ops)?,
-        Action::UpdateProfile(update) => {
+        CommandAction::Operations(ops) if action.is_sign_up() => ops.iter().for_each(|op| plan.push_login(op.clone())),
+        CommandAction::Operations(ops) => write(facts, &mut plan, ops)?,
+        CommandAction::UpdateProfile(update) => {
             check_count(update.preferences.len())?;
             write(facts, &mut plan, &update.ops)?;
             settings::update_profile(facts, &mut plan, update)?;
         }
-        Action::UpdateFilter(update, rules) => {
+        CommandAction::UpdateFilter(update, rules) => {
             settings::update_filter(facts, &mut plan, update)?;
             write(facts, &mut plan, rules)?;
         }
-        Action::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
-        Action::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
-        Action::Edit(revision, media, policy) => posts::edit(facts, &mut plan, revision, media, *policy)?,
-        Action::Vote(post, scope, choices) => {
+        CommandAction::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
+        CommandAction::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
+        CommandAction::Edit(revision, media, policy) => posts::edit(facts, &mut plan, revision, media, *policy)?,
+        CommandAction::Vote(post, scope, choices) => {
             let target = posts::returned(facts, &mut plan, post, *scope)?;
             plan.push(posts::vote(target, choices)?, Condition::UnlessDone);
         }
-        Action::Mark(post, scope, collection, value) => {
+        CommandAction::Mark(post, scope, collection, value) => {
             let target = posts::returned(facts, &mut plan, post, *scope)?;
             plan.push(Operation::set_post(*collection, target.id, value.clone()), Condition::UnlessDone);
         }
-        Action::Block(name) => {
+        CommandAction::Block(name) => {
             let [block, unfollow] = Operation::block(name);
             plan.push(block, Condition::UnlessDone);
             plan.push(unfollow, Condition::WhileFirstHolds);
         }
-        Action::MarkRead { home, notifications } => settings::mark_read(facts, &mut plan, *home, *notifications)?,
-        Action::Moderate(events, ops) => {
+        CommandAction::MarkRead { home, notifications } => {
+            settings::mark_read(facts, &mut plan, *home, *notifications)?
+        }
+        CommandAction::Moderate(events, ops) => {
             check_count(events.len())?;
             check_operations(ops)?;
             staff::moderate(&mut plan, events, ops);
         }
-        Action::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
+        CommandAction::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
         // Only a primary plans these, on its rows.
-        Action::Receive(_) | Action::ExpireRemote(..) | Action::CheckpointInbox(_) => {
+        CommandAction::Receive(_) | CommandAction::ExpireRemote(..) | CommandAction::CheckpointInbox(_) => {
             return Err(Reason::OldCluster.into());
         }
     }

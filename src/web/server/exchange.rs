@@ -1,4 +1,4 @@
-//! One HTTP request as an [`Act`]: when its user can have sent it, and what its `Idempotency-Key` identifies.
+//! One HTTP request as an [`AppRequest`]: when its user can have sent it, and what its `Idempotency-Key` identifies.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::token::Token;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::Client;
-use gaggle_client::{Act, Sender, Timing};
+use gaggle_client::{AppRequest, Sender, Timing};
 use gaggle_protocol::model::requests::accepted::Accepted;
 
 /// The precision of the kernel's times of arrival, at its slowest tick rate.
@@ -125,7 +125,7 @@ impl Exchange {
         Ok(self.user.get_or_init(|| (token.key(), client)).1.clone())
     }
 
-    async fn await_turn(&self, user: UserId, Received { position, unread, subject, .. }: &Received) -> Act {
+    async fn await_turn(&self, user: UserId, Received { position, unread, subject, .. }: &Received) -> AppRequest {
         let mut follows = None;
         if let Some(ticket) = self.app.ticket.get() {
             if !unread.is_zero() {
@@ -141,7 +141,7 @@ impl Exchange {
             Some(_) if *unread > limits::ACT_UNREAD_MAX => (Timing::Late, position.arrived),
             Some(_) => (Timing::Prompt, position.arrived),
         };
-        Act::new(Arc::clone(&self.app) as Arc<dyn Sender>, acted_at, timing, follows)
+        AppRequest::new(Arc::clone(&self.app) as Arc<dyn Sender>, acted_at, timing, follows)
     }
 
     /// Corrects the errors that only a retry or a failover has caused.

@@ -49,7 +49,7 @@ enum State {
 }
 
 /// What the plan needs to know of a write.
-struct Write {
+struct RecordVersion {
     at: Hlc,
     /// Only a write with a UUIDv7 can be removed.
     id: Option<Uuid>,
@@ -66,7 +66,7 @@ pub(super) struct Plan {
 
 /// The writes of a record, the oldest first.
 pub(super) struct History {
-    writes: Vec<Write>,
+    writes: Vec<RecordVersion>,
     /// So many of the first writes are old and held by every host. No reader's view ends before the last of them.
     settled: usize,
 }
@@ -87,7 +87,7 @@ impl History {
                 Value::Text(_) | Value::Typed(_) => State::Value,
                 _ => unknown_variant(),
             };
-            writes.push(Write { at: at.hlc, id: cause.request.uuid(), state, is_retryable });
+            writes.push(RecordVersion { at: at.hlc, id: cause.request.uuid(), state, is_retryable });
             Walk::On
         });
         Self { writes, settled }
@@ -102,7 +102,7 @@ impl History {
         let read = streamed::first_read(rows, owner, collection, self.writes.first()?.at);
         let unread = self.writes.partition_point(|write| read.is_none_or(|read| write.at <= read));
         let current = self.settled.min(unread.max(self.len().saturating_sub(streamed::WRITES_MAX))).checked_sub(1)?;
-        let Write { at, state, .. } = self.writes[current];
+        let RecordVersion { at, state, .. } = self.writes[current];
         let is_revoked = collection.has(Flag::Revocable)
             && (at <= invites::last_lockout(rows, owner) || moderation::check_not_deleted(rows, owner).is_err());
         let plan = match state {

@@ -2,7 +2,7 @@
 
 use crate::replica::cutoff::Scope;
 use crate::replica::digest::Digested;
-use crate::replica::payload::{self, Action, Cause, Effect, Known, Lifetime};
+use crate::replica::payload::{self, Cause, Effect, Known, Lifetime, MergeAction};
 use crate::replica::rows::{self, Rows, Table};
 use crate::replica::trim::Trim;
 use crate::social::tables::policy::{self, Declared, Flag};
@@ -48,11 +48,11 @@ impl payload::Payload for Payload {
     const OVERWRITING: Kind = Kind::Record;
     const OVERWRITING_TABLE: Table = Table::Settings;
 
-    fn action(&self) -> Action<'_, Change> {
+    fn action(&self) -> MergeAction<'_, Change> {
         match self {
-            Self::Register(_) | Self::Post(_) | Self::Record(_) => Action::Effect,
-            Self::Trim(trim) => Action::Trim(trim.before),
-            Self::Revision(Revision { post, change, .. }) => Action::Revise(post.author, &post.request, change),
+            Self::Register(_) | Self::Post(_) | Self::Record(_) => MergeAction::Effect,
+            Self::Trim(trim) => MergeAction::Trim(trim.before),
+            Self::Revision(Revision { post, change, .. }) => MergeAction::Revise(post.author, &post.request, change),
             _ => unknown_variant(),
         }
     }

@@ -42,16 +42,16 @@ use gaggle_base::time::{Hlc, Wall};
 pub struct Command(
     #[n(0)]
     #[doc(hidden)]
-    pub Box<Action>,
+    pub Box<CommandAction>,
 );
 
 /// What a [`Command`] requests.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-pub enum Action {
+pub enum CommandAction {
     /// Performs operations in order, and ends the uploads that they use. One that changes nothing is skipped.
     #[n(0)]
-    Write(#[n(0)] Vec<Operation>),
+    Operations(#[n(0)] Vec<Operation>),
     /// Publishes a post, and returns it.
     #[n(1)]
     Publish(#[n(0)] Draft),
@@ -236,23 +236,23 @@ pub struct Outcome {
 impl Command {
     /// Performs up to 32 operations in order. One that would change nothing is skipped. Logins are not allowed.
     pub fn write(ops: Vec<Operation>) -> Self {
-        Action::Write(ops).into()
+        CommandAction::Operations(ops).into()
     }
 
     /// Publishes a post, and returns it as its author sees it.
     pub fn publish(mut post: NewPost) -> Self {
         let (parent, quote) = (post.reply_to.take().map(PostRef::Permanent), post.quote.take().map(PostRef::Permanent));
-        Action::Publish(Draft { post, parent, quote, media: Vec::new() }).into()
+        CommandAction::Publish(Draft { post, parent, quote, media: Vec::new() }).into()
     }
 }
 
-impl From<Action> for Command {
-    fn from(action: Action) -> Self {
+impl From<CommandAction> for Command {
+    fn from(action: CommandAction) -> Self {
         Self(Box::new(action))
     }
 }
 
-impl Action {
+impl CommandAction {
     /// The posts that it names.
     pub fn posts_mut(&mut self) -> Vec<&mut PostRef> {
         match self {
@@ -260,7 +260,7 @@ impl Action {
                 draft.parent.iter_mut().chain(&mut draft.quote).collect()
             }
             Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
-            Self::Write(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
+            Self::Operations(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount | Self::UpdateFilter(..) => Vec::new(),
             Self::Receive(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_) => Vec::new(),
         }
@@ -277,7 +277,7 @@ impl Action {
 
     /// Whether it sets a password and then registers, which is the only command of a key without an account.
     pub fn is_sign_up(&self) -> bool {
-        let Self::Write(ops) = self else { return false };
+        let Self::Operations(ops) = self else { return false };
         matches!(&ops[..], [Operation::Record(first), Operation::Register(_)]
             if first.collection == Collection::Password && !first.presents_code())
     }
@@ -291,7 +291,7 @@ impl Action {
     /// receives.
     pub fn is_exempt_from_quota(&self) -> bool {
         matches!(self, Self::DeleteAccount | Self::ExpireRemote(..) | Self::CheckpointInbox(_))
-            || matches!(self, Self::Write(ops) if !ops.is_empty() && ops.iter().all(Operation::records_delivery))
+            || matches!(self, Self::Operations(ops) if !ops.is_empty() && ops.iter().all(Operation::records_delivery))
             || matches!(self, Self::Moderate(_, ops) if ops.iter().all(Operation::is_exempt_from_quota))
     }
 
@@ -300,7 +300,7 @@ impl Action {
         if let Self::UpdateProfile(ProfileUpdate { ops, locked: None, visibility: None, preferences }) = self {
             return preferences.is_empty() && ops.iter().all(Operation::frees_space);
         }
-        matches!(self, Self::Write(ops) | Self::Moderate(_, ops) if ops.iter().all(Operation::frees_space))
+        matches!(self, Self::Operations(ops) | Self::Moderate(_, ops) if ops.iter().all(Operation::frees_space))
             || matches!(self, Self::DeleteAccount | Self::Mark(.., Value::Off))
             || matches!(self, Self::ExpireRemote(..) | Self::Receive(Received::Delete(_) | Received::Undo(..)))
     }
