@@ -32,7 +32,7 @@ pub const CLUSTER_SETTINGS: u16 = limits::VERSION_10;
 pub const COMPACTION: u16 = limits::VERSION_10;
 /// Hosts keep local counts and indexes.
 pub const DERIVED_ROWS: u16 = limits::VERSION_10;
-/// Accounts and posts whose ids collide are told apart.
+/// Accounts and posts whose ids collide are distinguished.
 pub const DISTINCT_IDS: u16 = limits::VERSION_10;
 /// A restricted post names the blocks and unfollows that precede it.
 pub const EXCLUSIONS: u16 = limits::VERSION_10;
@@ -48,7 +48,7 @@ pub const WITHDRAWAL: u16 = limits::VERSION_10;
 pub const FEDERATION: u16 = limits::VERSION_11;
 /// Expired remote posts and accounts are erased.
 pub const ERASURE: u16 = limits::VERSION_12;
-/// An app's writes have leases and keys, and its late notifications move.
+/// An app's writes have deadlines and keys, and its late notifications move.
 pub const ACTS: u16 = limits::VERSION_13;
 /// The primary merges the changes of a filter.
 pub const FILTER_UPDATES: u16 = limits::VERSION_13;

@@ -130,7 +130,7 @@ impl ErrorCode {
         matches!(self, Self::AlreadyJoined | Self::NotJoined)
     }
 
-    /// Whether it says that somebody or something is not known: a host that holds more may know it.
+    /// Whether it reports an unknown account or object, which a host with more entries may know.
     #[doc(hidden)]
     pub const fn is_of_unknown(self) -> bool {
         matches!(

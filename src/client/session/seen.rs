@@ -133,7 +133,7 @@ impl Seen {
             *ack = Some(written.ack);
             command.0.pin(outcome);
         }
-        // It was acknowledged, so it needs no lease.
+        // It was acknowledged, so it must be stored however late it is.
         let terms = terms.map(|mut terms| {
             (terms.not_after, terms.attempt) = (None, Attempt::Recovery);
             terms
