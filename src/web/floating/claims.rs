@@ -16,7 +16,7 @@ use gaggle_base::time::Instant;
 
 /// How long a new process waits for the others' bids.
 const START_WAIT: Duration = Duration::from_secs(3);
-/// How long a new host must reach another without hearing of a holder. That outlasts the restarts that its joining causes.
+/// How long a new host takes nothing once it reaches another. That outlasts the restarts that its joining causes.
 const JOIN_WAIT: Duration = Duration::from_secs(30);
 /// How long the address must lack a holder before a majority takes it. That outlasts the election of a relay.
 const VACANCY_WAIT: Duration = Duration::from_millis(700);
@@ -133,7 +133,11 @@ impl Claims {
             self.release();
         }
         let alone_at = self.joining.map(|before| if view.hosts_up > 1 { before } else { now });
-        self.joining = alone_at.filter(|at| rival.is_none() && hearsay == 0 && now.since(*at) < JOIN_WAIT);
+        self.joining = alone_at.filter(|at| now.since(*at) < JOIN_WAIT);
+        if let Some(at) = self.joining.take_if(|_| rival.is_some() || hearsay > 0) {
+            // The holder's restart may be still to come, and a host that had no peers does not announce it.
+            self.paused_until = at + JOIN_WAIT;
+        }
         let is_paused = self.bid.claim == 0 && (self.is_joining() || now < self.paused_until.max(self.reserved_until));
         self.bid.priority = if is_paused { 0 } else { view.priority };
         // A gateway that returns may have taken the address, and dropped its claim before that was seen.
@@ -298,16 +302,17 @@ mod tests {
     }
 
     #[test]
-    fn a_new_host_leaves_it_to_a_holder_that_it_has_not_heard_yet() {
+    fn a_new_host_leaves_it_to_a_holder_that_is_silent_or_restarts() {
         let mut world = World { cut: vec![[0, 1], [1, 2]], failing: vec![2], ..World::new() };
         world.all[1] = Claims::new(world.all[1].me, world.now).joining();
         assert!(world.run(100).is_empty());
-        // The others restart to admit it.
+        world.cut.clear();
+        assert!(world.run(1).is_empty());
+        // The other gateways restart to admit it.
         for old in [0, 2] {
             world.all[old] = Claims::new(world.all[old].me, world.now);
         }
-        world.cut.clear();
-        assert!(world.run(5).is_empty());
+        assert!(world.run(30).is_empty());
         (world.cut, world.failing) = (vec![[0, 1], [0, 2]], vec![0]);
         assert_eq!(world.run(2), [1], "from then on it is an ordinary standby");
     }
