@@ -238,14 +238,9 @@ async fn watch(
                     view.look(&file.topology, hosts)?;
                 }
                 Some(event) => {
-                    if matches!(event, ChildEvent::Ready { .. }) {
+                    if let ChildEvent::Ready { id } = &event {
                         file.clear_start_failure();
-                    }
-                    if let ChildEvent::Ready { id } = &event
-                        && view.failed.remove(id)
-                    {
-                        let host = file.topology.process(*id).map(|process| process.host);
-                        view.missing.retain(|missing, _| Some(*missing) != host);
+                        view.forget_failure(&file.topology, *id);
                     }
                     view.event(&event)?;
                     view.look(&file.topology, hosts)?;
@@ -421,6 +416,13 @@ impl View {
             self.missing.insert(host, line.clone());
         }
         self.tell(Level::ERROR, &line)
+    }
+
+    /// Notes that a process runs, and so does its host.
+    fn forget_failure(&mut self, topology: &Topology, id: ProcessId) {
+        if let Some(process) = topology.process(id).filter(|_| self.failed.remove(&id)) {
+            self.missing.remove(&process.host);
+        }
     }
 
     /// Notes which gateways do not serve. Once the start takes unusually long, it reports each reason that delays `ready`.
