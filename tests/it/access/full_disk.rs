@@ -47,9 +47,9 @@ async fn a_store_that_lacks_the_space_to_be_packed_raises_an_alarm() {
     let ballast = cluster.fill_disk("lenss3", 250 << 20);
     cluster.wait("nothing to pack", Status::is_healthy).await;
     let ann = gaggle_client::v2::Client::from(User::login_at(&cluster, "ann", "lenss3").await.client);
-    // Each word is a row of the search index.
-    for post in 0..400 {
-        ann.post(&String::from_iter((0..40).map(|word| format!("w{post}x{word} ")))).await.unwrap();
+    // Only a table with over 2,048 rows is packed, and the newest rows are still in the journal.
+    for _ in 0..150 {
+        futures_util::future::try_join_all((0..20).map(|_| async { ann.post("hello").await })).await.unwrap();
     }
     cluster.wait("the alarm", |status| status.alarms.iter().any(|alarm| alarm.contains("to be packed"))).await;
     std::fs::remove_file(ballast).unwrap();
