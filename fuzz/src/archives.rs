@@ -36,7 +36,8 @@ pub(crate) fn csv(bytes: &[u8]) {
     let Ok(file) = list_file::read(std::io::Cursor::new(bytes), &options) else { return };
     assert!(list.is_none_or(|chosen| chosen == file.kind));
     for row in file.rows.into_iter().filter_map(|(_, row)| row.ok()) {
-        assert!(file.kind == ListKind::Bookmarks || UserName::of_shown(&row.target).is_ok());
+        let is_remote = row.target.split_once('@').is_some_and(|(name, domain)| !name.is_empty() && !domain.is_empty());
+        assert!(file.kind == ListKind::Bookmarks || is_remote || UserName::of_shown(&row.target).is_ok());
         assert!(row.title.chars().count() <= limits::TITLE_CHARS_MAX);
     }
 }

@@ -2,14 +2,15 @@
 
 use gaggle_base::id::{Epoch, VersionVector};
 use gaggle_base::time::Wall;
+use gaggle_engine::replica::entry::{decode, encode};
 use gaggle_engine::service::commit::{self, EntryBatch, Write, WriteId, WriterMark};
-use gaggle_engine::service::entry::Entry;
 use gaggle_engine::service::snapshot::Part;
 use gaggle_engine::service::tables::{Tables, Transaction};
+use gaggle_protocol::model::payload::Payload;
 
 pub(crate) fn entry(bytes: &[u8]) {
-    let Ok(entry) = Entry::decode(bytes) else { return };
-    assert_eq!(entry.encode(), bytes);
+    let Ok(entry) = decode::<Payload>(bytes) else { return };
+    assert_eq!(encode(&entry).as_deref(), Ok(bytes));
     commit_twice(Write::Batch(EntryBatch {
         origin: entry.id.origin,
         from: entry.id.seq,
