@@ -119,6 +119,7 @@
 
 mod act;
 mod act_attempts;
+mod act_sending;
 mod backend;
 mod code;
 mod driver;

@@ -111,7 +111,10 @@ pub(crate) enum TroubleKind {
 
 /// An event that the driver passes to a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::large_enum_variant, reason = "inputs are handled at once, and a box would cost each call an allocation")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "inputs are handled at once, and a box would cost each call an allocation"
+)]
 pub(crate) enum Input {
     /// The first input.
     Start,

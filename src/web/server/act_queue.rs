@@ -6,6 +6,7 @@
 //! The rate limits on requests in flight bound the queues.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::time::{Instant, timeout_at};
@@ -29,15 +30,6 @@ pub(super) fn subject(path: &str) -> Option<String> {
     })
 }
 
-/// A request's place in its queue. Abandoned requests come last, so that no app waits for one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Position {
-    /// Whether its connection was already closed when it was read.
-    pub(super) is_abandoned: bool,
-    /// When the kernel had its last byte.
-    pub(super) arrived: Instant,
-}
-
 /// A request in a queue.
 #[derive(Debug)]
 struct Queued {
@@ -50,13 +42,25 @@ struct Queued {
 }
 
 impl Queued {
+    fn new(token: PublicKey) -> Self {
+        Self { token, user: None, follows: None, left: CancellationToken::new() }
+    }
+
     fn is_from(&self, token: PublicKey, user: Option<UserId>) -> bool {
         self.token == token || (user.is_some() && self.user == user)
     }
 }
 
-/// A subject, a position, and a number that breaks ties.
-type Place = (String, Position, u64);
+/// The key of a request in the queues.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    subject: String,
+    /// Abandoned requests come last, so that no app waits for one.
+    is_abandoned: bool,
+    arrived: Instant,
+    /// Breaks ties.
+    number: u64,
+}
 
 #[derive(Debug, Default)]
 struct State {
@@ -74,14 +78,12 @@ impl ActQueues {
     }
 
     /// Adds a request with the key of this access token.
-    pub(super) fn join(&self, subject: &str, token: PublicKey, position: Position) -> Ticket {
+    pub(super) fn join(&self, subject: &str, token: PublicKey, arrived: Instant) -> Ticket {
         let mut state = self.state();
         state.joined += 1;
-        let place = (subject.to_owned(), position, state.joined);
-        state
-            .requests
-            .insert(place.clone(), Queued { token, user: None, follows: None, left: CancellationToken::new() });
-        Ticket { queues: self.clone(), place, token }
+        let first_place = Place { subject: subject.to_owned(), is_abandoned: false, arrived, number: state.joined };
+        state.requests.insert(first_place.clone(), Queued::new(token));
+        Ticket { queues: self.clone(), first_place, is_abandoned: AtomicBool::new(false), token }
     }
 }
 
@@ -89,42 +91,54 @@ impl ActQueues {
 #[derive(Debug)]
 pub(super) struct Ticket {
     queues: ActQueues,
-    place: Place,
+    first_place: Place,
+    is_abandoned: AtomicBool,
     token: PublicKey,
 }
 
 impl Ticket {
     /// Waits until the user's earlier requests have left. Returns what they have written.
     pub(super) async fn await_turn(&self, user: UserId) -> Option<Predecessors> {
-        self.queues.state().requests.get_mut(&self.place)?.user = Some(user);
+        self.queues.state().requests.get_mut(&self.place())?.user = Some(user);
         let deadline = Instant::now() + limits::ACT_QUEUE_WAIT;
         while let Some(left) = self.predecessor(user)
             && timeout_at(deadline, left.cancelled()).await.is_ok()
         {}
-        self.queues.state().requests.get(&self.place)?.follows
+        self.queues.state().requests.get(&self.place())?.follows
+    }
+
+    fn place(&self) -> Place {
+        Place { is_abandoned: self.is_abandoned.load(Ordering::Relaxed), ..self.first_place.clone() }
+    }
+
+    /// Moves the request behind those whose apps still wait.
+    pub(super) fn abandon(&self) {
+        self.leave();
+        self.is_abandoned.store(true, Ordering::Relaxed);
+        self.queues.state().requests.insert(self.place(), Queued::new(self.token));
     }
 
     fn predecessor(&self, user: UserId) -> Option<CancellationToken> {
-        let state = self.queues.state();
-        let mut earlier = state.requests.range(..&self.place).rev().take_while(|(place, _)| place.0 == self.place.0);
+        let (state, own) = (self.queues.state(), self.place());
+        let mut earlier = state.requests.range(..&own).rev().take_while(|(place, _)| place.subject == own.subject);
         earlier.find(|(_, other)| other.is_from(self.token, Some(user))).map(|(_, other)| other.left.clone())
     }
 
     /// Passes an entry of this request to those that follow it. An abandoned request does not follow a waiting one, because
     /// it may have been sent long before it arrived.
     pub(super) fn on_written(&self, write: &Accepted) {
-        let (mut state, (subject, position, _)) = (self.queues.state(), &self.place);
-        let user = state.requests.get(&self.place).and_then(|own| own.user);
-        let later = state.requests.range_mut(&self.place..);
+        let (mut state, own) = (self.queues.state(), self.place());
+        let user = state.requests.get(&own).and_then(|queued| queued.user);
+        let later = state.requests.range_mut(&own..);
         later
-            .take_while(|(place, _)| place.0 == *subject && place.1.is_abandoned == position.is_abandoned)
+            .take_while(|(place, _)| place.subject == own.subject && place.is_abandoned == own.is_abandoned)
             .filter(|(_, other)| other.is_from(self.token, user))
             .for_each(|(_, other)| other.follows = Some(Predecessors::extended(other.follows, write)));
     }
 
     /// Gives up the place.
     pub(super) fn leave(&self) {
-        self.queues.state().requests.remove(&self.place).into_iter().for_each(|own| own.left.cancel());
+        self.queues.state().requests.remove(&self.place()).into_iter().for_each(|own| own.left.cancel());
     }
 }
 
@@ -163,14 +177,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_request_waits_only_for_earlier_ones_of_its_user_on_its_subject() {
         let (queues, start) = (ActQueues::default(), Instant::now());
-        let join = |subject, token, is_abandoned, second| {
+        let join = |subject, token, second| {
             let arrived = start + Duration::from_secs(second);
-            queues.join(subject, PublicKey([token; 32]), Position { is_abandoned, arrived })
+            queues.join(subject, PublicKey([token; 32]), arrived)
         };
         let turn = |ticket: &Ticket, user| ticket.await_turn(UserId([user; 16])).now_or_never();
-        let (abandoned, second, first) = (join("a", 1, true, 0), join("a", 2, false, 2), join("a", 1, false, 1));
+        let (abandoned, second, first) = (join("a", 1, 0), join("a", 2, 2), join("a", 1, 1));
+        abandoned.abandon();
         assert_eq!([turn(&first, 1), turn(&second, 1), turn(&abandoned, 1)], [Some(None), None, None]);
-        assert_eq!([turn(&join("b", 1, false, 3), 1), turn(&join("a", 3, false, 3), 2)], [Some(None); 2]);
+        assert_eq!([turn(&join("b", 1, 3), 1), turn(&join("a", 3, 3), 2)], [Some(None); 2]);
         let entry = EntryId { origin: Origin { host: "a".parse().unwrap(), incarnation: 1 }, seq: Seq(1) };
         first.on_written(&Accepted { entry, hlc: Hlc(5), user: UserId::NOBODY, name: String::new() });
         drop(first);

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use nix::sys::socket::getsockopt;
 use nix::{getsockopt_impl, libc, sockopt_impl};
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until};
 
 // The start of Linux's `struct tcp_info`, which only grows at its end.
 sockopt_impl!(
@@ -19,12 +20,18 @@ sockopt_impl!(
     GetOnly,
     libc::IPPROTO_TCP,
     libc::TCP_INFO,
-    [u32; 14]
+    [u32; 38]
 );
-/// The words with `tcpi_state` in its first byte, and with `tcpi_last_data_recv`.
+/// The words with `tcpi_state` in its first byte, `tcpi_last_data_recv` and `tcpi_min_rtt`.
 const STATE: usize = 0;
 const LAST_DATA_RECEIVED_MS: usize = 13;
+const ROUND_TRIP_MIN_US: usize = 37;
 const ESTABLISHED: u8 = 1;
+/// TCP retransmits after this time at the earliest.
+const RETRANSMISSION_MIN: Duration = Duration::from_millis(200);
+/// What the wait for a close adds to the round trip, and its upper limit.
+const CLOSE_MARGIN: Duration = Duration::from_millis(10);
+const CLOSE_WAIT_MAX: Duration = Duration::from_millis(300);
 
 /// The stream that the HTTP server owns. The mutex is uncontended, and held only for a system call.
 #[derive(Debug)]
@@ -68,13 +75,29 @@ impl Connection {
         self.stream.as_ref()?.upgrade()
     }
 
-    fn info(&self) -> Option<[u32; 14]> {
+    fn info(&self) -> Option<[u32; 38]> {
         getsockopt(&*lock(&*self.socket()?), TcpInfo).ok()
     }
 
     /// Whether neither side has closed it.
     pub(super) fn is_open(&self) -> bool {
         self.stream.is_none() || self.info().is_some_and(|info| info[STATE].to_ne_bytes()[0] == ESTABLISHED)
+    }
+
+    /// Whether the app had closed the connection before a request arrived.
+    ///
+    /// After an outage, the app's kernel retransmits the request alone, and sends the close once that is acknowledged. So if
+    /// the connection was idle for long enough, this waits a round trip.
+    pub(super) async fn was_closed_at(&self, arrived: Instant) -> bool {
+        if arrived >= self.idle_since() + RETRANSMISSION_MIN
+            && let Some(info) = self.info()
+        {
+            // If this fails, the acknowledgement is only sent later.
+            self.socket().into_iter().for_each(|stream| drop(SockRef::from(&*lock(&stream)).set_tcp_quickack(true)));
+            let round_trip = Duration::from_micros(info[ROUND_TRIP_MIN_US].into());
+            sleep_until(arrived + (round_trip * 3 / 2 + CLOSE_MARGIN).min(CLOSE_WAIT_MAX)).await;
+        }
+        !self.is_open()
     }
 
     /// How long ago the kernel received its last byte. A stopped process reads that much later.

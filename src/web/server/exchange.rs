@@ -8,7 +8,7 @@ use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use tokio::time::{Instant, sleep};
 
-use super::act_queue::{self, Position, Ticket};
+use super::act_queue::{self, Ticket};
 use super::connection::Connection;
 use super::state::Gateway;
 use super::unknown_tokens;
@@ -55,7 +55,8 @@ impl Sender for App {
 
 #[derive(Debug)]
 struct Received {
-    position: Position,
+    /// When the kernel had its last byte.
+    arrived: Instant,
     /// How long it lay in the socket before the gateway read it.
     unread: Duration,
     /// The thing that it changes, unless it only creates one.
@@ -88,7 +89,7 @@ impl Exchange {
         // This errs towards a later arrival, so that a request never seems older than the response before it.
         let (unread, now) = (connection.received_ago().unwrap_or_default().saturating_sub(KERNEL_TICK), Instant::now());
         exchange.received.get_or_init(|| Received {
-            position: Position { is_abandoned: !connection.is_open(), arrived: now.checked_sub(unread).unwrap_or(now) },
+            arrived: now.checked_sub(unread).unwrap_or(now),
             unread,
             subject: act_queue::subject(parts.uri.path()),
             is_streamed: body.is_none(),
@@ -98,8 +99,8 @@ impl Exchange {
 
     /// Takes a place among the requests that change the same thing. This precedes authentication, which may reorder them.
     pub(super) fn join_queue(&self, gateway: &Gateway, token: &Token) {
-        if let Some(Received { subject: Some(subject), is_streamed: false, position, .. }) = self.received.get() {
-            self.app.ticket.get_or_init(|| gateway.act_queues.join(subject, token.key(), *position));
+        if let Some(Received { subject: Some(subject), is_streamed: false, arrived, .. }) = self.received.get() {
+            self.app.ticket.get_or_init(|| gateway.act_queues.join(subject, token.key(), *arrived));
         }
     }
 
@@ -125,9 +126,13 @@ impl Exchange {
         Ok(self.user.get_or_init(|| (token.key(), client)).1.clone())
     }
 
-    async fn await_turn(&self, user: UserId, Received { position, unread, subject, .. }: &Received) -> AppRequest {
+    async fn await_turn(&self, user: UserId, Received { arrived, unread, subject, .. }: &Received) -> AppRequest {
+        let is_abandoned = subject.is_some() && self.app.connection.was_closed_at(*arrived).await;
         let mut follows = None;
         if let Some(ticket) = self.app.ticket.get() {
+            if is_abandoned {
+                ticket.abandon();
+            }
             if !unread.is_zero() {
                 // After a pause, sockets are read in any order. Earlier requests must get the chance to join.
                 sleep((*unread).min(5 * KERNEL_TICK)).await;
@@ -135,11 +140,11 @@ impl Exchange {
             follows = ticket.await_turn(user).await;
         }
         let (timing, acted_at) = match subject {
-            None => (Timing::Independent, position.arrived),
+            None => (Timing::Independent, *arrived),
             // TCP may have retransmitted it for a long time.
-            Some(_) if position.is_abandoned => (Timing::Late, position.arrived.min(self.app.connection.idle_since())),
-            Some(_) if *unread > limits::ACT_UNREAD_MAX => (Timing::Late, position.arrived),
-            Some(_) => (Timing::Prompt, position.arrived),
+            Some(_) if is_abandoned => (Timing::Late, self.app.connection.idle_since().min(*arrived)),
+            Some(_) if *unread > limits::ACT_UNREAD_MAX => (Timing::Late, *arrived),
+            Some(_) => (Timing::Prompt, *arrived),
         };
         AppRequest::new(Arc::clone(&self.app) as Arc<dyn Sender>, acted_at, timing, follows)
     }

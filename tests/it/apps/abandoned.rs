@@ -20,6 +20,7 @@ const OUTAGES_MS: [u64; 5] = [300, 1_000, 2_500, 5_000, 10_000];
 const INSIDE: &str = "GAGGLE_IT_NAMESPACE";
 /// An address of that namespace, from which an app connects.
 const PHONE: &str = "192.0.2.9";
+const CHAIN: &str = "add chain inet plug cut { type filter hook input priority 0; }";
 
 /// A cluster in which Ann has blocked her follower Bob.
 async fn with_block() -> (Site, [App; 2]) {
@@ -42,7 +43,7 @@ fn block_again_elsewhere(site: &Site, [ann, bob]: &[App; 2]) -> Value {
 async fn abandon(connections: [Connection; 2], bob: &App, outage: u64) {
     for (mut connection, action) in connections.into_iter().zip(["unblock", &format!("note?comment={outage}")]) {
         connection.post(&account(bob, action)).await;
-        sleep(Duration::from_millis(30)).await;
+        sleep(Duration::from_millis(100)).await;
     }
 }
 
@@ -88,6 +89,23 @@ fn shell(command: &str) -> Command {
     shell
 }
 
+fn nft(commands: &str) {
+    assert!(shell(&format!("nft '{commands}'")).status().unwrap().success());
+}
+
+/// A kept-alive connection whose round trips have taken 200 ms, because only its data has carried acknowledgements.
+async fn distant_connection(user: &App) -> Connection {
+    nft(&format!("{CHAIN}; add rule inet plug cut ip saddr {PHONE} tcp flags == ack drop"));
+    let (mut connection, round_trip) = (Connection::open(PHONE, user).await, Duration::from_millis(200));
+    sleep(round_trip).await;
+    connection.send_head("GET", "/api/v1/lists", 0).await;
+    assert_eq!(connection.status().await, 200);
+    sleep(round_trip).await;
+    connection.send("\r\n").await;
+    nft("flush table inet plug");
+    connection
+}
+
 /// Whether this is the test's own network namespace. Otherwise it runs the test in one, if this machine allows that.
 fn enter_namespace() -> bool {
     if std::env::var_os(INSIDE).is_some() {
@@ -129,17 +147,20 @@ async fn a_request_that_is_retransmitted_to_an_unplugged_machine_does_not_overta
         format!("ip daddr {PHONE}"),
     ];
     let rules = rules.map(|rule| format!("add rule inet plug cut {rule} drop")).join("; ");
-    let nft = |commands: &str| assert!(shell(&format!("nft '{commands}'")).status().unwrap().success());
     for outage in OUTAGES_MS {
-        let connections = [Connection::kept_alive(PHONE, ann).await, Connection::kept_alive(PHONE, ann).await];
-        nft(&format!("add chain inet plug cut {{ type filter hook input priority 0; }}; {rules}"));
+        let distant = [distant_connection(ann).await, distant_connection(ann).await];
+        let mut near = Connection::kept_alive(PHONE, ann).await;
+        nft(&format!("{CHAIN}; {rules}"));
         let end = Instant::now() + Duration::from_millis(outage);
-        abandon(connections, bob, outage).await;
+        near.post(&account(bob, "unblock")).await;
+        drop(near);
         let post = block_again_elsewhere(&site, &users);
         // This advances A's log, so that an early timestamp cannot save the block.
         bob.post(&format!("during {outage} ms"));
         sleep_until(end).await;
         nft("flush table inet plug");
+        // Loopback delivers a retransmission together with its close. From afar, the close follows a round trip later.
+        abandon(distant, bob, outage).await;
         check_block_holds(&site, &users, &post, outage).await;
     }
 }
