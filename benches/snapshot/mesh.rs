@@ -24,7 +24,7 @@ fn vector_of(hosts: &[HostStatus], name: &str) -> VersionVector {
     host.map(|host| host.vector.clone()).unwrap_or_default()
 }
 
-/// Starts two hosts, and then the empty one, and tells what that costs.
+/// Starts two hosts and then the empty one, and reports the cost of filling it.
 pub(crate) async fn measure(arguments: &Arguments, folder: &Path, size: &Size) {
     let (kept, max) = if arguments.log { (2_000_000_000, 2_000_000_000) } else { (2_000, 1_000_000) };
     let topology = lay_topology(folder, arguments.port, &format!("[log]\nkept = {kept}\nmax = {max}\n"));

@@ -1,10 +1,11 @@
 //! The command line: parses the arguments, runs a command, prints the result.
 //!
-//! Each command is a file in [`commands`]. They share, from the bottom up: [`escape`] and [`output`] (what is printed), [`failure`]
-//! (errors and exit statuses), [`options`] and [`arguments`] (flags), [`input`], [`posts`], [`short_id`] and [`when`] (texts, posts and times as
-//! people type them), [`profile`] and [`context`] (who asks which cluster), [`reach`] (what people are told while nobody
-//! answers), [`session`] (a person's session with the cluster), [`runner`] (the ways in which a command runs), [`cluster`] (the bridge to the operator tools), and
-//! [`chat`] (the prompt and CHAT on a terminal). [`complete`] answers a shell that completes a line.
+//! Each command is a file in [`commands`]. They share, from the bottom up: [`escape`] and [`output`] (printing),
+//! [`failure`] (errors and exit statuses), [`options`] and [`arguments`] (flags), [`input`], [`posts`], [`short_id`]
+//! and [`when`] (texts, posts and times as users type them), [`profile`] and [`context`] (the account and the cluster),
+//! [`reach`] (notices while no process responds), [`session`] (a user's session), [`runner`] (the ways in which a
+//! command runs), [`cluster`] (the bridge to the operator tools), and [`chat`] (the prompt and CHAT on a terminal).
+//! [`complete`] provides shell completion.
 
 mod arguments;
 mod attachments;
@@ -93,7 +94,7 @@ pub fn run(arguments: Vec<OsString>, api: gaggle_web::Api) -> ExitCode {
             (options.output(), check_text(&matches, &arguments).and_then(|()| execute(options, &matches, api)))
         }
         Err(error) if !error.use_stderr() => {
-            // Help and version are answers. A reader that has closed standard output has what it wanted.
+            // Help and version are not failures, even if the reader closes standard output early.
             let _ = error.print();
             return ExitCode::SUCCESS;
         }
@@ -142,10 +143,10 @@ fn execute(mut options: GlobalOptions, matches: &ArgMatches, api: gaggle_web::Ap
     }
 }
 
-/// One line, as for every failure: what is wrong, and the tip or the help that leads on.
+/// Formats a usage error as one line, like every failure: the problem, and a tip or a pointer to the help.
 fn usage_failure(error: &clap::Error, arguments: &[OsString]) -> Failure {
     let text = error.render().to_string();
-    // Whoever invents a flag does not want to pass it as a value.
+    // A user who types an unknown flag does not want to pass it as a value.
     let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
     let tip = tips.find(|tip| !tip.starts_with("to pass "));
     let known = command_line();
@@ -208,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn aliases_and_flags_behind_the_command_are_understood() {
+    fn aliases_and_flags_after_the_command_are_understood() {
         for (alias, verb) in [("follow bob", "join"), ("unfollow bob --id x", "leave"), ("post", "post")] {
             assert_eq!(parse(&format!("gaggle {alias}")).unwrap().subcommand_name(), Some(verb));
         }

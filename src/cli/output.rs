@@ -57,33 +57,32 @@ const LINES_MAX: usize = 12;
 tokio::task_local! {
     /// What a command prints while the terminal belongs to the prompt or to CHAT.
     static PRINTED: RefCell<String>;
-    /// What people write before a command there.
+    /// The prefix that users type before a command at the prompt or in CHAT.
     static PREFIX: &'static str;
 }
 
-/// Does something where people write this before a command, and takes what it prints on standard output and standard error
-/// instead of printing it.
+/// Runs `work` with this command prefix, and captures what it would print on standard output and standard error.
 pub(crate) async fn captured<T>(prefix: &'static str, work: impl Future<Output = T>) -> (T, String) {
     let work = async { (work.await, PRINTED.with(RefCell::take)) };
     PREFIX.scope(prefix, PRINTED.scope(RefCell::default(), work)).await
 }
 
-/// Of what [`captured`] has taken, the lines of [`Output::notice`].
+/// Selects the lines of [`Output::notice`] from [`captured`] output.
 pub(crate) fn notices(printed: &str) -> String {
     printed.split_inclusive('\n').filter(|line| line.starts_with("gaggle: ")).collect()
 }
 
-/// Adds a text to what [`captured`] takes, if that is under way.
+/// Appends a text to the [`captured`] output. Returns false if output is not being captured.
 fn is_captured(text: &str) -> bool {
     PRINTED.try_with(|printed| printed.borrow_mut().push_str(text)).is_ok()
 }
 
-/// Makes a text for a place where people write this before a command.
+/// Runs `make` with this command prefix, so that its messages name commands as the user would type them.
 pub(crate) fn at_place<T>(prefix: &'static str, make: impl FnOnce() -> T) -> T {
     PREFIX.sync_scope(prefix, make)
 }
 
-/// What people write before a command, where they read the text that names it.
+/// The prefix that the user types before a command in the current context.
 pub(crate) fn prefix() -> &'static str {
     PREFIX.try_with(|prefix| *prefix).unwrap_or("gaggle ")
 }
@@ -106,7 +105,7 @@ pub(crate) struct Output {
     warned: Warned,
 }
 
-/// What people are shown of a post that has a warning.
+/// How a post with a content warning is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Warned {
     /// The warning.
@@ -118,9 +117,9 @@ enum Warned {
 /// How times are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Times {
-    /// Whole: for files, and for programs that read what is meant for people.
+    /// In full, for files and for programs that read the text output.
     Full,
-    /// For somebody at a terminal.
+    /// For a user at a terminal.
     Short,
 }
 
@@ -149,7 +148,7 @@ impl Output {
         Self::new(Reader::Plain, Times::Full)
     }
 
-    /// The same, for somebody who wants to read what is behind warnings.
+    /// Makes this output also show the text that content warnings hide.
     pub(crate) fn opened(self) -> Self {
         Self { warned: Warned::Open, ..self }
     }
@@ -174,7 +173,8 @@ impl Output {
         self.raw(&format!("{text}\n"))
     }
 
-    /// Prints a line in which people read a post. On a terminal, its rows end behind words; CHAT sees to that itself.
+    /// Prints a line that contains a post. On a terminal it is wrapped between words, except in CHAT, which wraps it
+    /// itself.
     pub(crate) fn text_line(self, text: &str) -> Result<(), Failure> {
         let is_in_chat = PRINTED.try_with(|_| ()).is_ok();
         match columns().filter(|_| !self.is_json() && !is_in_chat) {
@@ -204,7 +204,7 @@ impl Output {
         if self.is_json() { self.line(&versioned(value)) } else { self.line(text) }
     }
 
-    /// Tells something that is not data.
+    /// Prints a notice on standard error.
     pub(crate) fn notice(self, code: &str, message: &str) {
         self.notice_at(Level::INFO, code, message);
     }
@@ -214,21 +214,21 @@ impl Output {
         self.error_line(level, json!({"notice": code, "message": message}), &format!("gaggle: {}", escape(message)));
     }
 
-    /// Tells somebody at a terminal what others need not know.
+    /// Prints a notice only for a user at a terminal.
     pub(crate) fn aside(self, text: &str) {
         if !self.is_json() && std::io::stderr().is_terminal() {
             self.error_line(Level::INFO, Value::Null, &self.paint(Paint::Dim, &escape(text)));
         }
     }
 
-    /// Shows on a terminal how far something is, in place of what this showed before. An empty text takes it away.
+    /// Replaces the progress line on a terminal. An empty text clears it.
     pub(crate) fn progress(self, text: &str) {
         if !self.is_json() && std::io::stderr().is_terminal() && knows_screens() {
             let _ = write!(std::io::stderr().lock(), "\r\u{1b}[K{}", escape(text));
         }
     }
 
-    /// Tells why something failed.
+    /// Reports a failure.
     pub(crate) fn failure(self, failure: &Failure) {
         if !failure.message.is_empty() {
             self.error_line(Level::ERROR, failure.to_json(), &failure.to_text());
@@ -238,7 +238,7 @@ impl Output {
     fn error_line(self, level: Level, value: Value, text: &str) {
         let line = if self.is_json() { versioned(value) } else { text.to_owned() };
         if !is_captured(&format!("{line}\n")) {
-            // If standard error is closed, nobody is left to be told.
+            // If standard error is closed, there is nowhere to report that.
             let _ = writeln!(std::io::stderr().lock(), "{}{line}", journal::priority(level));
         }
     }
@@ -285,7 +285,7 @@ impl Output {
         self.post_at(&self.time(time_of(post), reading), Paint::Name, post)
     }
 
-    /// A post for people, with its time in these words. One that concerns the reader has a mark, too, if there are no colours.
+    /// Formats a post with the given time. Without colours, a post that concerns the reader gets a mark.
     pub(crate) fn post_at(self, time: &str, name: Paint, post: &PostView) -> String {
         let details = &post.details;
         let time = self.paint(Paint::Dim, time);
@@ -315,7 +315,7 @@ impl Output {
         format!(" {}", self.paint(paint, &format!("[{mark}]")))
     }
 
-    /// What a post says, or the warning that its author has put before that. On a terminal, a long one leaves room for others.
+    /// A post's text or content warning. On a terminal, a long text is shortened.
     fn text(self, post: &PostView) -> String {
         let mut text = match (post.warning(), self.warned) {
             (Some(warning), Warned::Open) => escape_lines(&format!("{warning}\n{}", post.text)),
@@ -339,7 +339,7 @@ impl Output {
         format!("{text}  {}", self.paint(Paint::Dim, &more))
     }
 
-    /// What somebody did that concerns the reader, for people, with its time in these words.
+    /// Formats a notification with the given time.
     pub(crate) fn notification_at(self, time: &str, notification: &Notification) -> String {
         let is_direct = notification.post.as_ref().is_some_and(|post| post.visibility() == Visibility::Direct);
         let words = match notification.kind {
@@ -381,7 +381,7 @@ impl Output {
         format!("{} was deleted or hidden", self.paint(Paint::Dim, &short_id(id)))
     }
 
-    /// What has become of a post, behind its text.
+    /// The annotations that follow a post's text.
     fn counts(self, details: &PostDetails) -> String {
         let count = |count: u32, one: &str, more: &str| match count {
             0 => None,
@@ -403,12 +403,12 @@ impl Output {
     }
 }
 
-/// For a command that has more to do than to print, or a verdict: that nobody reads any more must not end it with success.
+/// Keeps a closed standard output from ending a command with success while it has work left or a verdict to return.
 pub(crate) fn read_or_not(printed: Result<(), Failure>) -> Result<(), Failure> {
     printed.or_else(|failure| if failure.kind == Kind::OutputClosed { Ok(()) } else { Err(failure) })
 }
 
-/// How the answer of `delete` begins. CHAT knows by it that its feed need not tell the same.
+/// The start of the output of `delete`. CHAT recognises it, and does not report the same deletion from its stream.
 pub(crate) fn told_deleted(id: &str) -> String {
     format!("deleted {}", short_id(id))
 }
@@ -465,7 +465,7 @@ pub(crate) fn count_text(count: u32) -> String {
     if count == limits::COUNT_MAX { format!("{count}+") } else { count.to_string() }
 }
 
-/// Bytes for people.
+/// Formats a size in bytes.
 pub(crate) fn bytes_text(bytes: u64) -> String {
     let units = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
     match units.iter().find(|(size, _)| bytes >= *size) {
@@ -474,17 +474,17 @@ pub(crate) fn bytes_text(bytes: u64) -> String {
     }
 }
 
-/// For people: to the second, in the machine's time zone.
+/// Formats a time to the second, in the machine's time zone.
 pub(crate) fn seconds_text(wall: Wall) -> String {
     zoned(wall).strftime("%Y-%m-%d %H:%M:%S").to_string()
 }
 
-/// For people: only the time of the day, to the minute.
+/// Formats the time of day, to the minute.
 pub(crate) fn minutes_text(wall: Wall) -> String {
     zoned(wall).strftime("%H:%M").to_string()
 }
 
-/// For people: only the day.
+/// Formats only the date.
 pub(crate) fn day_text(wall: Wall) -> String {
     zoned(wall).strftime("%A, %-d %B %Y").to_string()
 }

@@ -1,7 +1,7 @@
-//! While a command finds no process of its cluster: says early that there may be none, and what to do.
+//! Reports early that a command cannot reach its cluster, and what to do about it.
 //!
-//! A program that uses the client library waits, because a cluster that restarts is a pause. Somebody who has just typed a
-//! command wants to know within a second that nothing runs.
+//! The client library keeps waiting, because the cluster may only be restarting. A user who has just typed a command
+//! wants to know within a second that nothing is running.
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -16,14 +16,15 @@ use crate::failure::{Failure, Kind};
 use crate::output::Output;
 use gaggle_net::nat;
 
-/// A cluster that runs has answered by then.
+/// A running cluster normally responds within this time.
 const FIRST_WAIT: Duration = Duration::from_millis(100);
-/// How long the refusal of another machine may take.
+/// How long another machine may take to report a closed port.
 const REFUSAL_WAIT: Duration = Duration::from_millis(400);
-/// When people are told what is being waited for, after the waits above.
+/// The further delay, after the waits above, before a notice is printed.
 const NOTICE_WAIT: Duration = Duration::from_millis(500);
 
-/// Returns only if there is nobody to wait for, at any address. Until then, tells once what is waited for.
+/// Returns a failure if all ports are closed, or if no address has a route. Otherwise prints one notice and never
+/// returns.
 pub(crate) async fn watch(output: Output, target: &Target) -> Failure {
     sleep(FIRST_WAIT).await;
     let addresses: Vec<SocketAddr> = target.processes.iter().map(|process| nat::translate(process.addr)).collect();
@@ -51,7 +52,7 @@ pub(crate) async fn watch(output: Output, target: &Target) -> Failure {
     std::future::pending().await
 }
 
-/// Why all of these addresses refuse, if they do so for one reason.
+/// The error of probing these addresses, if it is the same for all of them.
 async fn common_refusal(addresses: &[SocketAddr]) -> Option<ErrorKind> {
     let mut probes: JoinSet<_> = addresses.iter().copied().map(refusal).collect();
     let first = probes.join_next().await?.ok()??;
@@ -61,9 +62,8 @@ async fn common_refusal(addresses: &[SocketAddr]) -> Option<ErrorKind> {
     Some(first)
 }
 
-/// Whether the machine with this address says that no program has the port, or this one that there is no way to it. The answer to a
-/// datagram tells the first, but only on a socket that is connected: the one of QUIC is not. An empty datagram is no packet of QUIC, and
-/// is ignored.
+/// Probes an address for a closed port or a missing route. Only a connected socket learns of a closed port, so QUIC's
+/// socket cannot be used. The probe is an empty datagram, which a QUIC server ignores.
 async fn refusal(addr: SocketAddr) -> Option<ErrorKind> {
     let any = if addr.is_ipv4() { (Ipv4Addr::UNSPECIFIED, 0).into() } else { (Ipv6Addr::UNSPECIFIED, 0).into() };
     let probe = async {
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_ports_that_nobody_has_refuse() {
+    async fn only_closed_ports_fail_the_probe() {
         let taken = UdpSocket::bind("127.0.0.1:0").await.unwrap();
         let free = UdpSocket::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
         let taken = taken.local_addr().map(|addr| (taken, addr)).unwrap();

@@ -1,4 +1,4 @@
-//! The cluster's status: all of it for programs, and for people tables that fit their terminal.
+//! Formats the cluster's status, as complete JSON or as tables that fit a terminal.
 //!
 //! The JSON derives from the status types of the wire: a new field of theirs appears by itself. Only values that are not
 //! plain (numbers, names, yes or no) are written down here.
@@ -224,7 +224,7 @@ fn link_text(Link { hosts: [one, other], via, .. }: &Link) -> String {
 
 fn host_row(host: &HostStatus, all: &[HostStatus]) -> Value {
     let id = |id: Option<ProcessId>| json!(id.map(|id| id.to_string()));
-    // Nothing is known of a host that was never heard of, or where nobody has served since it started.
+    // A host has no figures if it has never reported, or has had no primary since it started.
     // The last figures of an unreachable host are outdated, because it keeps replicating through the others.
     let is_known = (host.serving.is_some() || host.entries > 0) && reach(host, all) != Reach::Indirect;
     let known = |value: Value| if is_known { value } else { Value::Null };
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_that_another_hears_is_unreachable_and_not_down() {
+    fn a_host_that_another_reaches_is_unreachable_and_not_down() {
         let hearing = |name: &str, lost: [(&str, u8); 2]| {
             let heard =
                 lost.map(|(other, lost_percent)| HeardHost { host: other.parse().unwrap(), clock_us: 0, lost_percent });
@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_of_a_host_is_not_nothing() {
+    fn unknown_figures_of_a_host_are_not_shown_as_zero() {
         let starts = HostStatus { serving: None, entries: 0, ..host("a", "A1") };
         let row = host_row(&starts, &[]);
         assert_eq!([&row["entries"], &row["disk_bytes"], &row["digest"]], [&Value::Null; 3]);
@@ -416,7 +416,7 @@ mod tests {
         assert_eq!(titles(6), "HOST PROCESS ROLE ADDRESS STATE PID DUTIES");
         assert_eq!(titles(7), "a A1 worker 127.0.0.1:7001 up 42 serve relay");
         assert!(text.lines().all(|line| line.len() <= 80), "{text}");
-        // Whoever reads LEGEND finds each title of the first table that does not speak for itself.
+        // LEGEND explains each heading of the first table that is not obvious.
         for title in titles(2).split(' ').filter(|title| !["HOST", "DISK"].contains(title)) {
             assert!(LEGEND.lines().any(|line| line.starts_with(title)), "{title}");
         }

@@ -1,4 +1,4 @@
-//! Whole hosts that are lost, and come back, with or without their data; and everything at once.
+//! Tests in which one host or the whole cluster fails, and returns with or without its data.
 
 use gaggle_base::id::VersionVector;
 use gaggle_client::{LiveList, ShownPost};
@@ -20,7 +20,7 @@ async fn lose(host: &'static str, meanwhile: impl AsyncFn(&Cluster)) {
     cluster.kill_host(host).await;
     cluster.wait("seen as down", |status| !status.host(host).up).await;
     let seen = Instant::now();
-    // New people find a way in, to another host.
+    // New users connect to another host.
     let new = User::login(&cluster, "newcomer").await;
     assert_ne!(new.host().as_deref(), Some(host));
     meanwhile(&cluster).await;
@@ -69,7 +69,7 @@ async fn a_host_whose_data_was_emptied_fetches_it_from_the_others() {
     lose("lenss4", async |cluster| std::fs::remove_dir_all(cluster.path("data/lenss4")).unwrap()).await;
 }
 
-/// Who starts next would take the others for dead, and serve beside them.
+/// Without pid files, the next process to start would consider its siblings dead, and serve beside them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: a long series of faults"]
 async fn processes_find_each_other_after_their_pid_files_were_taken_away() {
@@ -116,7 +116,7 @@ async fn everything_is_stopped_and_started_again() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for timers"]
-async fn what_all_hosts_have_lost_is_told_once_and_forgotten() {
+async fn entries_lost_by_all_hosts_are_reported_once() {
     let mut cluster = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.stop();
@@ -166,13 +166,14 @@ async fn everything_is_killed_while_people_post_and_nothing_acknowledged_is_lost
     cluster.kill_all();
     cluster.start_again().await;
     let back = Instant::now();
-    // The same clients go on, with the requests that had no answer.
+    // The same clients continue, and retry the requests that had no response.
     load.wait_for_posts(10 * PEOPLE).await;
     let (history, _people) = load.finish(&cluster).await;
     println!("all killed: longest pause {:.1?}", history.longest_pause(killed, back));
 }
 
-/// Only a disk that forgets tells whether a sync came before the answer: the kernel keeps what a killed process has written.
+/// Only a disk that loses unsynced writes shows that the sync precedes the response, because the kernel keeps what a
+/// killed process has written.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs to mount a file system"]
 async fn the_power_fails_everywhere_while_people_post_and_nothing_acknowledged_is_lost() {
@@ -194,7 +195,7 @@ async fn the_power_fails_everywhere_while_people_post_and_nothing_acknowledged_i
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: a long series of faults"]
-async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were() {
+async fn readers_resume_after_a_host_restarts_with_an_empty_disk() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
     let ann = User::login_at(&cluster, "ann", "lenss3").await;
     let bob = User::login_at(&cluster, "bob", "lenss4").await;
@@ -205,7 +206,7 @@ async fn a_host_that_lost_its_disk_begins_anew_and_readers_go_on_where_they_were
     let texts = |posts: Vec<ShownPost>| posts.into_iter().map(|post| post.text).collect::<Vec<_>>();
     let first = bob.timeline().await.remove(0).cursor;
 
-    // Its epochs begin anew, too, and people know of a later one, with another primary.
+    // Its epochs restart too, while clients remember a later epoch with another primary.
     let status = cluster.wait("served", |status| status.host("lenss3").serving.is_some()).await;
     let primary = &status.host("lenss3").serving;
     signal(status.process(primary.as_ref().unwrap()).pid, Signal::KILL);

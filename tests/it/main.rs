@@ -2,7 +2,7 @@
 //! `tests/api`. `.ci/run` also runs the ignored tests, which are slow or need other programs.
 //!
 //! Each test has a cluster of its own, on free ports and in a temporary folder, and leaves no process behind, even if it
-//! is killed (`tests/kit/processes/keeper.rs`). Nothing is timed: every condition is waited for, and pauses are printed, not judged.
+//! is killed (`tests/kit/processes/keeper.rs`). Nothing is timed: every condition is waited for, and pauses are only printed.
 //! Set `GAGGLE_IT_KEEP` to keep the folder of a test that fails, and `GAGGLE_LOG` to choose what the processes log.
 //!
 //! These tests import the members, not the `gaggle` facade: through that, they would link the gateway and the command line

@@ -11,7 +11,7 @@ use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::{Cluster, PATIENCE, Ups};
 
 #[test]
-fn systemd_is_told_that_a_process_is_ready_and_lives_also_after_a_reload() {
+fn systemd_gets_ready_and_watchdog_notifications_across_a_reload() {
     let cluster = Cluster::prepare(Ups::One);
     let path = cluster.path("notify");
     let socket = UnixDatagram::bind(&path).unwrap();

@@ -73,7 +73,7 @@ async fn a_line_that_was_never_stored_is_given_back() {
     stays.types("one\r");
     leaves.types("two\r\x04");
     leaves.shows("Ctrl-C to give up").await;
-    // The cluster begins anew, and knows nobody.
+    // The cluster restarts empty, without any account.
     std::fs::rename(cluster.path("data"), cluster.path("lost")).unwrap();
     HOSTS.into_iter().for_each(|host| cluster.start_host(host));
     stays.shows("not stored: one").await;

@@ -1,4 +1,4 @@
-//! What this machine can do: no system that keeps its promises is faster.
+//! Measures this machine's limits, which no system can exceed without weakening its guarantees.
 
 use std::fs::File;
 use std::io::Write;

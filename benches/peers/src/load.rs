@@ -24,7 +24,7 @@ pub trait Connection: Send + 'static {
     /// Stores a post on two machines' disks, or what the system's own page calls durable.
     fn post(&mut self, author: usize, text: String) -> impl Future<Output = Result<()>> + Send;
 
-    /// Gives somebody new a name that nobody else has.
+    /// Registers a new user under a unique name.
     fn register(&mut self, _person: usize) -> impl Future<Output = Result<()>> + Send {
         async { bail!("it has no people") }
     }
@@ -34,7 +34,7 @@ pub trait Connection: Send + 'static {
         async { bail!("it has no people") }
     }
 
-    /// Leaves somebody.
+    /// Unfollows a user.
     fn leave(&mut self, _person: usize, _other: usize) -> impl Future<Output = Result<()>> + Send {
         async { bail!("it has no people") }
     }
@@ -65,7 +65,7 @@ struct Client<C> {
 }
 
 impl<C: Connection> Client<C> {
-    fn stranger(&mut self, place: usize) -> usize {
+    fn not_followed(&mut self, place: usize) -> usize {
         let (person, joined) = &self.people[place];
         loop {
             let other = self.weights.sample(&mut self.random);
@@ -85,7 +85,7 @@ impl<C: Connection> Client<C> {
     async fn get_acquainted(&mut self) -> Result<()> {
         for place in 0..self.people.len() {
             for _ in 0..JOINED {
-                let other = self.stranger(place);
+                let other = self.not_followed(place);
                 self.people[place].1.push(other);
             }
             let (person, joined) = &self.people[place];
@@ -110,7 +110,7 @@ impl<C: Connection> Client<C> {
     async fn join_or_leave(&mut self, place: usize) -> Result<()> {
         let (person, joined) = (self.people[place].0, self.people[place].1.len());
         if joined == 0 || self.random.random() {
-            let other = self.stranger(place);
+            let other = self.not_followed(place);
             self.people[place].1.push(other);
             return self.connection.join(person, &[other]).await;
         }

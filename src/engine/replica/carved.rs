@@ -1,5 +1,9 @@
 //! Rebuilds requests from rows that were *carved* out of a damaged store, by scanning its file for intact ones.
 //!
+//! A *request* is one write of a user. Its own row lists the log entries that carry it, and its content is in the row
+//! of its *effect*, such as a post. The *trim* is the timestamp before which posts have expired. Rebuilt requests are
+//! returned as snapshot chunks, which a replica merges like those of any other host.
+//!
 //! The rows come in any order, and free pages add outdated versions of them. Those are harmless, because versions of a
 //! request merge like those of two replicas. A request survives if its log entry is intact, or if both its own row and
 //! the row of its effect are. To bound memory, one [`Carved`] covers only a range of keys.

@@ -3,6 +3,10 @@
 //! A cutoff is an ordinary request with a UUIDv7 id. It makes every request *void* that is in its [`Scope`] and whose
 //! id is a UUIDv7 up to its own. The highest cutoff of a scope replaces the others, so merges still commute (P5).
 //!
+//! A scope is a user's writes that overwrite one record, a set of entries, or the *forgettable* requests. Those are
+//! otherwise removed by the *trim*, the timestamp before which posts have expired (see [`request_age`]). Each scope's
+//! cutoffs are stored as the writes of a synthetic user, its *owner*.
+//!
 //! Ids are compared because all entries that carry a request have the same one. Their timestamps differ, so a retry
 //! that another host accepted later could escape a cutoff by timestamp, and undo a newer write (P2).
 //!

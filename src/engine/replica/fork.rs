@@ -1,10 +1,14 @@
-//! Forks: one origin has made two entries with the same sequence number.
+//! Forks: one origin (one log of one host) has made two entries with the same sequence number.
 //!
 //! A machine that is reverted or cloned together with its memory does that. The tables can hold both branches, because
 //! they are keyed by request. A log holds only one, so it is truncated past the fork.
 //!
 //! Streams and jobs follow the log, so they would miss the other branch. This module merges a chunk of rows and reports
 //! what it has added ([`Gained`]), so that the caller can deliver that to them.
+//!
+//! A *chunk* is a part of another host's tables. It has a row for each *request*, which is one write of a user. The row
+//! lists the request's *carriers*, the entries that contain it: a retry at another host adds one. It also lists the
+//! *revisions*, which edit or delete the request's *effect*, such as a post.
 
 use serde::{Deserialize, Serialize};
 

@@ -2,6 +2,9 @@
 //!
 //! A host recognises a retry by its id, but cannot keep every id forever. A UUIDv7 contains its creation time, so hosts
 //! can reject one that is too old, and then safely *forget* it. Other ids have no time, and are never forgotten.
+//!
+//! Hosts forget by the *trim*, the replicated timestamp before which posts have expired. Unlike their clocks, it is the
+//! same at all hosts that hold the same entries.
 
 use uuid::Uuid;
 

@@ -71,7 +71,7 @@ enum Saved {
 }
 
 impl Job {
-    /// `founder` tells the cluster from others with its name. Returns `None` while another process has the host's job.
+    /// `founder` distinguishes clusters with the same name. Returns `None` while another process has the host's job.
     pub fn try_new(file: &TopologyFile, host: HostId, founder: UserId) -> Result<Option<Self>, Error> {
         let (config, folder) = (file.backup()?, file.place(host).folder());
         let failed = |error: io::Error| {

@@ -168,7 +168,7 @@ impl NewMachine {
     }
 }
 
-/// The issuing host treats this machine's keys as a stranger's until it has written them to its files.
+/// The issuing host does not trust this machine's keys until it has written them to its files.
 async fn fetch_when_trusted(
     client: &Client,
     token: &Token,

@@ -42,7 +42,7 @@ pub(super) struct Bid {
     pub(super) priority: u64,
     /// The number under which it holds or takes the address.
     pub(super) claim: u64,
-    /// The highest claim of the gateways that it hears, for those that are cut off from the holder.
+    /// The highest claim that it receives from other gateways, repeated for those that are cut off from the holder.
     pub(super) seen: u64,
 }
 
@@ -54,7 +54,7 @@ pub(super) struct View {
     /// The hosts that it reaches, including its own.
     pub(super) hosts_up: usize,
     pub(super) has_majority: bool,
-    /// The other gateways that it hears.
+    /// The other gateways whose bids it receives.
     pub(super) peers: BTreeMap<ProcessId, Bid>,
     /// Those that are about to restart.
     pub(super) restarting: Vec<ProcessId>,

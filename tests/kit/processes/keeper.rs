@@ -1,4 +1,4 @@
-//! `gaggle up`, or one `gaggle node`, kept by a shell that ends it when this program is gone, however it went.
+//! Runs `gaggle up` or one `gaggle node` under a shell that kills it when the test program ends for any reason.
 //!
 //! The shell waits at the other end of a pipe that this program holds: when the pipe is closed, by us or by the kernel,
 //! it kills `up`, which takes its children along. (A parent-death signal would need unsafe code here.)

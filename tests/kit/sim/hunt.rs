@@ -1,4 +1,4 @@
-//! The search for a seed in which the checker detects a mutant.
+//! The search for a seed in which the checker detects a *mutant*, a known bug that is reintroduced on purpose.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

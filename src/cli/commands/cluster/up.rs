@@ -34,21 +34,21 @@ use gaggle_ops::clock::now;
 use page_link::page_link;
 use removal::{check_member, removed};
 
-/// How often the cluster is asked until it is ready.
+/// The interval between status requests until the cluster is ready.
 const ASK_UNTIL_READY: Duration = Duration::from_millis(25);
-/// How often it is asked afterwards, for the live table.
+/// The interval between later status requests, for the live table.
 const ASK_WHEN_READY: Duration = Duration::from_millis(500);
 /// How often the topology file is read again while nothing is wrong with it.
 const RECHECK: Duration = Duration::from_secs(3);
-/// How long one answer may take: a process that starts does not answer.
+/// The timeout of a status request. A process does not respond while it starts.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
-/// After this, the table says that nobody answers.
+/// After this long without a response, the table reports that no process responds.
 const SILENCE: Duration = Duration::from_secs(3);
 /// How long the processes of an earlier `up` that was killed may take to end: the kernel kills them with it.
 const END_WAIT: Duration = Duration::from_secs(1);
-/// How often it is looked whether they have.
+/// The interval between checks of whether those processes have ended.
 const LOOK_AGAIN: Duration = Duration::from_millis(10);
-/// Who waits for longer wants to know why.
+/// If the start takes longer than this, the reasons are reported.
 const START_USUAL: Duration = Duration::from_secs(3);
 /// How long routine log lines may wait for the site's URL.
 const HOLD_MAX: Duration = Duration::from_secs(30);
@@ -98,9 +98,9 @@ struct View {
     /// In plain output, the routine log lines that wait until the site's URL is printed. `None` once they do not.
     held: Option<Vec<String>>,
     ready: Option<String>,
-    /// The link of the page, once it is known.
+    /// The URL of the web UI, once it is known.
     link: Option<String>,
-    /// The children that are ready. The status alone does not tell: somebody else may run the same processes.
+    /// The children that are ready. The status is not enough, because another command may run the same processes.
     children: BTreeSet<ProcessId>,
     /// The children that could not start.
     failed: BTreeSet<ProcessId>,
@@ -164,11 +164,11 @@ fn data_note(context: &Context, file: &TopologyFile) -> Option<String> {
     Some(format!("the reference cluster keeps its data and keys in {}", folder.display()))
 }
 
-/// Looks whether the processes can be started, before the first one is.
+/// Checks that the processes can start, before any of them is started.
 async fn check_free(file: &TopologyFile, hosts: &[HostId]) -> Result<(), Failure> {
     let deadline = now() + END_WAIT;
     loop {
-        // What cannot be looked at, a process will refuse with the reason.
+        // If the check itself fails, the process will report the reason when it starts.
         let found = hosts.iter().find_map(|host| file.occupied(*host).ok().flatten());
         match found {
             None => return Ok(()),
@@ -295,7 +295,7 @@ fn cannot_start(id: ProcessId, status: Option<i32>, message: &str) -> Failure {
         .hint("check with `gaggle status` whether the cluster is already running; otherwise run `gaggle doctor`")
 }
 
-/// Asks for the status again and again, whatever process answers. Tells also if none does.
+/// Polls the status from any process that responds, and also reports when none does.
 async fn ask(
     context: Context,
     file: TopologyFile,
@@ -412,7 +412,7 @@ impl View {
         hosts.iter().copied().filter(|host| left.contains(host)).collect()
     }
 
-    /// Tells that a process could not start, or that its host does not run, if that was the last one.
+    /// Reports that a process could not start or, if it was its host's last one, that the host is not running.
     fn failure(&mut self, file: &TopologyFile, id: ProcessId, failure: &Failure) -> Result<(), Failure> {
         let Some(host) = file.topology.process(id).map(|process| process.host) else { return Ok(()) };
         let mut line = failure.message.clone();
@@ -462,7 +462,7 @@ impl View {
         Ok(())
     }
 
-    /// Prints the link of the page, if there is one.
+    /// Prints the URL of the web UI, if there is one.
     fn link(&mut self, link: Option<String>) -> Result<(), Failure> {
         self.link = link;
         match &self.link {
@@ -484,7 +484,7 @@ impl View {
         for line in self.missing.values() {
             text.push_str(&format!("{}\n", self.context.output.paint(Paint::Bad, &escape(line))));
         }
-        // What is missing in the first moments is no news.
+        // Processes are expected to be missing just after the start.
         if self.ready.is_some() || now() > self.started + START_USUAL {
             match self.status.as_ref().filter(|_| now() < self.answered + SILENCE) {
                 Some(status) => text.push_str(&status_text(self.context.output, &self.cluster, status)),

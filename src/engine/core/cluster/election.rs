@@ -1,4 +1,5 @@
-//! The bully election (Garcia-Molina 1982) for one duty.
+//! The bully election (Garcia-Molina 1982) for one [`Duty`]: accepting a host's writes (`Serve`), replicating its log
+//! (`Relay`), or assigning clients to hosts (`Direct`).
 //!
 //! All candidates derive the same ranking from the topology. A candidate that finds the leader gone *campaigns*: it
 //! sends `Election` to the live candidates that outrank it. They respond with `Alive`, and the candidate leaves the

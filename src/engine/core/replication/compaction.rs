@@ -3,6 +3,11 @@
 //! Compaction begins while all hosts are up and agree on the time, so none of them accepts an old request id any more. Its
 //! first step waits until every host holds what any of them held then. A host that is away therefore suspends compaction,
 //! and its writes merge into whole histories when it returns. A purge is local, and waits for nobody.
+//!
+//! A [`Compaction`] goes from `Idle` to `Waiting` when its pause is over. It moves to `Persisting` once the step is due
+//! and, except in a purge, all hosts hold the step's entries. If they still do not after `COMPACTION_DELAY`, it returns
+//! to `Idle`. A commit leads to `Waiting` if there is a further step, and to `Idle` if the pass has finished or failed.
+//! So a pass never has more than one step at the store.
 
 use std::time::Duration;
 

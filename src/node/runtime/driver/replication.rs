@@ -1,4 +1,8 @@
-//! The driver's reads for other hosts.
+//! The driver's reads of log entries and snapshot chunks for other hosts. Each result becomes an input of the node.
+//!
+//! A damaged store that no other host can replace is the *last replica*. Its snapshots are made by scanning its files
+//! for intact rows, which is a long read. If the damage has crashed a process, reads of the older log are reported as
+//! failed, so that the peer gets such a snapshot instead.
 
 use super::{Driver, Length};
 use gaggle_base::id::{Origin, Seq};

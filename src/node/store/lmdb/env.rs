@@ -40,7 +40,7 @@ const DATABASES_MAX: u32 = 32;
 const IDENTITY: &str = "identity";
 const KEY_CLUSTER: &[u8] = b"cluster";
 pub(super) const KEY_HOST: &[u8] = b"host";
-/// Says that the store has a journal: without its file, it is not whole.
+/// Records that the store has a journal, and is incomplete without that file.
 const KEY_JOURNAL: &[u8] = b"journal";
 
 /// Its read transactions may move between threads, and one thread may have several.
@@ -61,7 +61,7 @@ impl std::fmt::Display for StoreIdentity {
     }
 }
 
-/// Tells a file from another one with the same path.
+/// Distinguishes a file from another one that has had the same path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct FileId {
     device: (u32, u32),
@@ -260,7 +260,7 @@ pub(super) fn open(
     let _in_store = InStore::enter();
     let opener = Opener { folder, identity, journal_bytes: options.journal, if_missing };
     let place = folder.join(SUBFOLDER);
-    // LMDB would begin anew.
+    // LMDB would create an empty store.
     if has_lost_tables(&place) {
         return Err(opener.damaged(format!("{} is missing", Files::DATA)));
     }
@@ -338,14 +338,13 @@ fn open_environment(place: &Path, map_bytes: usize) -> heed::Result<StoreEnv> {
     unsafe { options.flags(EnvFlags::NO_READ_AHEAD).open(place) }
 }
 
-/// Whether the end of the data file is missing. LMDB does not look, and a read of a missing page kills the process with
-/// SIGBUS.
+/// Whether the data file is truncated. LMDB does not check, and reading a missing page kills the process with SIGBUS.
 fn is_cut_short(env: &StoreEnv) -> heed::Result<bool> {
     let page_bytes = u64::from(env.unnamed_database_stat().page_size);
-    // Before the size of the file: other processes may let it grow, and write pages before they count them.
+    // Read this before the file's size: other processes may grow the file, and write pages before they count them.
     let wanted = (env.info().last_page_number as u64 + 1) * page_bytes;
-    // LMDB counts pages that a transaction took and gave back, but does not write them. They are few, and may be the last. A whole
-    // store that is refused would be worse than a cut one that is not.
+    // LMDB counts pages that a transaction allocated and freed, but does not write them. They are few, and may be the
+    // last. Rejecting an intact store would be worse than accepting a truncated one.
     let unwritten = wanted / 8 + 16 * page_bytes;
     Ok(env.real_disk_size()? + unwritten < wanted)
 }

@@ -1,15 +1,15 @@
 //! The journal: commits that are on disk, and whose rows are not in the tables yet.
 //!
-//! LMDB writes every page that a commit changes, all over its file, and syncs twice. So a commit goes to the end of this
-//! file instead, with one sync. The next one that does not fit takes all of its rows into the tables, and the journal begins
-//! anew. Both happen under LMDB's write lock. Readers put the rows of the journal over those of the tables ([`super::rows`]).
+//! LMDB writes every page that a commit changes, all over its file, and syncs twice. So a commit is appended to this
+//! file instead, with one sync. A commit that does not fit moves the journal's rows into the tables, and resets the
+//! journal. Both happen under LMDB's write lock. Readers overlay the journal's rows on the tables ([`super::rows`]).
 //!
 //! A record is a checksum, a length and the rows. Each checksum covers the one before it, and the first one the LMDB
-//! transaction that the journal follows. So the journal ends where a record was not written whole, or is of an earlier time.
+//! transaction that the journal follows. So the journal ends at a record that is incomplete or predates the last reset.
 //!
-//! A second file says how far the journal is synced: a reader never sees anything that is not yet on disk. It need not
-//! survive a power failure: whoever opens the store, or takes the lock, syncs what it finds. If the journal ends before what
-//! is known to be synced, it was damaged, and nothing more is written.
+//! A second file records how far the journal is synced, so that readers see only durable rows. It need not survive a
+//! power failure, because a process syncs the journal when it opens the store or takes the lock. A journal that ends
+//! before its synced position is damaged, and nothing more is written.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Write as _};
@@ -51,12 +51,12 @@ impl Place {
         Self { txn, end: 0, sum, newer: Newer::default() }
     }
 
-    /// Names the rows here.
+    /// The version of the rows at this position.
     pub(super) fn version(&self) -> RowsVersion {
         RowsVersion(self.txn, self.end)
     }
 
-    /// Names the rows once the tables have taken them in.
+    /// The version that the rows have once they are moved into the tables.
     pub(super) fn version_in_tables(&self) -> RowsVersion {
         RowsVersion(self.txn + 1, 0)
     }
@@ -74,7 +74,7 @@ impl Place {
     }
 }
 
-/// The finding that commits are missing which were on disk.
+/// The damage to report when durable commits are missing.
 pub(super) fn damage() -> Damage {
     Damage::new("the journal is damaged")
 }
@@ -112,7 +112,7 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    /// Makes an empty one. Its blocks are on disk, so that a sync writes nothing but the records.
+    /// Creates an empty journal. Its blocks are allocated now, so that a sync writes only the records.
     pub(super) fn create(folder: &Path, bytes: usize) -> io::Result<()> {
         let create =
             |name| OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(folder.join(name));
@@ -138,7 +138,7 @@ impl Journal {
     }
 
     fn known(&self) -> MutexGuard<'_, Place> {
-        // Each change leaves a place that is right.
+        // Every update leaves a valid position, so a poisoned lock is harmless.
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -146,8 +146,8 @@ impl Journal {
         self.written.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The rows that belong over the tables as this transaction sees them. None if the journal has begun anew since: only a
-    /// later transaction sees what it was.
+    /// The rows to overlay on the tables of this transaction. Returns `None` if synced records are unreadable, or if
+    /// the journal has been reset since, in which case only a later transaction sees its former rows.
     pub(super) fn over(&self, txn: usize) -> io::Result<Option<Place>> {
         let txn = txn as u64;
         let mut known = self.known();
@@ -171,7 +171,7 @@ impl Journal {
         Ok(Some(known.clone()))
     }
 
-    /// The end of the journal after this transaction, for whoever holds the write lock.
+    /// The end of the journal after this transaction. The caller must hold the write lock.
     pub(super) fn last(&self, txn: usize) -> io::Result<Place> {
         let written = self.written().take();
         // A new primary's readers need the same records next, and clients wait for both.
@@ -207,15 +207,15 @@ impl Journal {
         *self.written() = Some(last);
     }
 
-    /// Linux tells a failed write once to each process that had the file open. The one that failed by it is gone, and has told nobody of
-    /// what it wrote last: that is written again. So it must not end its successor, too.
+    /// Clears a write error of the previous primary, which Linux reports once to each process that had the file open.
+    /// That write was never acknowledged and is written again, so its error must not end the successor too.
     pub(super) fn forget_failure(&self) {
         if let Err(error) = self.file.sync_data() {
             tracing::warn!(%error, "the previous primary had a disk error");
         }
     }
 
-    /// Bytes that wait for their way into the tables.
+    /// The bytes that have not been moved into the tables yet.
     pub(super) fn waiting_bytes(&self) -> u64 {
         self.written().as_ref().map_or(0, |last| last.end)
     }
@@ -225,7 +225,8 @@ impl Journal {
         self.bytes
     }
 
-    /// The end is kept for those who take over. On a full disk the tables cannot take the journal in, and without an epoch nobody would serve.
+    /// The capacity for ordinary commits. The rest is reserved so that a new primary can take its epoch on a full disk,
+    /// where the journal cannot be moved into the tables.
     pub(super) fn bytes_for_commits(&self) -> u64 {
         self.bytes - self.bytes / 16
     }
@@ -244,7 +245,7 @@ impl Journal {
         Ok(())
     }
 
-    /// Overwrites the outdated records after the last one, for whoever holds the write lock.
+    /// Overwrites the outdated records after the last one. The caller must hold the write lock.
     pub(super) fn erase_after(&self, last: &Place) -> io::Result<()> {
         // This needs no sync: the system writes it soon, and the writer erases again after a restart.
         self.file.write_all_at(&vec![0; to_usize(self.bytes - last.end)], last.end)
@@ -368,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_sees_what_is_synced_and_asks_again_if_the_journal_began_anew() {
+    fn a_reader_sees_only_synced_records_and_retries_after_a_reset() {
         let folder = tempfile::tempdir().unwrap();
         let (writer, reader) = (journal(folder.path()), Journal::open(folder.path(), 5).unwrap());
         let over = |txn| reader.over(txn).unwrap().map(|place| place.newer);
@@ -377,10 +378,10 @@ mod tests {
         writer.sync(first.clone()).unwrap();
         assert_eq!(over(5), Some(first.newer.clone()));
         let second = append(&writer, 5, 2);
-        // The writer was killed. Whoever gets the lock after it goes on behind what it wrote.
+        // The writer was killed. The next holder of the lock continues after its records.
         assert_eq!(reader.last(5).unwrap().newer, second.newer);
         assert_eq!(over(5), Some(second.newer));
-        // The tables took all in, with the transaction 6.
+        // Transaction 6 has moved all rows into the tables.
         let anew = append(&writer, 6, 3);
         writer.sync(anew.clone()).unwrap();
         assert_eq!(over(5), None);

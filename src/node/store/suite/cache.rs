@@ -32,7 +32,7 @@ fn ask(key: PublicKey, id: RequestId, op: WriteOp) -> Write {
     Write::Request(WriteRequest { key, id, op, rules: Default::default() })
 }
 
-/// Somebody at another host has had this name for longer.
+/// A user at another host registered this name earlier.
 fn earlier_claim(name: &str) -> Write {
     let (origin, key) = (Origin { host: name.parse().unwrap(), incarnation: 1 }, key(usize::from(name.as_bytes()[0])));
     let entry = Entry {
@@ -46,7 +46,7 @@ fn earlier_claim(name: &str) -> Write {
     Write::Batch(EntryBatch { origin, from: Seq(1), entries: vec![entry.encode()] })
 }
 
-/// What people do. Much of it is refused.
+/// The users' operations, many of which are rejected.
 #[derive(Default)]
 struct Script {
     requests: usize,
@@ -63,7 +63,7 @@ impl Script {
         ask(key, id, op)
     }
 
-    /// All have a name, have joined each other, and have posted.
+    /// All users have registered, followed each other and posted.
     fn beginning(&mut self) -> Vec<Write> {
         let everybody = || NAMES.into_iter().enumerate();
         let names = everybody().map(|(who, name)| (who, WriteOp::register(name.parse().unwrap())));
@@ -117,7 +117,7 @@ proptest! {
     #[test]
     fn the_cache_changes_no_answer(steps in proptest::collection::vec((0..22_u8, 0..NAMES.len(), 0..100_usize), 0..80)) {
         let folder = tempfile::tempdir().unwrap();
-        // The tables take the journal in after every few commits.
+        // The journal is moved into the tables every few commits.
         let store = with_journal(folder.path(), 4 << 10);
         let epoch = store.take_epoch(&writer("W5", 5)).unwrap().epoch;
         let (mut script, mut cache) = (Script::default(), Cache::default());

@@ -1,4 +1,4 @@
-//! Chooses a member's next call.
+//! Chooses the next call of a *member*, a simulated user who also writes restricted posts. Chances are out of 1,000.
 //!
 //! The choice uses the checker's whole history, including posts that no host would show to the member. So most writes
 //! have an effect, and members can request posts by id that they must not get.
