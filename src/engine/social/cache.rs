@@ -37,12 +37,6 @@ impl Cache {
             && sizes.iter().sum::<usize>() > bytes_max
         {
             match sizes.map(|size| sizes.iter().all(|other| size >= *other)) {
-                m if std::env::var("OLD").is_ok() => match m {
-                    [true, ..] => self.posts = Memo::default(),
-                    [_, true, ..] => self.profiles = Memo::default(),
-                    [_, _, true, _] => self.events = Memo::default(),
-                    _ => self.newest = NewestCache::default(),
-                },
                 [true, ..] => self.posts.evict(),
                 [_, true, ..] => self.profiles.evict(),
                 [_, _, true, _] => self.events.evict(),

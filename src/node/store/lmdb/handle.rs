@@ -315,7 +315,7 @@ impl LmdbStore {
     /// Takes newer rows into the tables, after which the journal begins anew.
     fn fill_tables(&self, mut txn: heed::RwTxn<'_>, newer: &Newer) -> Result<(), StoreError> {
         let plain_rows = self.plain_rows_max(&txn, newer.clone()).filter(|_| self.has_space_to_pack());
-        if self.pager.is_on_disk() && !crate::machine::off('w') {
+        if self.pager.is_on_disk() {
             self.dbs.fetch_blocks(&txn, newer.keys()).map_err(|error| self.classify(error))?;
         }
         newer.write(&self.dbs, &mut txn, plain_rows).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
@@ -543,7 +543,7 @@ impl Store for LmdbStore {
 
     fn is_on_disk(&self) -> bool {
         let _in_store = InStore::enter();
-        self.pager.is_on_disk() && !crate::machine::off('2')
+        self.pager.is_on_disk()
     }
 
     fn check(&self) -> Result<(), StoreError> {

@@ -130,7 +130,7 @@ impl<'p> ReadAhead<'p> {
 
     /// Moves to a page. If a request is due, returns the number of steps that it should cover.
     fn advance(&mut self, page: Page) -> Option<usize> {
-        if std::mem::replace(&mut self.page, page) == page || self.pager.is_none() || crate::machine::off('1') {
+        if std::mem::replace(&mut self.page, page) == page || self.pager.is_none() {
             return None;
         }
         self.step += 1;

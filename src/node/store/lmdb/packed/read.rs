@@ -124,10 +124,6 @@ impl Packed {
         // So do those after a block's last row. Only they need the next block, which is another page.
         let after_rows = || group.range(&[], &[]).next_back().map(|(last, _)| [last, &[0]].concat());
         let span = match above.first().map(|next| next.bound.to_vec()).or_else(after_rows) {
-            _ if above.is_empty() && crate::machine::off('3') => {
-                let (end, is_end_verified) = self.end_of(txn, slots)?;
-                Span { start, end, is_end_verified, group }
-            }
             Some(end) if !point.reaches(&end) => Span { start, end: Some(end), is_end_verified: true, group },
             gap => {
                 let (end, is_end_verified) = self.end_of(txn, slots)?;
