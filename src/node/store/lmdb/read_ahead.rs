@@ -15,9 +15,9 @@ use std::os::unix::fs::FileExt;
 use std::sync::OnceLock;
 use std::thread::{self, JoinHandle};
 
+use heed::{Env, WithoutTls};
 use rustix::fs::{Advice, fadvise};
 
-use super::env::StoreEnv;
 use super::pages::{self, Page, RUN_PAGES_MAX};
 
 /// A walk is a scan from this step on. A step is a block, or a page of plain rows.
@@ -29,7 +29,7 @@ const LOAD_BYTES: u64 = 1 << 20;
 
 /// What the scans of one store share.
 pub(super) struct Pager {
-    env: StoreEnv,
+    env: Env<WithoutTls>,
     /// The pages of the largest store that fits in memory.
     cached_pages: u64,
     /// The thread that reads the whole file. It has a descriptor of its own, so the store can close without waiting for it.
@@ -37,7 +37,7 @@ pub(super) struct Pager {
 }
 
 impl Pager {
-    pub(super) fn new(env: StoreEnv, cached_bytes: u64) -> Self {
+    pub(super) fn new(env: Env<WithoutTls>, cached_bytes: u64) -> Self {
         Self { env, cached_pages: cached_bytes / rustix::param::page_size() as u64, loader: OnceLock::new() }
     }
 
