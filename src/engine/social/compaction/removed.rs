@@ -48,7 +48,8 @@ pub(crate) fn check_id(cx: Context<'_>, op: &Operation) -> Result<Option<Request
 
 /// The id for a secret whose own id has no time. Compaction could never remove that write, and the old secret with it.
 pub(crate) fn erasable_id(cx: Context<'_>, op: &Operation) -> Option<RequestId> {
-    let is_secret = matches!(op, Operation::Record(record) if plan::is_erased(record.collection));
+    // The retry of a scheduled post's change must be recognised, or it would undo a later one.
+    let is_secret = matches!(op, Operation::Record(record) if plan::is_erased(record.collection) && !record.collection.is_scheduled());
     (is_secret && cx.id.uuid().is_none()).then(|| request_age::timed(cx.wall, key_of(cx.id.as_str())))
 }
 
