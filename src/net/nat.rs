@@ -74,8 +74,8 @@ mod tests {
     #[test]
     fn only_the_host_whose_data_is_here_is_translated() {
         let hosts = "cluster = 'c'\ndata = 'data'\nhost = [
-            { name = 'a', process = [{ id = 'A', role = 'worker', addr = '192.0.2.1:1', listen = '0.0.0.0:7' }] },
-            { name = 'b', process = [{ id = 'B', role = 'worker', addr = '192.0.2.2:1', listen = '10.0.0.2:1' }] }]";
+            { name = 'a', process = [{ id = 'A', role = 'worker', addr = '203.0.113.1:1', listen = '0.0.0.0:7' }] },
+            { name = 'b', process = [{ id = 'B', role = 'worker', addr = '203.0.113.2:1', listen = '10.0.0.2:1' }] }]";
         let folder = tempfile::tempdir().unwrap();
         let translated = |this_host: &str| {
             let (topology, settings) = Topology::parse_with_settings(&format!("{this_host}\n{hosts}"), "").unwrap();
@@ -83,11 +83,11 @@ mod tests {
             detect_host(&topology, &settings, folder.path());
             Vec::from_iter(topology.processes().map(|process| translate(process.addr).to_string()))
         };
-        assert_eq!(translated("this_host = 'a'"), ["192.0.2.1:1", "192.0.2.2:1"], "a remote user's copy");
+        assert_eq!(translated("this_host = 'a'"), ["203.0.113.1:1", "203.0.113.2:1"], "a remote user's copy");
         std::fs::create_dir_all(folder.path().join("data/a")).unwrap();
-        assert_eq!(translated(""), ["127.0.0.1:7", "192.0.2.2:1"]);
+        assert_eq!(translated(""), ["127.0.0.1:7", "203.0.113.2:1"]);
         std::fs::create_dir_all(folder.path().join("data/b")).unwrap();
-        assert_eq!(translated(""), ["192.0.2.1:1", "192.0.2.2:1"], "containers that share a volume");
-        assert_eq!(translated("this_host = 'b'"), ["192.0.2.1:1", "10.0.0.2:1"]);
+        assert_eq!(translated(""), ["203.0.113.1:1", "203.0.113.2:1"], "containers that share a volume");
+        assert_eq!(translated("this_host = 'b'"), ["203.0.113.1:1", "10.0.0.2:1"]);
     }
 }
