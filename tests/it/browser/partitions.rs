@@ -150,6 +150,6 @@ async fn a_browser_with_an_unknown_cookie_can_log_in_while_a_host_is_down() {
     open_with("p.late", "/");
     let login = json!({"username": "ann", "password": PASSWORD, "token": "p.late"});
     Browser::at(&gateway).post("/login", login).ok();
-    ann.check(&["back again".into()]);
     ann.wait_for(".compose-here textarea");
+    ann.check(&["back again".into()]);
 }
