@@ -17,6 +17,10 @@ use crate::social::compaction::CompactionStep;
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, Wall, micros};
 
+/// The wait before the first step of a purge. If a clock jump has made it due, commits keep the old time until the
+/// other hosts confirm the new one, and the purge would find nothing old enough.
+const CLOCK_WAIT: Duration = Duration::from_secs(5);
+
 /// What a pass removes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pass {
@@ -57,7 +61,8 @@ impl Compaction {
                     Pass::Records => CompactionStep::first(now.wall, progress.held_by_any()),
                     Pass::Purge => CompactionStep::first_of_purge(now.wall, progress.own().clone()),
                 };
-                *self = Self::Waiting { due: now.mono, step };
+                let due = if pass == Pass::Purge { now.mono + CLOCK_WAIT } else { now.mono };
+                *self = Self::Waiting { due, step };
             }
             Self::Waiting { due, step } if now.mono >= *due => {
                 if pass == Pass::Purge || (progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable))
