@@ -417,13 +417,15 @@ async fn data_folders_of_versions_11_and_12_open_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_data_folder_of_version_13_counts_a_repeated_like_once() {
-    let mut cluster = unpack("host-version-13.txt");
-    start(&mut cluster).await;
-    check_club(&cluster).await;
-    let app = App::at(cluster.gateways().into(), "");
-    let gil = text(&app.get("/api/v1/accounts/lookup?acct=gil")["id"]);
-    assert_eq!(app.get(&format!("/api/v1/accounts/{gil}/statuses"))[0]["favourites_count"], 1);
+async fn data_folders_of_versions_13_and_14_count_a_repeated_like_once() {
+    for fixture in ["host-version-13.txt", "host-version-14.txt"] {
+        let mut cluster = unpack(fixture);
+        start(&mut cluster).await;
+        check_club(&cluster).await;
+        let app = App::at(cluster.gateways().into(), "");
+        let gil = text(&app.get("/api/v1/accounts/lookup?acct=gil")["id"]);
+        assert_eq!(app.get(&format!("/api/v1/accounts/{gil}/statuses"))[0]["favourites_count"], 1);
+    }
 }
 
 const FEDERATING: [&str; 2] = ["host-4bb57866.txt", "host-2a59f548.txt"];
