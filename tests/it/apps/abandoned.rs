@@ -40,17 +40,17 @@ fn block_again_elsewhere(site: &Site, [ann, bob]: &[App; 2]) -> Value {
 
 /// Sends an unblock and a note, and closes their connections. The note conflicts with nothing and queues behind the unblock,
 /// so its effect shows that the gateway has decided that.
-async fn abandon(connections: [Connection; 2], bob: &App, outage: u64) {
+async fn abandon(connections: [Connection; 2], [ann, bob]: &[App; 2], outage: u64) {
     for (mut connection, action) in connections.into_iter().zip(["unblock", &format!("note?comment={outage}")]) {
         connection.post(&account(bob, action)).await;
-        sleep(Duration::from_millis(100)).await;
+        connection.close_once_read().await;
     }
-}
-
-async fn check_block_holds(site: &Site, [ann, bob]: &[App; 2], post: &Value, outage: u64) {
     let note = outage.to_string();
     let has_note = async || (relationship(ann, bob)["note"] == note).then_some(()).ok_or(outage);
     eventually("the abandoned request without a conflict", has_note).await;
+}
+
+async fn check_block_holds(site: &Site, [ann, bob]: &[App; 2], post: &Value, outage: u64) {
     converged(site).await;
     for id in ALL {
         assert_eq!(relationship(&at(site, id, ann), bob)["blocking"], true, "at {id} after {outage} ms");
@@ -74,7 +74,7 @@ async fn a_request_that_waited_at_a_frozen_machine_does_not_overtake_later_acts(
             connection.post(&account(bob, "unblock")).await;
         }
         let end = Instant::now() + Duration::from_millis(outage);
-        abandon([connect().await, connect().await], bob, outage).await;
+        connect().await.post(&account(bob, "unblock")).await;
         let post = block_again_elsewhere(&site, &users);
         sleep_until(end).await;
         site.running["A"].signal(Signal::CONT);
@@ -160,7 +160,7 @@ async fn a_request_that_is_retransmitted_to_an_unplugged_machine_does_not_overta
         sleep_until(end).await;
         nft("flush table inet plug");
         // Loopback delivers a retransmission together with its close. From afar, the close follows a round trip later.
-        abandon(distant, bob, outage).await;
+        abandon(distant, &users, outage).await;
         check_block_holds(&site, &users, &post, outage).await;
     }
 }

@@ -1,10 +1,11 @@
 //! One TCP connection of an app, on which a test decides when to send, read and close.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use gaggle_testkit::processes::{App, PATIENCE};
 
@@ -50,6 +51,19 @@ impl Connection {
 
     pub(super) async fn send(&mut self, text: &str) {
         self.stream.write_all(text.as_bytes()).await.unwrap();
+    }
+
+    /// Closes it as soon as the gateway has read all that was sent. The HTTP server may drop a request that it reads later.
+    pub(super) async fn close_once_read(self) {
+        let port = format!(":{:04X} ", self.stream.get_ref().local_addr().unwrap().port());
+        let (deadline, empty_queues) = (Instant::now() + PATIENCE, " 00000000:00000000 ");
+        let is_unread =
+            |socket: &str| socket.contains(&port) && socket.contains(" 01 ") && !socket.contains(empty_queues);
+        while std::fs::read_to_string("/proc/net/tcp").unwrap().lines().any(is_unread) {
+            assert!(Instant::now() < deadline, "the gateway reads nothing");
+            sleep(Duration::from_millis(5)).await;
+        }
+        sleep(Duration::from_millis(30)).await;
     }
 
     /// Reads the next response, and returns its status.
