@@ -219,7 +219,7 @@ pub const BATCHES_IN_FLIGHT_MAX: usize = 8;
 pub const BATCH_PARTS_MAX: usize = 256;
 /// Parts from one sender that wait at the receiver for their dependencies. One more makes the stream reopen.
 pub const BATCH_PARTS_WAITING_MAX: usize = 2 * BATCHES_IN_FLIGHT_MAX * BATCH_PARTS_MAX;
-/// Bytes of rows in one part of a snapshot. The driver reads them itself, which takes half a millisecond.
+/// Bytes of rows in one part of a snapshot. From memory, the driver reads them itself in half a millisecond.
 pub const SNAPSHOT_BYTES_MAX: usize = 128 << 10;
 /// Parts of a snapshot (2 MiB) that are sent and not yet on the receiver's disk. The receiver merges all that have
 /// arrived in one commit, so this bounds how long it holds the write lock: 0.2 s, at 17 us a row. Fewer would need more
