@@ -27,7 +27,8 @@ const NOTICE_WAIT: Duration = Duration::from_millis(500);
 /// returns.
 pub(crate) async fn watch(output: Output, target: &Target) -> Failure {
     sleep(FIRST_WAIT).await;
-    let addresses: Vec<SocketAddr> = target.processes.iter().map(|process| nat::translate(process.addr)).collect();
+    let addresses: Vec<SocketAddr> =
+        target.processes.iter().flat_map(|process| nat::candidates(process.addr)).collect();
     let cluster = target.shown();
     let failed_start = target.file.as_ref().and_then(|file| file.start_failure());
     match common_refusal(&addresses).await {

@@ -141,7 +141,7 @@ impl NodeEndpoint {
     /// The addresses of other processes. Their connections are accepted even when clients are refused. Only the first
     /// call counts.
     pub fn expect_peers(&self, addrs: impl IntoIterator<Item = SocketAddr>) {
-        self.expected.get_or_init(|| addrs.into_iter().map(nat::translate).collect());
+        self.expected.get_or_init(|| addrs.into_iter().flat_map(nat::candidates).collect());
     }
 
     /// The next connection, or `None` if the endpoint is closed. The caller decides what its key may do. Cancel-safe.
@@ -296,8 +296,12 @@ pub async fn connect(
 ) -> Result<Connection, DialError> {
     let mut config = ClientConfig::new(Arc::new(crypto));
     config.transport_config(transport);
+    nat::dial(addr, |to| handshake(endpoint, config.clone(), to)).await
+}
+
+async fn handshake(endpoint: &Endpoint, config: ClientConfig, addr: SocketAddr) -> Result<Connection, DialError> {
     let connecting = endpoint
-        .connect_with(config, nat::translate(addr), crate::identity::SERVER_NAME)
+        .connect_with(config, addr, crate::identity::SERVER_NAME)
         .map_err(|error: ConnectError| DialError::Local { addr, why: error.to_string() })?;
     match timeout(limits::CONNECT_TIMEOUT, connecting).await {
         Ok(Ok(connection)) => Ok(connection),

@@ -9,9 +9,13 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::Path;
 use std::sync::{PoisonError, RwLock};
+use std::time::Duration;
 
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::{ProcessSpec, Settings, Topology};
+
+/// How long only the local address is tried.
+const LOCAL_HEAD_START: Duration = Duration::from_millis(100);
 
 /// The translated processes of this machine.
 static ROUTES: RwLock<BTreeMap<ProcessId, Route>> = RwLock::new(BTreeMap::new());
@@ -22,9 +26,32 @@ struct Route {
 }
 
 /// The address at which this machine reaches the process that advertises `addr`.
-pub fn translate(addr: SocketAddr) -> SocketAddr {
+fn translate(addr: SocketAddr) -> SocketAddr {
     let routes = ROUTES.read().unwrap_or_else(PoisonError::into_inner);
     routes.values().find(|route| route.advertised == addr).map_or(addr, |route| route.local)
+}
+
+/// The addresses at which this machine may reach the process that advertises `addr`.
+pub fn candidates(addr: SocketAddr) -> impl Iterator<Item = SocketAddr> {
+    Some(translate(addr)).filter(|local| *local != addr).into_iter().chain([addr])
+}
+
+/// Connects to the process that advertises `addr`. A container that shares the host's volume but not its network reaches it
+/// only there, so that address is tried too.
+pub(crate) async fn dial<T, E, F: Future<Output = Result<T, E>>>(
+    addr: SocketAddr,
+    connect: impl Fn(SocketAddr) -> F,
+) -> Result<T, E> {
+    let local = translate(addr);
+    let advertised = async {
+        tokio::time::sleep(LOCAL_HEAD_START).await;
+        connect(addr).await
+    };
+    tokio::select! {
+        biased;
+        result = connect(local) => result,
+        Ok(connection) = advertised, if local != addr => Ok(connection),
+    }
 }
 
 /// Records that a host runs on this machine.
@@ -71,8 +98,8 @@ pub fn is_foreign(ip: IpAddr) -> bool {
 mod tests {
     use super::*;
 
-    #[test]
-    fn only_the_host_whose_data_is_here_is_translated() {
+    #[tokio::test]
+    async fn only_the_host_whose_data_is_here_is_translated() {
         let hosts = "cluster = 'c'\ndata = 'data'\nhost = [
             { name = 'a', process = [{ id = 'A', role = 'worker', addr = '203.0.113.1:1', listen = '0.0.0.0:7' }] },
             { name = 'b', process = [{ id = 'B', role = 'worker', addr = '203.0.113.2:1', listen = '10.0.0.2:1' }] }]";
@@ -89,5 +116,11 @@ mod tests {
         std::fs::create_dir_all(folder.path().join("data/b")).unwrap();
         assert_eq!(translated(""), ["203.0.113.1:1", "203.0.113.2:1"], "containers that share a volume");
         assert_eq!(translated("this_host = 'b'"), ["203.0.113.1:1", "10.0.0.2:1"]);
+        for reachable in ["10.0.0.2:1", "203.0.113.2:1"] {
+            let connect = |to: SocketAddr| async move {
+                if to.to_string() == reachable { Ok::<_, ()>(to.to_string()) } else { std::future::pending().await }
+            };
+            assert_eq!(dial("203.0.113.2:1".parse().unwrap(), connect).await.unwrap(), reachable);
+        }
     }
 }

@@ -106,7 +106,7 @@ async fn read_peer(shared: &Shared, readers: &Readers, link: &Link) {
     };
     let ended = CancellationToken::new();
     let _end = ended.clone().drop_guard();
-    let is_its_address = |addr| [addr, gaggle_net::nat::translate(addr)].contains(&link.remote_addr());
+    let is_its_address = |addr| gaggle_net::nat::candidates(addr).any(|one| one == link.remote_addr());
     let is_original = shared.topology.process(from).is_some_and(|process| is_its_address(process.addr));
     let reader = match readers.replace(from, is_original.then_some(ended)) {
         Ok(reader) => reader,
