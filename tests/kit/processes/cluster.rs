@@ -295,6 +295,8 @@ impl Cluster {
         // Reach the file through the processes' mount namespace.
         let ballast = PathBuf::from(format!("/proc/{}/root{}", up.pid(), ballast.display()));
         let mut file = std::fs::File::options().create(true).append(true).open(&ballast).unwrap();
+        let disk = rustix::fs::fstatvfs(&file).unwrap();
+        assert!(disk.f_blocks * disk.f_frsize <= 4 << 30, "the small disk is not mounted yet: wait for the host first");
         for block in [1_u64 << 20, 4_096] {
             let has_room = |file: &std::fs::File| {
                 let found = rustix::fs::fstatvfs(file).unwrap();
