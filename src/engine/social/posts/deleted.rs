@@ -6,6 +6,7 @@
 use crate::replica::entry;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::log::{self, LogReader};
+use crate::replica::meta;
 use crate::replica::payload::Carrier;
 use crate::replica::rows::Table;
 use crate::social::tables::lists::{Merged, Source};
@@ -53,8 +54,11 @@ pub(crate) fn by_request(viewer: &Viewer<'_>, request: &RequestId) -> Option<Pos
 fn last_version(view: View<'_>, id: &PostId, first: &Carrier, deleted: Timestamp) -> Option<(Post, Option<Timestamp>)> {
     let bytes = view.rows.get(Table::Log, &keys::log(first.id()))?;
     let Payload::Post(mut post) = entry::parse::<Payload>(&bytes).ok()?.payload else { return None };
-    let before = |(origin, last)| Some((origin, log::held_before(view.rows, origin, last, first.hlc)?));
-    let from: VersionVector = view.upto.iter().map(before).collect::<Option<_>>()?;
+    // A quiet host's log may have been purged to its end.
+    let cut = meta::cut(view.rows);
+    let before =
+        |(origin, last)| (origin, log::held_before(view.rows, origin, last, first.hlc).unwrap_or(cut.get(origin)));
+    let from: VersionVector = view.upto.iter().map(before).collect();
     let mut edited = None;
     for record in LogReader::between(view.rows, &from, view.upto).take(limits::ANSWER_EFFECTS_MAX) {
         let entry = entry::parse::<Payload>(&record.bytes).ok()?;

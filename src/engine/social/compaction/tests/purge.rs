@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::replica::rows::Walk;
+use crate::social::posts::deleted;
+use crate::social::viewer::Viewer;
 
 /// Runs a purge some days later. Returns whether any row still has the text.
 fn has_text_after(host: &mut Host, days: u64) -> bool {
@@ -50,4 +52,17 @@ fn the_log_loses_the_text_of_an_expired_post() {
     host.write(Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 }));
     assert!(has_text_after(&mut host, 5));
     assert!(!has_text_after(&mut host, 2));
+}
+
+#[test]
+fn a_retried_delete_has_its_text_although_another_log_is_purged_to_its_end() {
+    let [mut host, mut quiet, ..] = cluster();
+    run(&mut quiet, BOB, post());
+    host.pull(&quiet);
+    host.write(Write::Truncate(host.store_state().vector));
+    let id = regret(&mut host);
+    let request = run(&mut host, ANN, Operation::delete(id));
+    let held = host.store_state().vector;
+    let viewer = Viewer::new(View::new(&host.rows, &held), user(ANN), Scope::All);
+    assert_eq!(deleted::by_request(&viewer, &request).unwrap().text, "regret #regret");
 }
