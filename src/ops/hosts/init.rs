@@ -106,7 +106,7 @@ impl NewMachine {
         local::merge(layers.location(), shared).map_err(|error| file_error(&layers.location().certs, &error))?;
         roster.add(own.clone());
         let file = self.install(&configuration, &roster, &own)?;
-        if file.settings.floating_address.is_some() {
+        if file.settings.failover.is_some() {
             write_file(&file.certs().join(JOINING), b"")?;
         }
         Ok(file)
