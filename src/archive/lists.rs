@@ -17,7 +17,7 @@ use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::personal::{FollowOptions, ListSettings, MuteOptions};
 use gaggle_client::v2::{
-    Client, Collection, CommandAction, FollowState, Operation, PostId, Query, RecordKey, Relationship, Value,
+    Action, Client, Collection, FollowState, Operation, PostId, Query, RecordKey, Relationship, Value,
 };
 use gaggle_client::{ClientError, ErrorCode};
 
@@ -139,7 +139,7 @@ impl Writer<'_> {
                 self.client.write_unless(ErrorCode::AlreadyJoined, Operation::follow(name.clone())).await?;
                 return or_rejected(self.set_options(name, row).await, only_followed);
             }
-            ListKind::Blocks if !other.blocked => drop(self.client.perform(CommandAction::Block(name)).await?),
+            ListKind::Blocks if !other.blocked => drop(self.client.perform(Action::Block(name)).await?),
             ListKind::Mutes if !other.muted => {
                 let options = MuteOptions { keeps_notifications: row.hide_notifications == Some(false), expires: None };
                 self.client.mute(&name, options).await?;

@@ -33,8 +33,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::AckLevel;
 use gaggle_client::v2::{
-    Client, Collection, CommandAction, Operation, PostView, Query, Related, Revision, StreamEvent, Timeline,
-    TimelinePage,
+    Action, Client, Collection, Operation, PostView, Query, Related, Revision, StreamEvent, Timeline, TimelinePage,
 };
 use gaggle_client::{self as client, ClientOptions, Identity, Notice, PostId, ServerAddr, Standby, Written, read_code};
 
@@ -367,7 +366,7 @@ impl Session {
         };
         // These go as a compound request, which also releases the post's uploads.
         let mut result = if deleted.is_some() || matches!(&op, Operation::Post(post) if post.attachments.is_some()) {
-            self.change(retry, id.clone(), CommandAction::Operations(vec![op]), ack).await
+            self.change(retry, id.clone(), Action::Operations(vec![op]), ack).await
         } else {
             let call = self.0.client.write(op).id(id.clone()).ack(ack).into_future();
             self.track(retry, &id, call).await.map(|written| self.acknowledged(written))

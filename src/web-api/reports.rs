@@ -6,7 +6,7 @@ use serde::Deserialize;
 use crate::common::{posts, users};
 use gaggle_base::{convert, limits};
 use gaggle_client::v2::admin_model::{Category, Classification, Report, SiteInfo};
-use gaggle_client::v2::{Collection, CommandAction, Operation, RecordKey, Value, key_of};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
 use gaggle_web::entities::account::account;
 use gaggle_web::entities::admin::own_report;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -93,7 +93,7 @@ async fn create(
     let is_forwarded = params.forward == Some(true) && target.remote.is_some() && caller.gateway.federation.is_some();
     let mut ops = vec![Operation::set(Collection::Report, RecordKey::Id(key), value)];
     ops.extend(is_forwarded.then(|| Operation::set(Collection::ForwardedReport, RecordKey::Id(key), Value::On)));
-    let (written, _) = caller.client.perform_as(id, CommandAction::Operations(ops), None).await?;
+    let (written, _) = caller.client.perform_as(id, Action::Operations(ops), None).await?;
     let written = written.ok_or_else(|| ApiError::internal("the report was not stored"))?;
     let target = account(&target, &caller.base, &*caller.gateway.site().await);
     let date = caller.client.recent_date(written.accepted.hlc).await;

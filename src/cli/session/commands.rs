@@ -7,7 +7,7 @@ use crate::failure::{Failure, Kind, Retry};
 use gaggle_base::id::RequestId;
 use gaggle_base::topology::AckLevel;
 use gaggle_client::v2::admin_model::Event;
-use gaggle_client::v2::{CommandAction, Operation, Outcome};
+use gaggle_client::v2::{Action, Operation, Outcome};
 use gaggle_client::{ClientError, Written};
 
 impl Session {
@@ -16,10 +16,10 @@ impl Session {
         &self,
         retry: Retry,
         id: RequestId,
-        action: CommandAction,
+        action: Action,
         ack: Option<AckLevel>,
     ) -> Result<(Option<Acknowledged>, Outcome), Failure> {
-        if !matches!(action, CommandAction::MarkRead { .. }) {
+        if !matches!(action, Action::MarkRead { .. }) {
             self.name_account();
         }
         let (written, outcome) = self.track(retry, &id, self.0.client.perform_as(id.clone(), action, ack)).await?;
@@ -31,7 +31,7 @@ impl Session {
         &self,
         retry: Retry,
         id: RequestId,
-        action: CommandAction,
+        action: Action,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
         match self.perform(retry, id, action, ack).await? {
@@ -48,7 +48,7 @@ impl Session {
         event: Event,
         ops: Vec<Operation>,
     ) -> Result<Acknowledged, Failure> {
-        self.change(retry, id, CommandAction::Moderate(vec![event], ops), Some(AckLevel::All)).await
+        self.change(retry, id, Action::Moderate(vec![event], ops), Some(AckLevel::All)).await
     }
 
     /// Prints the account and the cluster once, if [`Self::tell_source_at_write`] requested that.

@@ -23,7 +23,7 @@ use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, micros};
 use gaggle_protocol::model::record::{RecordKey, Value};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::rejection::needs_upgrade;
@@ -172,7 +172,7 @@ impl Calls {
     /// not be given the id from a late response on this one.
     pub(super) fn is_superseded(&self, key: CallKey, id: ConnId) -> bool {
         self.all.get(&key).is_some_and(|Call { ask, state, .. }| {
-            let is_post = ask.terms.is_some() && matches!(ask.body.action(), Some(CommandAction::Publish(_)));
+            let is_post = ask.terms.is_some() && matches!(ask.body.action(), Some(Action::Publish(_)));
             is_post && matches!(state, CallState::Sent(to) if *to != id)
         })
     }

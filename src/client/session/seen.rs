@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::session::io::Ask;
 use gaggle_base::id::{EntryId, HostId, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::response::StreamEvent;
 use gaggle_protocol::wire::client::{ActTerms, Attempt, RequestBody, Response};
 
@@ -104,7 +104,7 @@ impl Seen {
     /// `held` is the version vector of the responding host.
     pub(super) fn note_written(&mut self, Ask { key, body, terms }: &Ask, response: &Response, held: &VersionVector) {
         // A checkpoint describes its own host, and would crowd out the writes of users.
-        let is_repeatable = !body.is_import() && !matches!(body.action(), Some(CommandAction::CheckpointInbox(_)));
+        let is_repeatable = !body.is_import() && !matches!(body.action(), Some(Action::CheckpointInbox(_)));
         let (key, id) = (*key, body.write_id().filter(|_| is_repeatable));
         let Some((id, written)) = id.zip(response.written()) else { return };
         self.doubtful.retain(|doubtful| (doubtful.key, &doubtful.id) != (key, id));

@@ -3,7 +3,7 @@
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::admin::Event;
 
@@ -12,7 +12,7 @@ impl Client {
     /// they changed anything.
     #[doc(hidden)]
     pub async fn moderate(&self, events: Vec<Event>, ops: Vec<Operation>) -> Result<bool, ClientError> {
-        match self.perform_as(self.new_request_id(), CommandAction::Moderate(events, ops), Some(AckLevel::All)).await {
+        match self.perform_as(self.new_request_id(), Action::Moderate(events, ops), Some(AckLevel::All)).await {
             Err(ClientError::Refused(error)) if error.code.is_no_change() => Ok(false),
             result => result.map(|_| true),
         }

@@ -11,7 +11,7 @@ use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::requests::act::KeyPeriods;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::{Query, ReadOnes};
 use gaggle_protocol::model::requests::response::{Notification, PostView, QueryResponse};
 use gaggle_protocol::model::users::inbox::InboxState;
@@ -107,7 +107,7 @@ impl Client {
     /// Moves the late items of the caller's inbox, and returns the position up to which it may be shown.
     async fn store_checkpoint(&self, stable: Hlc) -> Result<Option<Hlc>, ClientError> {
         for _ in 0..CHECKPOINTS_MAX {
-            match self.perform(CommandAction::CheckpointInbox(stable)).await.map(|outcome| outcome.next) {
+            match self.perform(Action::CheckpointInbox(stable)).await.map(|outcome| outcome.next) {
                 Ok(None) => {}
                 // A host with a full disk still serves reads.
                 Err(ClientError::Refused(error)) => {

@@ -7,7 +7,7 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::topology::AckLevel;
-use gaggle_protocol::model::requests::command::{CommandAction, Outcome};
+use gaggle_protocol::model::requests::command::{Action, Outcome};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 use gaggle_protocol::reads;
@@ -16,7 +16,7 @@ use gaggle_protocol::wire::client::{RequestBody, Response, Written};
 impl Client {
     /// Sends a command with a new id.
     #[doc(hidden)]
-    pub async fn perform(&self, action: CommandAction) -> Result<Outcome, ClientError> {
+    pub async fn perform(&self, action: Action) -> Result<Outcome, ClientError> {
         Ok(self.perform_as(self.new_request_id(), action, None).await?.1)
     }
 
@@ -25,7 +25,7 @@ impl Client {
     pub async fn perform_as(
         &self,
         id: RequestId,
-        action: CommandAction,
+        action: Action,
         ack: Option<AckLevel>,
     ) -> Result<(Option<Written>, Outcome), ClientError> {
         let body = RequestBody::Perform { id: id.clone(), command: action.clone().into(), ack };
@@ -47,7 +47,7 @@ impl Client {
     /// Performs operations in one transaction, and skips those that would change nothing.
     #[doc(hidden)]
     pub async fn write_all(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
-        self.perform(CommandAction::Operations(ops)).await.map(drop)
+        self.perform(Action::Operations(ops)).await.map(drop)
     }
 
     /// [`Self::write_all`] for any number of small operations: one transaction for each [`limits::COMMAND_ITEMS_MAX`].
@@ -101,7 +101,7 @@ impl Client {
     pub async fn finish_deletion(&self) -> Result<usize, ClientError> {
         let mut count = 0;
         loop {
-            match self.perform(CommandAction::DeleteAccount).await {
+            match self.perform(Action::DeleteAccount).await {
                 Ok(outcome) if outcome.has_more => count += gaggle_base::convert::to_usize(outcome.deleted),
                 // A job has finished it, or the response to the last batch was lost.
                 Err(ClientError::Refused(error)) if error.code == ErrorCode::Suspended => return Ok(count),

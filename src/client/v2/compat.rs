@@ -20,7 +20,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
-use gaggle_protocol::model::requests::command::{CommandAction, Outcome, PostRef, ProfileUpdate};
+use gaggle_protocol::model::requests::command::{Action, Outcome, PostRef, ProfileUpdate};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Timeline;
 use gaggle_protocol::model::requests::response::PostView;
@@ -44,7 +44,7 @@ impl Client {
     #[doc(hidden)]
     pub async fn sign_up(&self, password: Option<Operation>, registration: Operation) -> Result<(), ClientError> {
         if let Some(password) = password {
-            let both = CommandAction::Operations(vec![password.clone(), registration.clone()]);
+            let both = Action::Operations(vec![password.clone(), registration.clone()]);
             match self.perform_as(self.new_request_id(), both, Some(AckLevel::All)).await {
                 Err(ClientError::Refused(error))
                     if matches!(error.code, ErrorCode::NotRegistered | ErrorCode::BadRequest) => {}
@@ -64,9 +64,9 @@ impl Client {
         extras: Vec<Operation>,
     ) -> Result<Outcome, ClientError> {
         let whole = ProfileUpdate { ops: [&extras[..], &update.ops[..]].concat(), ..update.clone() };
-        let outcome = self.perform(CommandAction::UpdateProfile(whole)).await;
+        let outcome = self.perform(Action::UpdateProfile(whole)).await;
         if !extras.is_empty() && matches!(&outcome, Err(ClientError::Refused(error)) if error.code.may_need_upgrade()) {
-            self.perform(CommandAction::UpdateProfile(update)).await?;
+            self.perform(Action::UpdateProfile(update)).await?;
         }
         outcome
     }
@@ -76,13 +76,12 @@ impl Client {
 pub(super) async fn perform(
     client: &Client,
     id: RequestId,
-    mut action: CommandAction,
+    mut action: Action,
     ack: Option<AckLevel>,
 ) -> Result<(Option<Written>, Outcome), ClientError> {
     // The gateway has checked the role.
-    let client =
-        &if matches!(action, CommandAction::Moderate(..)) { client.as_itself().into() } else { client.clone() };
-    if action == CommandAction::DeleteAccount {
+    let client = &if matches!(action, Action::Moderate(..)) { client.as_itself().into() } else { client.clone() };
+    if action == Action::DeleteAccount {
         // A write leads away from a host that is catching up, and does not know all posts.
         client.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::About, Value::Off)).await?;
     }
@@ -101,8 +100,8 @@ pub(super) async fn perform(
 
 /// The outcome of a command that would store nothing, and so needs neither quota nor disk space. Apps save the same markers
 /// and settings repeatedly, but a primary that takes no writes rejects a command before it plans it.
-pub(super) async fn outcome_if_unchanged(client: &Client, id: &RequestId, action: &CommandAction) -> Option<Outcome> {
-    if !matches!(action, CommandAction::MarkRead { .. } | CommandAction::UpdateProfile(_)) {
+pub(super) async fn outcome_if_unchanged(client: &Client, id: &RequestId, action: &Action) -> Option<Outcome> {
+    if !matches!(action, Action::MarkRead { .. } | Action::UpdateProfile(_)) {
         return None;
     }
     let plan = with_facts(client, |facts| planner::plan(facts, id, action)).await.ok()?;
@@ -122,16 +121,16 @@ fn are_stored(facts: &mut dyn Facts, steps: &[Step]) -> Result<bool, Refusal> {
 }
 
 /// Changes a command to what has the same effect in an older cluster. Returns whether there is such a form.
-fn simplify(action: &mut CommandAction) -> bool {
+fn simplify(action: &mut Action) -> bool {
     // Before cluster version 4 the default visibility is one of the preferences.
-    if let CommandAction::UpdateProfile(update) = action
+    if let Action::UpdateProfile(update) = action
         && let Some(visibility) = update.visibility.take_if(|visibility| !visibility.is_restricted())
     {
         update.preferences.push(format!(r#"{{"privacy":"{}"}}"#, visibility.name()));
         return true;
     }
     // Before cluster version 7 nobody can quote.
-    let CommandAction::Publish(draft) = action else { return false };
+    let Action::Publish(draft) = action else { return false };
     draft.post.quote_policy.take_if(|policy| *policy == QuotePolicy::Nobody).is_some()
 }
 

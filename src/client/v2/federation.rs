@@ -6,7 +6,7 @@ use gaggle_base::id::UserId;
 use gaggle_protocol::model::federation::{AccountState, Object, Received};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::remote::remote_key;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::response::PostView;
 use gaggle_protocol::reads;
 
@@ -19,7 +19,7 @@ impl Client {
 
     /// Stores an activity of the remote account that this client acts for.
     pub async fn receive(&self, received: Received) -> Result<(), ClientError> {
-        self.perform(CommandAction::Receive(received)).await.map(drop)
+        self.perform(Action::Receive(received)).await.map(drop)
     }
 
     /// What a URI names, if that is stored.

@@ -103,7 +103,7 @@ pub use gaggle_protocol::model::record::{Stored, key_of, operator_id};
 pub use gaggle_protocol::model::requests::act::KEYED_PREFIX;
 #[doc(hidden)]
 pub use gaggle_protocol::model::requests::command::{
-    CommandAction, Draft, FilterUpdate, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate,
+    Action, Draft, FilterUpdate, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate,
 };
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::access;

@@ -15,7 +15,7 @@ mod staff;
 
 use plan::{Condition, Facts, Plan};
 
-use crate::model::requests::command::CommandAction;
+use crate::model::requests::command::Action;
 use crate::model::requests::operation::Operation;
 use crate::rejection::bad_request;
 use gaggle_base::error::{Reason, Refusal};
@@ -23,47 +23,45 @@ use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 
 /// Plans the command with this id.
-pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &CommandAction) -> Result<Plan, Refusal> {
+pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Plan, Refusal> {
     let mut plan = Plan::new(id.clone());
     match action {
-        CommandAction::Operations(ops) if action.is_sign_up() => ops.iter().for_each(|op| plan.push_login(op.clone())),
-        CommandAction::Operations(ops) => write(facts, &mut plan, ops)?,
-        CommandAction::UpdateProfile(update) => {
+        Action::Operations(ops) if action.is_sign_up() => ops.iter().for_each(|op| plan.push_login(op.clone())),
+        Action::Operations(ops) => write(facts, &mut plan, ops)?,
+        Action::UpdateProfile(update) => {
             check_count(update.preferences.len())?;
             write(facts, &mut plan, &update.ops)?;
             settings::update_profile(facts, &mut plan, update)?;
         }
-        CommandAction::UpdateFilter(update, rules) => {
+        Action::UpdateFilter(update, rules) => {
             settings::update_filter(facts, &mut plan, update)?;
             write(facts, &mut plan, rules)?;
         }
-        CommandAction::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
-        CommandAction::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
-        CommandAction::Edit(revision, media, policy) => posts::edit(facts, &mut plan, revision, media, *policy)?,
-        CommandAction::Vote(post, scope, choices) => {
+        Action::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
+        Action::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
+        Action::Edit(revision, media, policy) => posts::edit(facts, &mut plan, revision, media, *policy)?,
+        Action::Vote(post, scope, choices) => {
             let target = posts::returned(facts, &mut plan, post, *scope)?;
             plan.push(posts::vote(target, choices)?, Condition::UnlessDone);
         }
-        CommandAction::Mark(post, scope, collection, value) => {
+        Action::Mark(post, scope, collection, value) => {
             let target = posts::returned(facts, &mut plan, post, *scope)?;
             plan.push(Operation::set_post(*collection, target.id, value.clone()), Condition::UnlessDone);
         }
-        CommandAction::Block(name) => {
+        Action::Block(name) => {
             let [block, unfollow] = Operation::block(name);
             plan.push(block, Condition::UnlessDone);
             plan.push(unfollow, Condition::WhileFirstHolds);
         }
-        CommandAction::MarkRead { home, notifications } => {
-            settings::mark_read(facts, &mut plan, *home, *notifications)?
-        }
-        CommandAction::Moderate(events, ops) => {
+        Action::MarkRead { home, notifications } => settings::mark_read(facts, &mut plan, *home, *notifications)?,
+        Action::Moderate(events, ops) => {
             check_count(events.len())?;
             check_operations(ops)?;
             staff::moderate(&mut plan, events, ops);
         }
-        CommandAction::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
+        Action::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
         // Only a primary plans these, on its rows.
-        CommandAction::Receive(_) | CommandAction::ExpireRemote(..) | CommandAction::CheckpointInbox(_) => {
+        Action::Receive(_) | Action::ExpireRemote(..) | Action::CheckpointInbox(_) => {
             return Err(Reason::OldCluster.into());
         }
     }

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::requests::accepted::Accepted;
 pub use crate::model::requests::act::{ActTerms, Attempt};
-use crate::model::requests::command::CommandAction;
+use crate::model::requests::command::Action;
 pub use crate::model::requests::command::{Command, Outcome};
 use crate::model::requests::operation::Operation;
 use crate::model::requests::query::{Query, Scope, StreamKind};
@@ -216,7 +216,7 @@ impl RequestBody {
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
         match self {
-            Self::Perform { command, .. } if matches!(*command.0, CommandAction::UpdateFilter(..)) => {
+            Self::Perform { command, .. } if matches!(*command.0, Action::UpdateFilter(..)) => {
                 capability::FILTER_UPDATES
             }
             Self::Perform { .. } => capability::COMMANDS,
@@ -229,7 +229,7 @@ impl RequestBody {
 
     /// What it requests, if it is a command.
     #[doc(hidden)]
-    pub fn action(&self) -> Option<&CommandAction> {
+    pub fn action(&self) -> Option<&Action> {
         if let Self::Perform { command, .. } = self { Some(&command.0) } else { None }
     }
 

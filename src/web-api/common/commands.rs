@@ -4,7 +4,7 @@ use crate::common::posts::{RETRY_PAUSE, is_recent};
 use gaggle_base::error::Reason;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
-use gaggle_client::v2::{CommandAction, Outcome, PostRef, PostView, Scope};
+use gaggle_client::v2::{Action, Outcome, PostRef, PostView, Scope};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -24,12 +24,12 @@ pub(crate) fn read_scope(caller: &Caller) -> Scope {
 }
 
 /// Sends a command with a new id.
-pub(crate) async fn perform(caller: &Caller, action: CommandAction) -> ApiResult<Outcome> {
+pub(crate) async fn perform(caller: &Caller, action: Action) -> ApiResult<Outcome> {
     perform_as(caller, &caller.client.new_request_id(), action).await
 }
 
 /// Sends a command. Waits briefly for an unknown upload or recent post, which another host may have accepted just now.
-pub(crate) async fn perform_as(caller: &Caller, id: &RequestId, mut action: CommandAction) -> ApiResult<Outcome> {
+pub(crate) async fn perform_as(caller: &Caller, id: &RequestId, mut action: Action) -> ApiResult<Outcome> {
     let mut pause = RETRY_PAUSE;
     let error = loop {
         let error = match caller.client.perform_as(id.clone(), action.clone(), None).await {

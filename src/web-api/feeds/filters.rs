@@ -8,7 +8,7 @@ use crate::common::expiry::after_seconds;
 use crate::common::posts;
 use gaggle_base::limits;
 use gaggle_client::v2::personal::{FilterAction, FilterContext, FilterRule, FilterSettings, key};
-use gaggle_client::v2::{Collection, CommandAction, FilterUpdate, Operation, Value};
+use gaggle_client::v2::{Action, Collection, FilterUpdate, Operation, Value};
 use gaggle_web::entities::dates::expiry;
 use gaggle_web::entities::filter::filter;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -115,7 +115,7 @@ impl Filter {
         if let Some(before) = self.stored.clone() {
             let first = ops.drain(..ops.len().min(limits::COMMAND_ITEMS_MAX - 1)).collect();
             let update = FilterUpdate { id: self.id, before, after: self.settings.clone() };
-            caller.client.perform(CommandAction::UpdateFilter(update, first)).await?;
+            caller.client.perform(Action::UpdateFilter(update, first)).await?;
         } else {
             ops.insert(0, Operation::set(Collection::Filter, key(self.id, 0), Value::of(&self.settings)));
         }

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use crate::common::inbox::{self, Window, stored_timestamp};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::Client;
-use gaggle_client::v2::{Collection, CommandAction, RecordKey, reads};
+use gaggle_client::v2::{Action, Collection, RecordKey, reads};
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -74,7 +74,7 @@ async fn save(User(caller): User, Params(params): Params<SaveParams>) -> ApiResu
         // Some apps count unread notifications up to the one with exactly this id.
         *read = inbox::find(&caller, *read).await?.map_or(*read, |one| one.timestamp.hlc);
     }
-    let outcome = caller.client.perform(CommandAction::MarkRead { home, notifications }).await?;
+    let outcome = caller.client.perform(Action::MarkRead { home, notifications }).await?;
     if let Some(read) = &mut notifications {
         let marker = reads::records::value(Collection::NotificationsRead, RecordKey::Own);
         let stored = caller.client.read_after(outcome, marker).await?.into_text();

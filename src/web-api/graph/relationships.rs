@@ -12,7 +12,7 @@ use crate::common::users::{
 };
 use gaggle_base::id::Language;
 use gaggle_client::v2::personal::{AccountOptions, FollowOptions, MuteOptions, Note};
-use gaggle_client::v2::{Collection, CommandAction, FollowState, Operation, RecordKey, Related, Value};
+use gaggle_client::v2::{Action, Collection, FollowState, Operation, RecordKey, Related, Value};
 use gaggle_web::entities::relationship::relationship;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim};
@@ -23,9 +23,7 @@ use gaggle_web::server::caller::User;
 pub(crate) fn routes() -> ApiRoutes {
     let set = |collection: Collection, value: Value| {
         move |user, id| {
-            change(user, id, move |name| {
-                CommandAction::Operations(vec![Operation::set_account(collection, name, value)])
-            })
+            change(user, id, move |name| Action::Operations(vec![Operation::set_account(collection, name, value)]))
         }
     };
     ApiRoutes::new()
@@ -39,10 +37,10 @@ pub(crate) fn routes() -> ApiRoutes {
         .post("/api/v1/accounts/{id}/unpin", Scope("write:accounts"), set(Collection::FeaturedAccount, Value::Off))
         .post("/api/v1/accounts/{id}/note", Scope("write:accounts"), note)
         .post("/api/v1/accounts/{id}/unmute", Scope("write:mutes"), set(Collection::Mute, Value::Off))
-        .post("/api/v1/accounts/{id}/block", Scope("write:blocks"), |user, id| change(user, id, CommandAction::Block))
+        .post("/api/v1/accounts/{id}/block", Scope("write:blocks"), |user, id| change(user, id, Action::Block))
         .post("/api/v1/accounts/{id}/unblock", Scope("write:blocks"), set(Collection::Block, Value::Off))
         .post("/api/v1/accounts/{id}/remove_from_followers", Scope("write:follows"), |user, id| {
-            change(user, id, |name| CommandAction::Operations(vec![Operation::RemoveFollower(name)]))
+            change(user, id, |name| Action::Operations(vec![Operation::RemoveFollower(name)]))
         })
         .get("/api/v1/mutes", Scope("read:mutes"), |user, uri, page| list(user, uri, page, Collection::Mute))
         .get("/api/v1/blocks", Scope("read:blocks"), |user, uri, page| list(user, uri, page, Collection::Block))
@@ -142,7 +140,7 @@ async fn note(User(caller): User, Path(id): Path<String>, Params(params): Params
 }
 
 /// Sends a command about an account, and responds with the new relationship.
-async fn change(User(caller): User, Path(id): Path<String>, action: impl FnOnce(String) -> CommandAction) -> ApiResult {
+async fn change(User(caller): User, Path(id): Path<String>, action: impl FnOnce(String) -> Action) -> ApiResult {
     let name = user_ref(&id)?;
     caller.client.perform(action(name.clone())).await?;
     caller.gateway.forget(&caller.me()?.name);

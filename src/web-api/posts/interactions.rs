@@ -11,7 +11,7 @@ use crate::common::users::related_response;
 use crate::common::writes::toggle;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::{
-    Collection, CommandAction, Operation, PostView, RecordKey, Related, Timeline, Value, Visibility, reads,
+    Action, Collection, Operation, PostView, RecordKey, Related, Timeline, Value, Visibility, reads,
 };
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -38,7 +38,7 @@ pub(crate) fn routes() -> ApiRoutes {
 
 /// Sets or clears a mark on a post, and responds with the updated post.
 async fn mark(User(caller): User, Path(id): Path<String>, collection: Collection, value: Value) -> ApiResult {
-    let outcome = perform(&caller, CommandAction::Mark(post_ref(&id)?, read_scope(&caller), collection, value)).await?;
+    let outcome = perform(&caller, Action::Mark(post_ref(&id)?, read_scope(&caller), collection, value)).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
 }
 

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use crate::common::commands::{perform, post_ref, read_scope, returned_post};
 use crate::common::posts::find;
 use gaggle_base::build;
-use gaggle_client::v2::{CommandAction, Poll, PostView};
+use gaggle_client::v2::{Action, Poll, PostView};
 use gaggle_web::entities::account::named;
 use gaggle_web::entities::{dates, poll};
 use gaggle_web::error::{ApiError, ApiResult};
@@ -106,7 +106,7 @@ struct VoteParams {
 async fn vote(User(caller): User, Path(id): Path<String>, Params(params): Params<VoteParams>) -> ApiResult {
     let choices: Result<Vec<u32>, _> = params.choices.iter().map(|choice| choice.parse()).collect();
     let choices = choices.map_err(|_| ApiError::invalid("Each of choices must be the index of an option"))?;
-    let outcome = perform(&caller, CommandAction::Vote(post_ref(&id)?, read_scope(&caller), choices)).await?;
+    let outcome = perform(&caller, Action::Vote(post_ref(&id)?, read_scope(&caller), choices)).await?;
     if outcome.unchanged.is_some() {
         return Err(ApiError::invalid(ALREADY_VOTED));
     }

@@ -16,8 +16,8 @@ use gaggle_base::id::{PostText, RequestId};
 use gaggle_base::{convert, limits};
 use gaggle_client::text::{compose, shorten_local_mentions};
 use gaggle_client::v2::{
-    Change, Client, Collection, CommandAction, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision,
-    Timeline, Value, Visibility,
+    Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
+    Value, Visibility,
 };
 use gaggle_client::{PageOf, PostId, Presentation};
 use gaggle_web::compat;
@@ -187,10 +187,10 @@ async fn create(
     });
     let draft = Draft { post, parent, quote: quoted, media };
     if let Some(at) = later {
-        perform_as(&caller, &request, CommandAction::Schedule(draft, at)).await?;
+        perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
         return scheduled::created_by(&caller, &request).await;
     }
-    let post = match perform_as(&caller, &request, CommandAction::Publish(draft)).await {
+    let post = match perform_as(&caller, &request, Action::Publish(draft)).await {
         // A host with a full disk rejects the write without checking for an earlier attempt.
         Err(full) if full.is_disk_full() => {
             let earlier = lookup(&caller.client, &PostRef::Permanent(PostId { author: me.user, request })).await;
@@ -228,7 +228,7 @@ async fn edit(
         post,
         build!(Change { text: Some(text), presentation, poll, federated, ..Change::default() }),
     );
-    let outcome = perform(&caller, CommandAction::Edit(revision, media, quote.changed_policy(&shown))).await?;
+    let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
 }
 

@@ -14,7 +14,7 @@ use gaggle_client::v2::federation_model::{AccountState, ActorDraft, Received};
 use gaggle_client::v2::remote::{
     Body, BodyPart, Migration, RemoteActor, RemoteDetails, RemoteEmoji, RemoteProfile, remote_id,
 };
-use gaggle_client::v2::{Client, Collection, CommandAction, Operation, RecordKey, Value, tagged};
+use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, tagged};
 use gaggle_federation::discovery::Handle;
 use gaggle_federation::{Actor, Document, Emoji, authority};
 
@@ -94,7 +94,7 @@ pub(super) async fn store_with(
     let (body, parts) = split.ok_or_else(|| ApiError::unprocessable(format!("The account {uri} is too large")))?;
     let client = site.client.as_remote(uri);
     if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_full_federation()) {
-        while client.perform(CommandAction::Receive(Received::Return(Box::new(remote.clone())))).await?.has_more {}
+        while client.perform(Action::Receive(Received::Return(Box::new(remote.clone())))).await?.has_more {}
     }
     if before.as_ref().is_none_or(|before| before.actor.profile != body) {
         store_parts(&client, parts).await?;

@@ -14,7 +14,7 @@ use crate::server::state::Gateway;
 use gaggle_base::id::ProcessId;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
-use gaggle_client::v2::{Client, Collection, CommandAction, Operation, RecordKey, Value, operator_id};
+use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, operator_id};
 use gaggle_client::{Alarm, LocalStatus};
 use gaggle_engine::jobs::Reach;
 use gaggle_federation::signature::SigningKey;
@@ -141,7 +141,7 @@ async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
     sanctions::apply_to_all(&site).await?;
     let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(Wall(site.now().0.saturating_sub(micros(max_age)))));
     while let Some(start) = from {
-        from = site.client.perform(CommandAction::ExpireRemote(start, before)).await?.next;
+        from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
     }
     let next = Instant::now() + (max_age / 10).min(PASS_PAUSE_MAX);
     while Instant::now() < next && Site::of(gateway).is_some_and(|now| now.rules == site.rules) {

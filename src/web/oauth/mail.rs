@@ -20,7 +20,7 @@ use gaggle_base::convert::text;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::{Email, SmtpSecurity};
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
-use gaggle_client::v2::{Client, Collection, CommandAction, Operation, RecordKey, Value, key_of, operator_id, reads};
+use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
 use gaggle_client::{AckLevel, ClientError, ErrorCode, GRANT};
 use gaggle_engine::jobs::Task;
 
@@ -57,7 +57,7 @@ pub async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiRes
     let (caller, operator) = (&staff.caller, staff.operator());
     let task = task(&caller.gateway, &caller.base, Mail::Invite(address, days, operator.time()))?;
     let event = Event { by: Some(staff.user), ..Event::new("create_invite").detail("by e-mail") };
-    caller.client.perform_as(task.request_id(), CommandAction::Moderate(vec![event], Vec::new()), None).await?;
+    caller.client.perform_as(task.request_id(), Action::Moderate(vec![event], Vec::new()), None).await?;
     Ok(operator.enqueue(task).await?)
 }
 

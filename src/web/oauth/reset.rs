@@ -24,7 +24,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::micros;
 use gaggle_client::v2::access::Mail;
-use gaggle_client::v2::{Client, CommandAction, Operation, reads};
+use gaggle_client::v2::{Action, Client, Operation, reads};
 use gaggle_client::{AckLevel, ErrorCode, PASSWORD_CHARS_MIN, read_code, token_key};
 
 /// An account gets at most one e-mail per period, however many resets are requested.
@@ -148,7 +148,7 @@ async fn change_password(visitor: &Visitor, ResetParams { username, code, passwo
     let mut ops = vec![Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?];
     ops.extend(revocations(client, own).await?);
     ops.truncate(limits::COMMAND_ITEMS_MAX);
-    client.perform_as(client.new_request_id(), CommandAction::Operations(ops), Some(AckLevel::All)).await?;
+    client.perform_as(client.new_request_id(), Action::Operations(ops), Some(AckLevel::All)).await?;
     // Revoke the devices that did not fit or that logged in meanwhile, one by one, because a quota could reject a
     // compound request.
     for op in revocations(client, own).await? {

@@ -13,7 +13,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::{Collection, CommandAction, Operation, RecordKey, Stored, Value, reads};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Stored, Value, reads};
 use gaggle_client::{AckLevel, ClientError, ErrorCode};
 
 /// How long the invite is valid with which a gateway registers an approved account.
@@ -84,7 +84,7 @@ pub async fn reject(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
         applicant.write_unless(ErrorCode::NotJoined, Operation::set_own(Collection::Password, Value::Off)).await?;
     }
     let event = Event { by: Some(staff.user), ..Event::new("reject_account").detail(sign_up.value.name.as_str()) };
-    let action = CommandAction::Moderate(vec![event], vec![removal(sign_up.key)]);
+    let action = Action::Moderate(vec![event], vec![removal(sign_up.key)]);
     staff.delegate().perform_as(operator.new_request_id(), action, Some(AckLevel::All)).await?;
     Ok(())
 }

@@ -10,7 +10,7 @@ use crate::session::Session;
 use crate::short_id::short_id;
 use gaggle_base::convert;
 use gaggle_client::v2::admin_model::{self, Classification};
-use gaggle_client::v2::{Collection, CommandAction, Operation, RecordKey, Value, key_of};
+use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
 
 /// Report a post to the moderators; they can then read it, even if it is private
 #[derive(Debug, Args)]
@@ -62,7 +62,7 @@ impl UserCommand for Report {
                 return Err(Failure::usage("this post is not from another server").hint("leave out --forward"));
             }
             let ops = vec![op, Operation::set(Collection::ForwardedReport, key, Value::On)];
-            session.change(Retry::ById, id, CommandAction::Operations(ops), None).await?
+            session.change(Retry::ById, id, Action::Operations(ops), None).await?
         } else {
             session.write(id, op, None).await?
         };

@@ -12,7 +12,7 @@ use crate::session::Session;
 use crate::when::Reading;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::Event;
-use gaggle_client::v2::{Collection, CommandAction, Operation, PostId, PostView, Timeline, Value, reads};
+use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, Timeline, Value, reads};
 
 /// Whether it is switched on or off.
 #[derive(Debug, Args)]
@@ -218,7 +218,7 @@ impl UserCommand for Block {
             return self.arguments.set(session, Collection::Block, "blocked").await;
         }
         let id = self.arguments.request.id(session.client());
-        let action = CommandAction::Block(session.account_name(&self.arguments.name).await?);
+        let action = Action::Block(session.account_name(&self.arguments.name).await?);
         session.change(Retry::ById, id, action, None).await?.print_person(session.output(), "blocked")
     }
 }

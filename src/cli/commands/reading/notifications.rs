@@ -14,7 +14,7 @@ use crate::tasks::print_aside;
 use crate::when::Reading;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
-use gaggle_client::v2::{CommandAction, Notification, StreamEvent, StreamKind};
+use gaggle_client::v2::{Action, Notification, StreamEvent, StreamKind};
 use gaggle_client::{ReadOnes, Timestamp, VersionVector};
 
 /// The delay before a shown notification is marked as read, so that one write covers all that arrive meanwhile.
@@ -125,7 +125,7 @@ pub(crate) async fn mark_shown(session: &Session, shown: &[Timestamp]) -> Result
 
 /// Moves the marker that all of a user's devices share.
 async fn mark_read(session: &Session, newest: Timestamp) -> Result<(), Failure> {
-    let action = CommandAction::MarkRead { home: None, notifications: Some(newest.hlc) };
+    let action = Action::MarkRead { home: None, notifications: Some(newest.hlc) };
     session.perform(Retry::Anew, session.new_id(), action, None).await.map(drop)
 }
 

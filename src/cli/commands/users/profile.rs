@@ -16,7 +16,7 @@ use crate::session::Session;
 use crate::session::gateway::Uploader;
 use crate::when::Reading;
 use gaggle_base::limits;
-use gaggle_client::v2::{Collection, CommandAction, Operation, Profile, Timeline, Value, Visibility};
+use gaggle_client::v2::{Action, Collection, Operation, Profile, Timeline, Value, Visibility};
 use gaggle_federation::html;
 
 /// Show or edit a profile, or delete your account
@@ -80,7 +80,7 @@ impl UserCommand for ShowProfile {
         if !ops.is_empty() {
             // Also what seems to be so already: a host that is out of reach may have another text.
             if let (Some(answer), _) =
-                session.perform(Retry::Anew, session.new_id(), CommandAction::Operations(ops), None).await?
+                session.perform(Retry::Anew, session.new_id(), Action::Operations(ops), None).await?
             {
                 answer.warn_of_copies(session.output());
             }

@@ -18,7 +18,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Now;
 use gaggle_protocol::model::record::operator_key;
 use gaggle_protocol::model::remote::is_remote_key;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::tagged;
 
@@ -30,12 +30,12 @@ fn is_counted(body: &RequestBody) -> bool {
 
 /// The key whose quota a request counts against. Staff use that of the operators.
 fn quota_key(body: &RequestBody, key: PublicKey) -> PublicKey {
-    if matches!(body.action(), Some(CommandAction::Moderate(..))) { operator_key() } else { key }
+    if matches!(body.action(), Some(Action::Moderate(..))) { operator_key() } else { key }
 }
 
 /// Whether a write frees disk space, or `None` if the request is not a write.
 fn frees_space(body: &RequestBody) -> Option<bool> {
-    body.operation().map(|op| op.frees_space()).or(body.action().map(CommandAction::frees_space))
+    body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space))
 }
 
 impl Primary {

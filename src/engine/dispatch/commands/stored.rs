@@ -26,7 +26,7 @@ use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
 use gaggle_protocol::model::remote::is_remote_key;
 use gaggle_protocol::model::requests::act::ActTerms;
-use gaggle_protocol::model::requests::command::{Command, CommandAction, Outcome, PostRef};
+use gaggle_protocol::model::requests::command::{Action, Command, Outcome, PostRef};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::planner::plan::{Facts, Step, Target};
@@ -64,16 +64,16 @@ impl CommandRequest {
     /// The account that the steps write as, if the caller may send this command.
     pub(crate) fn authorize(&self, rows: &dyn Rows, held: &VersionVector) -> Result<UserId, Refusal> {
         let user = devices::authenticate_writer(rows, &self.key, self.rules.source)?;
-        if matches!(*self.command.0, CommandAction::Receive(_)) {
+        if matches!(*self.command.0, Action::Receive(_)) {
             return if is_remote_key(&self.key) { Ok(user) } else { Err(not_allowed()) };
         }
-        if matches!(*self.command.0, CommandAction::ExpireRemote(..)) && user != operator_id() {
+        if matches!(*self.command.0, Action::ExpireRemote(..)) && user != operator_id() {
             return Err(not_allowed());
         }
-        if matches!(*self.command.0, CommandAction::CheckpointInbox(_)) && self.rules.source != Source::Door {
+        if matches!(*self.command.0, Action::CheckpointInbox(_)) && self.rules.source != Source::Door {
             return Err(not_allowed());
         }
-        if let CommandAction::Moderate(events, ops) = &*self.command.0
+        if let Action::Moderate(events, ops) = &*self.command.0
             && (user, self.rules.source) == (operator_id(), Source::Door)
         {
             let mut staff = events.iter().filter_map(|event| event.by);
@@ -84,7 +84,7 @@ impl CommandRequest {
             return Ok(user);
         }
         names::registration(rows, user).ok_or_else(devices::not_registered)?;
-        let CommandAction::Moderate(_, ops) = &*self.command.0 else { return Ok(user) };
+        let Action::Moderate(_, ops) = &*self.command.0 else { return Ok(user) };
         // A gateway words the events. Staff must not write their own audit log.
         if self.rules.source != Source::Door {
             return Err(Refusal::new(ErrorCode::NotOperator, "moderate through the web UI or the HTTP API"));
@@ -94,10 +94,10 @@ impl CommandRequest {
 
     /// A step as a request of its own.
     pub(crate) fn of_step(&self, Step { id, op, .. }: &Step) -> OperationRequest {
-        let is_form = self.terms.is_some() && matches!(*self.command.0, CommandAction::UpdateProfile(_));
+        let is_form = self.terms.is_some() && matches!(*self.command.0, Action::UpdateProfile(_));
         let intent = if is_form { Intent::FormField } else { Intent::of(self.terms) };
         let request = OperationRequest { terms: self.terms, intent, ..self.of_operators(id.clone(), op.clone()) };
-        if matches!(*self.command.0, CommandAction::Moderate(..)) {
+        if matches!(*self.command.0, Action::Moderate(..)) {
             return request;
         }
         OperationRequest { key: self.key, rules: self.rules.clone(), ..request }

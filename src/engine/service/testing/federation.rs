@@ -26,7 +26,7 @@ use gaggle_protocol::model::federation::{
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Presentation, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
 use gaggle_protocol::model::remote::{Body, BodyPart, RemoteActor, RemoteContent, RemotePost, remote_id, remote_key};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{Query, Scope};
 use gaggle_protocol::model::requests::response::QueryResponse;
@@ -156,7 +156,7 @@ pub(crate) fn expire(host: &mut Host) {
 pub(crate) fn expire_before(host: &mut Host, before: Wall) {
     let mut from = Some(Hlc::ZERO);
     while let Some(start) = from {
-        from = host.perform(operator_key(), CommandAction::ExpireRemote(start, Hlc::at(before))).unwrap().outcome.next;
+        from = host.perform(operator_key(), Action::ExpireRemote(start, Hlc::at(before))).unwrap().outcome.next;
     }
 }
 
@@ -237,7 +237,7 @@ impl Host {
     }
 
     /// Sends a command as a gateway does.
-    pub(crate) fn perform(&mut self, key: PublicKey, action: CommandAction) -> Result<Performed, Refusal> {
+    pub(crate) fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
         let (id, rules) =
             (self.fresh_id().parse().unwrap(), AdmissionRules { source: Source::Door, ..self.rules.clone() });
         let outcome =
@@ -248,7 +248,7 @@ impl Host {
 
     #[track_caller]
     pub(crate) fn receive(&mut self, from: Remote<'_>, received: Received) {
-        self.perform(from.key(), CommandAction::Receive(received)).unwrap();
+        self.perform(from.key(), Action::Receive(received)).unwrap();
     }
 
     /// Stores the profile of a remote account.

@@ -10,7 +10,7 @@ use gaggle_protocol::model::media::files::MediaId;
 use gaggle_protocol::model::numbered;
 use gaggle_protocol::model::posts::post::{ConversationId, NewPost, PostId};
 use gaggle_protocol::model::record::{RecordKey, Value};
-use gaggle_protocol::model::requests::command::{Command, CommandAction, PostRef, ProfileUpdate};
+use gaggle_protocol::model::requests::command::{Action, Command, PostRef, ProfileUpdate};
 use gaggle_protocol::model::requests::export::ExportCursor;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{
@@ -186,20 +186,19 @@ pub(crate) fn operations(post: &PostId) -> Vec<Case<Operation>> {
 
 pub(crate) fn commands(post: &PostId) -> Vec<Case<Command>> {
     let post = || PostRef::Permanent(post.clone());
-    let lock = |locked| {
-        CommandAction::UpdateProfile(ProfileUpdate { locked: Some(locked), ..ProfileUpdate::default() }).into()
-    };
+    let lock =
+        |locked| Action::UpdateProfile(ProfileUpdate { locked: Some(locked), ..ProfileUpdate::default() }).into();
     let own = [
         ("publish", Command::publish(NewPost::new(text("hello")))),
-        ("block", CommandAction::Block(name(1)).into()),
-        ("mark as read", CommandAction::MarkRead { home: Some(Hlc(1)), notifications: Some(Hlc(1)) }.into()),
+        ("block", Action::Block(name(1)).into()),
+        ("mark as read", Action::MarkRead { home: Some(Hlc(1)), notifications: Some(Hlc(1)) }.into()),
         ("lock", lock(true)),
         ("unlock", lock(false)),
-        ("delete the account", CommandAction::DeleteAccount.into()),
+        ("delete the account", Action::DeleteAccount.into()),
     ];
     let of_others = [
-        ("like", CommandAction::Mark(post(), Scope::All, Collection::Like, Value::On).into()),
-        ("vote", CommandAction::Vote(post(), Scope::All, vec![0]).into()),
+        ("like", Action::Mark(post(), Scope::All, Collection::Like, Value::On).into()),
+        ("vote", Action::Vote(post(), Scope::All, vec![0]).into()),
     ];
     sent_by(0, own).chain(sent_by(2, of_others)).collect()
 }

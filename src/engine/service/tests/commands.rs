@@ -21,7 +21,7 @@ use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::{FileHash, FileRef, MediaFiles, MediaId};
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
-use gaggle_protocol::model::requests::command::{Command, CommandAction, Draft, MediaChoice, PostRef, ProfileUpdate};
+use gaggle_protocol::model::requests::command::{Action, Command, Draft, MediaChoice, PostRef, ProfileUpdate};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::admin::{Event, Role};
 
@@ -44,7 +44,7 @@ fn club() -> Host {
     host
 }
 
-fn command(host: &Host, key: PublicKey, id: &str, action: CommandAction) -> Write {
+fn command(host: &Host, key: PublicKey, id: &str, action: Action) -> Write {
     Write::Command(CommandRequest {
         terms: None,
         key,
@@ -54,7 +54,7 @@ fn command(host: &Host, key: PublicKey, id: &str, action: CommandAction) -> Writ
     })
 }
 
-fn perform(host: &mut Host, key: PublicKey, id: &str, action: CommandAction) -> Result<Performed, Refusal> {
+fn perform(host: &mut Host, key: PublicKey, id: &str, action: Action) -> Result<Performed, Refusal> {
     let WriteOutcome::Command(result) = host.write(command(host, key, id, action)) else { panic!("not a result") };
     result
 }
@@ -72,14 +72,14 @@ fn upload(host: &mut Host, number: u8) -> MediaChoice {
     let file = FileRef::from_parts(FileHash([number; 32]), 9, "image/png".to_owned());
     let attachment = Attachment::new(MediaFiles::from_parts(id, Some(file), None));
     let op = Operation::set(Collection::Upload, id.key(), Value::of(&attachment));
-    perform(host, key(ANN), &format!("upload-{number}"), CommandAction::Operations(vec![op])).unwrap();
+    perform(host, key(ANN), &format!("upload-{number}"), Action::Operations(vec![op])).unwrap();
     MediaChoice { id, description: Some("a goose".to_owned()), focus: None }
 }
 
 #[test]
 fn a_rejected_command_leaves_no_trace_among_the_writes_of_its_commit() {
     let (mut host, mut twin) = (club(), club());
-    let write = |id, ops| command(&host, key(ANN), id, CommandAction::Operations(ops));
+    let write = |id, ops| command(&host, key(ANN), id, Action::Operations(ops));
     let (first, last) = (write("a", vec![post("first"), Operation::follow("cat")]), write("b", vec![post("last")]));
     let rejected = write("c", vec![post("#never @bob"), Operation::unfollow("cat"), Operation::follow("nobody")]);
     let with = host.commit(vec![rejected.clone(), first.clone(), rejected, last.clone()]);
@@ -91,11 +91,11 @@ fn a_rejected_command_leaves_no_trace_among_the_writes_of_its_commit() {
 
 #[test]
 fn a_retry_completes_whatever_part_another_host_holds() {
-    type Wrap = fn(Draft) -> CommandAction;
+    type Wrap = fn(Draft) -> Action;
     let actions: [(Wrap, u64); 3] = [
-        (CommandAction::Publish, 3),
-        (|draft| CommandAction::Schedule(draft, Wall(9_000_000)), 5),
-        (|_| CommandAction::Block("bob".to_owned()), 2),
+        (Action::Publish, 3),
+        (|draft| Action::Schedule(draft, Wall(9_000_000)), 5),
+        (|_| Action::Block("bob".to_owned()), 2),
     ];
     for (action, steps) in actions {
         let mut first = club();
@@ -125,10 +125,10 @@ fn a_retry_completes_whatever_part_another_host_holds() {
 
 #[test]
 fn a_late_retry_of_a_block_does_not_end_a_new_follow() {
-    let (mut host, block) = (club(), CommandAction::Block("bob".to_owned()));
+    let (mut host, block) = (club(), Action::Block("bob".to_owned()));
     perform(&mut host, key(ANN), "block", block.clone()).unwrap();
     let ops = vec![Operation::set_account(Collection::Block, "bob", Value::Off), Operation::follow("bob")];
-    assert_eq!(perform(&mut host, key(ANN), "undo", CommandAction::Operations(ops)).unwrap().created, 2);
+    assert_eq!(perform(&mut host, key(ANN), "undo", Action::Operations(ops)).unwrap().created, 2);
     assert_eq!(perform(&mut host, key(ANN), "block", block).unwrap().created, 0);
 }
 
@@ -137,7 +137,7 @@ fn a_command_has_no_login_and_a_limited_size() {
     let login = Operation::add_device("bob", "code".parse().unwrap());
     for ops in [vec![login], vec![post("many"); limits::COMMAND_ITEMS_MAX + 1]] {
         assert_eq!(
-            perform(&mut club(), key(ANN), "a", CommandAction::Operations(ops)).unwrap_err().code,
+            perform(&mut club(), key(ANN), "a", Action::Operations(ops)).unwrap_err().code,
             ErrorCode::BadRequest
         );
     }
@@ -146,7 +146,7 @@ fn a_command_has_no_login_and_a_limited_size() {
 #[test]
 fn the_primary_checks_roles_and_logs_only_what_happens() {
     let mut host = club();
-    let audited = |op| CommandAction::Moderate(vec![Event::new("test")], vec![op]);
+    let audited = |op| Action::Moderate(vec![Event::new("test")], vec![op]);
     let suspend = |name| audited(Operation::set_account(Collection::Suspend, name, Value::On));
     let grant = |who, role| audited(Role::change(user(who), Some(role)).1);
     assert_eq!(perform(&mut host, key(BOB), "a", suspend("cat")).unwrap_err().code, ErrorCode::NotAuthor);
@@ -171,7 +171,7 @@ fn the_primary_checks_roles_and_logs_only_what_happens() {
 #[test]
 fn the_primary_checks_the_role_of_the_account_that_a_gateway_names_in_an_operators_write() {
     let mut host = club();
-    let by = |who, op| CommandAction::Moderate(vec![Event { by: Some(user(who)), ..Event::new("test") }], vec![op]);
+    let by = |who, op| Action::Moderate(vec![Event { by: Some(user(who)), ..Event::new("test") }], vec![op]);
     let removal = |collection| Operation::set(collection, RecordKey::Id(user(9)), Value::Off);
     let code = |host: &mut Host, who, collection| {
         let before = host.rows.clone();
@@ -182,7 +182,7 @@ fn the_primary_checks_the_role_of_the_account_that_a_gateway_names_in_an_operato
     host.write(Write::RaiseVersion(limits::VERSION_10));
     for (id, who, role) in [("a", ANN, Role::Admin), ("b", BOB, Role::Moderator)] {
         let (event, grant) = Role::change(user(who), Some(role));
-        perform(&mut host, operator_key(), id, CommandAction::Moderate(vec![event], vec![grant])).unwrap();
+        perform(&mut host, operator_key(), id, Action::Moderate(vec![event], vec![grant])).unwrap();
     }
     // Neither record exists, so a permitted removal changes nothing.
     assert!(code(&mut host, ANN, Collection::ClusterSetting).is_no_change());
@@ -202,8 +202,7 @@ fn the_primary_checks_the_role_of_the_account_that_a_gateway_names_in_an_operato
 fn the_marker_of_notifications_moves_back_only_from_the_future() {
     let mut host = club();
     for (id, sent, stored) in [("a", 500, 500), ("b", 400, 500), ("c", u64::MAX, u64::MAX), ("d", 600, 600)] {
-        perform(&mut host, key(ANN), id, CommandAction::MarkRead { home: None, notifications: Some(Hlc(sent)) })
-            .unwrap();
+        perform(&mut host, key(ANN), id, Action::MarkRead { home: None, notifications: Some(Hlc(sent)) }).unwrap();
         let marker = value(&host, ANN, Collection::NotificationsRead, &RecordKey::Own);
         assert_eq!(marker.into_text().unwrap().as_str(), stored.to_string());
     }
@@ -213,16 +212,13 @@ fn the_marker_of_notifications_moves_back_only_from_the_future() {
 fn a_job_finishes_a_deletion_that_its_client_has_only_begun() {
     let mut host = club();
     (0..limits::DELETED_AT_ONCE + 2).for_each(|_| drop(host.post(ANN, "one of many")));
-    assert!(perform(&mut host, key(ANN), "a", CommandAction::DeleteAccount).unwrap().outcome.has_more);
+    assert!(perform(&mut host, key(ANN), "a", Action::DeleteAccount).unwrap().outcome.has_more);
     let (held, later) =
         (host.store_state().vector, Wall(host.wall.0 + gaggle_base::time::micros(limits::DELETION_TAKEOVER)));
     let jobs = crate::tasks::read(View::new(&host.rows, &held), operator_id(), &held, later).unwrap();
     assert_eq!(Vec::from_iter(jobs.due.into_iter().map(|job| job.task)), [Task::DeleteAccount(user(ANN))]);
     for (id, deleted) in [("b", 2), ("c", 0)] {
-        assert_eq!(
-            perform(&mut host, job_key(user(ANN)), id, CommandAction::DeleteAccount).unwrap().outcome.deleted,
-            deleted
-        );
+        assert_eq!(perform(&mut host, job_key(user(ANN)), id, Action::DeleteAccount).unwrap().outcome.deleted, deleted);
     }
     assert_eq!(value(&host, ANN, Collection::Suspend, &RecordKey::Account(user(ANN))), Value::On);
 }
@@ -238,7 +234,7 @@ fn a_default_that_only_the_preferences_hold_applies_until_the_user_sets_one() {
     ] {
         let (mut host, preferences) = (club(), vec![format!(r#"{{"privacy":"{legacy}"}}"#)]);
         let update = ProfileUpdate { visibility: set, preferences, ..ProfileUpdate::default() };
-        perform(&mut host, key(ANN), "a", CommandAction::UpdateProfile(update)).unwrap();
+        perform(&mut host, key(ANN), "a", Action::UpdateProfile(update)).unwrap();
         let post = build!(NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) });
         perform(&mut host, key(ANN), "b", *Command::publish(post).0).unwrap();
         let audience = posts::audience(&host.rows, &PostId { author: user(ANN), request: "b".parse().unwrap() });

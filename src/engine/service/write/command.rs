@@ -23,22 +23,22 @@ use gaggle_protocol::model::federation::Received;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::remote::remote_key;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 
 impl Writer<'_> {
     pub(super) fn command(&mut self, request: &CommandRequest) -> Result<Performed, Refusal> {
-        if let CommandAction::Receive(Received::Return(actor)) = &*request.command.0
+        if let Action::Receive(Received::Return(actor)) = &*request.command.0
             && request.key == remote_key(&actor.uri)
         {
             return self.restore_account(actor);
         }
         let user = request.authorize(&self.commit.rows, &self.commit.meta().vector)?;
-        let mut plan = if let CommandAction::Receive(received) = &*request.command.0 {
+        let mut plan = if let Action::Receive(received) = &*request.command.0 {
             let StoredFacts { view, now, .. } = self.facts(user);
             inbox::plan(Sender { view, user, now, is_cut_off: request.rules.is_cut_off }, &request.id, received)?
-        } else if let CommandAction::ExpireRemote(_, before) = *request.command.0 {
+        } else if let Action::ExpireRemote(_, before) = *request.command.0 {
             return self.expire_remote(before, &request.rules);
-        } else if let CommandAction::CheckpointInbox(stable) = *request.command.0 {
+        } else if let Action::CheckpointInbox(stable) = *request.command.0 {
             return self.checkpoint_inbox(user, stable);
         } else {
             self.plan_with_current_id(user, request)?
@@ -50,7 +50,7 @@ impl Writer<'_> {
         // A single step is rejected before it writes.
         let savepoint = (plan.steps.len() > 1).then(|| self.commit.savepoint());
         let mut result = self.steps(request, user, &mut plan);
-        if let (CommandAction::Receive(_), Ok(Some(accepted))) = (&*request.command.0, &mut result) {
+        if let (Action::Receive(_), Ok(Some(accepted))) = (&*request.command.0, &mut result) {
             self.settle(user, &plan, accepted);
         }
         let created = self.commit.meta().entries() - entries;

@@ -13,7 +13,7 @@ use gaggle_base::time::Wall;
 use gaggle_base::topology::{Readers, Registration};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_key};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::access::InviteTerms;
@@ -78,7 +78,7 @@ fn a_sign_up_stores_its_password_only_with_its_account() {
     for (who, source, name, invite, error) in cases {
         host.rules.source = source;
         let command =
-            CommandAction::Operations(vec![Operation::set_password("proof").unwrap(), register(name, invite)]).into();
+            Action::Operations(vec![Operation::set_password("proof").unwrap(), register(name, invite)]).into();
         let request = CommandRequest {
             terms: None,
             key: key(who),

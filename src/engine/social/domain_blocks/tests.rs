@@ -10,7 +10,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Received, Toggle};
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{Scope, StreamKind, Timeline};
 
@@ -51,7 +51,7 @@ fn it_hides_posts_and_notifications_from_its_owner_until_it_is_lifted() {
 fn it_prevents_follows_in_both_directions() {
     let mut host = blocked();
     host.run(ANN, Operation::RemoveFollower(EVE.handle()));
-    let follow = CommandAction::Receive(Received::Toggle(EVE.url("again"), Toggle::Follow(user(ANN))));
+    let follow = Action::Receive(Received::Toggle(EVE.url("again"), Toggle::Follow(user(ANN))));
     assert_eq!(host.perform(EVE.key(), follow).unwrap_err().code, ErrorCode::Blocked);
     assert_eq!(host.try_run(ANN, Operation::follow(EVE.handle())).unwrap_err().code, ErrorCode::Blocked);
 }
@@ -62,7 +62,7 @@ fn a_follower_who_is_not_removed_yet_gets_no_private_post() {
     let post = host.publish(ANN, new_post(Visibility::Private, "secret"));
     let fetch = gaggle_protocol::reads::federation::post(EVE.id(), post.clone());
     assert_eq!((fetch.decode)(host.evaluate(operator_id(), Scope::All, fetch.query).unwrap()), Some(None));
-    let like = CommandAction::Receive(Received::Toggle(EVE.url("like"), Toggle::Like(post)));
+    let like = Action::Receive(Received::Toggle(EVE.url("like"), Toggle::Like(post)));
     assert_eq!(host.perform(EVE.key(), like).unwrap_err().code, ErrorCode::Blocked);
     assert_eq!(Vec::from_iter(host.drain().into_iter().flat_map(|(_, inboxes)| inboxes)), [""; 0]);
 }

@@ -29,7 +29,7 @@ use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
 use gaggle_protocol::model::remote::{Body, Federated, RemoteContent, RemoteProfile, RemoteTally};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::export::ExportCursor;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{DirectoryOrder, ListPart, Query, Scope, Timeline};
@@ -78,9 +78,7 @@ fn a_local_account_cannot_write_what_other_servers_send() {
     let mut host = connected();
     let draft = EVE.note("1", "forged");
     let federated = Some(Box::new(Federated { remote: Some(draft.post.clone()), ..Federated::default() }));
-    for action in
-        [CommandAction::Receive(Received::Post(Box::new(draft))), CommandAction::ExpireRemote(Hlc::ZERO, Hlc(1))]
-    {
+    for action in [Action::Receive(Received::Post(Box::new(draft))), Action::ExpireRemote(Hlc::ZERO, Hlc(1))] {
         assert_eq!(host.perform(key(ANN), action).unwrap_err().code, ErrorCode::NotOperator);
     }
     for op in [
@@ -97,7 +95,7 @@ fn a_local_account_cannot_write_what_other_servers_send() {
     assert_eq!((host.view(BOB, &post).unwrap().details.remote(), host.lookup(&EVE.url("1"))), (None, None));
     let query = Query::Federation(FederationQuery::Outbox(None));
     assert_eq!(host.evaluate(user(ANN), Scope::All, query).unwrap_err().code, ErrorCode::NotOperator);
-    assert!(host.perform(FAY.key(), CommandAction::Receive(Received::Actor(Box::new(EVE.actor())))).is_err());
+    assert!(host.perform(FAY.key(), Action::Receive(Received::Actor(Box::new(EVE.actor())))).is_err());
 }
 
 #[test]
@@ -109,10 +107,7 @@ fn nobody_logs_in_as_a_remote_account_or_gives_it_a_role() {
     assert_eq!(refused(host.request(ANONYMOUS, id.as_str(), login)), ErrorCode::WrongCode);
     let grant = Operation::set_account(Collection::Role, EVE.handle(), Value::of(&Role::Admin));
     for op in [grant, Operation::lockout(EVE.id()).unwrap()] {
-        assert_eq!(
-            host.perform(operator_key(), CommandAction::Operations(vec![op])).unwrap_err().code,
-            ErrorCode::BadRequest
-        );
+        assert_eq!(host.perform(operator_key(), Action::Operations(vec![op])).unwrap_err().code, ErrorCode::BadRequest);
     }
 }
 

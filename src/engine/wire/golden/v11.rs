@@ -20,7 +20,7 @@ use gaggle_protocol::model::remote::{
     Body, Federated, FederatedView, Migration, RemoteActor, RemoteContent, RemoteEmoji, RemoteMedia, RemotePost,
     RemoteProfile, RemoteTally, remote_key,
 };
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::{Query, Timeline};
 use gaggle_protocol::model::requests::response::PostDetails;
 use gaggle_protocol::model::users::account::{Profile, Register};
@@ -172,7 +172,7 @@ fn activities() -> Vec<Activity> {
     all
 }
 
-fn actions() -> Vec<CommandAction> {
+fn actions() -> Vec<Action> {
     let draft = RemoteDraft {
         post: remote_post(),
         text: text(),
@@ -202,7 +202,7 @@ fn actions() -> Vec<CommandAction> {
         ),
         Received::Pins(vec![post_id()]),
     ];
-    received.map(CommandAction::Receive).into_iter().chain([CommandAction::ExpireRemote(Hlc(1), Hlc(2))]).collect()
+    received.map(Action::Receive).into_iter().chain([Action::ExpireRemote(Hlc(1), Hlc(2))]).collect()
 }
 
 fn queries() -> Vec<Query> {

@@ -10,7 +10,7 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::act::{ActTerms, Attempt};
-use gaggle_protocol::model::requests::command::{Command, CommandAction};
+use gaggle_protocol::model::requests::command::{Action, Command};
 use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::inbox::{InboxCheckpoint, InboxState};
@@ -19,11 +19,8 @@ use gaggle_protocol::model::users::personal::PersonalQuery;
 #[test]
 fn version_13_has_its_golden_bytes() {
     let id: RequestId = "id".parse().unwrap();
-    let body = RequestBody::Perform {
-        id: id.clone(),
-        command: Command::from(CommandAction::CheckpointInbox(Hlc(5))),
-        ack: None,
-    };
+    let body =
+        RequestBody::Perform { id: id.clone(), command: Command::from(Action::CheckpointInbox(Hlc(5))), ack: None };
     let request = Request { number: 1, token: SessionToken::default(), key: None, body };
     let terms = build!(ActTerms {
         not_after: Some(Wall(400)),

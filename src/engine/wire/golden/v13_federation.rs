@@ -15,7 +15,7 @@ use gaggle_protocol::model::relay::{Relay, RelayState};
 use gaggle_protocol::model::remote::{
     Body, FederatedView, Migration, RemoteContent, RemoteDetails, RemoteMedia, RemotePost, RemoteProfile, RemoteState,
 };
-use gaggle_protocol::model::requests::command::{CommandAction, FilterUpdate};
+use gaggle_protocol::model::requests::command::{Action, FilterUpdate};
 use gaggle_protocol::model::requests::response::NotificationKind;
 use gaggle_protocol::model::users::account::Profile;
 use gaggle_protocol::model::users::personal::FilterSettings;
@@ -143,8 +143,7 @@ fn federation_in_version_13_has_its_golden_bytes() {
     ];
     samples.extend(responses());
     let after = FilterSettings { title: "Food".into(), ..Default::default() };
-    let update =
-        CommandAction::UpdateFilter(FilterUpdate { id: 7, before: FilterSettings::default(), after }, Vec::new());
+    let update = Action::UpdateFilter(FilterUpdate { id: 7, before: FilterSettings::default(), after }, Vec::new());
     samples.extend([sample("UpdateFilter", Value::of(&update)), sample("DomainBlock", Collection::DomainBlock)]);
     check("wire-13-federation.txt", samples);
 }

@@ -19,9 +19,7 @@ use gaggle_protocol::model::posts::post::{Change, NewPost, PostExtension, PostId
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::admin_views::{ModeratedPost, SinceReport};
-use gaggle_protocol::model::requests::command::{
-    CommandAction, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate,
-};
+use gaggle_protocol::model::requests::command::{Action, Draft, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate};
 use gaggle_protocol::model::requests::credentials::step_id;
 use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
 use gaggle_protocol::model::requests::operation::Operation;
@@ -44,7 +42,7 @@ fn record(collection: Collection, value: Value) -> Sample {
 }
 
 fn commands() -> Vec<Sample> {
-    let perform = |name: &str, action: CommandAction| {
+    let perform = |name: &str, action: Action| {
         let body = RequestBody::Perform { id: post().request, command: action.into(), ack: Some(AckLevel::All) };
         sample(&format!("Perform.{name}"), body)
     };
@@ -55,19 +53,19 @@ fn commands() -> Vec<Sample> {
     let draft = Draft { post: new, parent: Some(at()), quote, media: media.clone() };
     let (visibility, preferences) = (Some(Visibility::Private), vec![r#"{"bot":true}"#.into()]);
     vec![
-        perform("Write", CommandAction::Operations(ops())),
-        perform("Publish", CommandAction::Publish(draft.clone())),
-        perform("Schedule", CommandAction::Schedule(draft, Wall(400))),
-        perform("Edit", CommandAction::Edit(revision(Some("hé")), media, Some(QuotePolicy::Nobody))),
-        perform("Vote", CommandAction::Vote(at(), Scope::All, vec![0, 2])),
-        perform("Mark", CommandAction::Mark(at(), Scope::Unrestricted, Collection::Like, Value::On)),
-        perform("Block", CommandAction::Block("ann".into())),
-        perform("MarkRead", CommandAction::MarkRead { home: Some(Hlc(400)), notifications: Some(Hlc(500)) }),
-        perform("Moderate", CommandAction::Moderate(vec![Event::new("suspend_account")], ops())),
-        perform("DeleteAccount", CommandAction::DeleteAccount),
+        perform("Write", Action::Operations(ops())),
+        perform("Publish", Action::Publish(draft.clone())),
+        perform("Schedule", Action::Schedule(draft, Wall(400))),
+        perform("Edit", Action::Edit(revision(Some("hé")), media, Some(QuotePolicy::Nobody))),
+        perform("Vote", Action::Vote(at(), Scope::All, vec![0, 2])),
+        perform("Mark", Action::Mark(at(), Scope::Unrestricted, Collection::Like, Value::On)),
+        perform("Block", Action::Block("ann".into())),
+        perform("MarkRead", Action::MarkRead { home: Some(Hlc(400)), notifications: Some(Hlc(500)) }),
+        perform("Moderate", Action::Moderate(vec![Event::new("suspend_account")], ops())),
+        perform("DeleteAccount", Action::DeleteAccount),
         perform(
             "UpdateProfile",
-            CommandAction::UpdateProfile(ProfileUpdate { ops: ops(), locked: Some(true), visibility, preferences }),
+            Action::UpdateProfile(ProfileUpdate { ops: ops(), locked: Some(true), visibility, preferences }),
         ),
         record(Collection::Job, Value::of(&Job::new(Task::DeleteAccount(user()), Wall(400)))),
         // A retry may reach a later release, which must derive the same ids.

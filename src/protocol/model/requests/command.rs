@@ -42,13 +42,13 @@ use gaggle_base::time::{Hlc, Wall};
 pub struct Command(
     #[n(0)]
     #[doc(hidden)]
-    pub Box<CommandAction>,
+    pub Box<Action>,
 );
 
 /// What a [`Command`] requests.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-pub enum CommandAction {
+pub enum Action {
     /// Performs operations in order, and ends the uploads that they use. One that changes nothing is skipped.
     #[n(0)]
     Operations(#[n(0)] Vec<Operation>),
@@ -236,23 +236,23 @@ pub struct Outcome {
 impl Command {
     /// Performs up to 32 operations in order. One that would change nothing is skipped. Logins are not allowed.
     pub fn write(ops: Vec<Operation>) -> Self {
-        CommandAction::Operations(ops).into()
+        Action::Operations(ops).into()
     }
 
     /// Publishes a post, and returns it as its author sees it.
     pub fn publish(mut post: NewPost) -> Self {
         let (parent, quote) = (post.reply_to.take().map(PostRef::Permanent), post.quote.take().map(PostRef::Permanent));
-        CommandAction::Publish(Draft { post, parent, quote, media: Vec::new() }).into()
+        Action::Publish(Draft { post, parent, quote, media: Vec::new() }).into()
     }
 }
 
-impl From<CommandAction> for Command {
-    fn from(action: CommandAction) -> Self {
+impl From<Action> for Command {
+    fn from(action: Action) -> Self {
         Self(Box::new(action))
     }
 }
 
-impl CommandAction {
+impl Action {
     /// The posts that it names.
     pub fn posts_mut(&mut self) -> Vec<&mut PostRef> {
         match self {

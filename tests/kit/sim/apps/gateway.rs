@@ -13,7 +13,7 @@ use gaggle_base::id::{ClientId, EntryId, PublicKey, RequestId, Seq, SessionToken
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::{
-    Collection, CommandAction, InboxState, KEYED_PREFIX, NewPost, Operation, PersonalQuery, PostId, PostRef, Query,
+    Action, Collection, InboxState, KEYED_PREFIX, NewPost, Operation, PersonalQuery, PostId, PostRef, Query,
     QueryResponse, Scope, Value, Visibility,
 };
 use gaggle_client::{Attempts, Timing};
@@ -127,7 +127,7 @@ impl HttpRequest {
 fn write_body(app: usize, intent: &Intent, id: RequestId) -> RequestBody {
     let value = |is_on: &bool| if *is_on { Value::On } else { Value::Off };
     let mark = |post: &PostId, collection, is_on| {
-        CommandAction::Mark(PostRef::Permanent(post.clone()), Scope::All, collection, value(is_on)).into()
+        Action::Mark(PostRef::Permanent(post.clone()), Scope::All, collection, value(is_on)).into()
     };
     let command = match intent {
         Intent::Register | Intent::Poll => {
@@ -157,7 +157,7 @@ impl World {
     pub(crate) fn with_app_mutant(&self, mut writes: Vec<(WriteId, Write)>, wall: Wall) -> Vec<(WriteId, Write)> {
         for (_, write) in writes.iter_mut().filter(|_| self.has_bug(AppBug::SkipsRepeats)) {
             if let Write::Command(request) = write
-                && matches!(*request.command.0, CommandAction::Operations(_) | CommandAction::Mark(..))
+                && matches!(*request.command.0, Action::Operations(_) | Action::Mark(..))
             {
                 request.terms.take_if(|terms| terms.not_after >= Some(wall));
             }
@@ -303,7 +303,7 @@ impl World {
             Step::Render(query, _) => RequestBody::Query(query.clone()),
             Step::Inbox => RequestBody::Query(Query::Personal(PersonalQuery::Inbox(Hlc::ZERO))),
             Step::Checkpoint(state) => {
-                RequestBody::Perform { id, command: CommandAction::CheckpointInbox(state.stable).into(), ack: None }
+                RequestBody::Perform { id, command: Action::CheckpointInbox(state.stable).into(), ack: None }
             }
             Step::Top | Step::Page(_) => {
                 RequestBody::Query(Query::Personal(PersonalQuery::InboxPage(None, limits::ANSWER_NOTIFICATIONS_MAX)))

@@ -16,7 +16,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::act::{ActTerms, Predecessors};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::access::Totp;
 use gaggle_protocol::model::users::account::FollowState;
@@ -28,7 +28,7 @@ pub(super) fn upgraded() -> Host {
 }
 
 pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Performed, Refusal> {
-    let (command, rules) = (CommandAction::Operations(vec![op]).into(), host.rules.clone());
+    let (command, rules) = (Action::Operations(vec![op]).into(), host.rules.clone());
     let request = CommandRequest { key: key(ANN), id: id.parse().unwrap(), command, rules, terms: Some(terms) };
     let WriteOutcome::Command(result) = host.write(Write::Command(request)) else { panic!("not a result") };
     result
@@ -46,7 +46,7 @@ fn an_expired_lease_rejects_a_new_write_but_not_the_retry_of_a_stored_one() {
 #[test]
 fn repeats_are_stored_up_to_their_limit_and_keep_an_approval() {
     let mut host = upgraded();
-    let as_bob = |host: &mut Host, id, op| perform(host, key(BOB), id, CommandAction::Operations(vec![op])).unwrap();
+    let as_bob = |host: &mut Host, id, op| perform(host, key(BOB), id, Action::Operations(vec![op])).unwrap();
     as_bob(&mut host, "lock", Operation::set_own(Collection::Locked, Value::On));
     let follow = |host: &mut Host, number| {
         act(host, &format!("{number}"), ActTerms::default(), Operation::follow("bob")).unwrap().created
@@ -62,10 +62,7 @@ fn repeats_are_stored_up_to_their_limit_and_keep_an_approval() {
 fn older_clusters_and_other_clients_store_no_repeat() {
     let unfollow = || Operation::unfollow("bob");
     assert_eq!(act(&mut club(), "a", ActTerms::default(), unfollow()).unwrap().created, 0);
-    assert_eq!(
-        perform(&mut upgraded(), key(ANN), "a", CommandAction::Operations(vec![unfollow()])).unwrap().created,
-        0
-    );
+    assert_eq!(perform(&mut upgraded(), key(ANN), "a", Action::Operations(vec![unfollow()])).unwrap().created, 0);
     assert_eq!(act(&mut upgraded(), "a", ActTerms::default(), unfollow()).unwrap().created, 1);
 }
 
@@ -134,7 +131,7 @@ fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_hos
     // Another client's write waits for the same commit.
     let queued =
         [(BOB, post("first"), None), (ANN, Operation::follow("bob"), Some(sent_at(1)))].map(|(who, op, terms)| {
-            let (command, rules) = (CommandAction::Operations(vec![op]).into(), slow.rules.clone());
+            let (command, rules) = (Action::Operations(vec![op]).into(), slow.rules.clone());
             Write::Command(CommandRequest { key: key(who), id: "queued".parse().unwrap(), command, rules, terms })
         });
     slow.commit(queued.into());

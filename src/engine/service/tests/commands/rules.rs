@@ -18,15 +18,15 @@ fn a_long_report_is_rejected_as_an_act_and_accepted_in_a_released_message() {
     let op = Operation::set(Collection::Report, RecordKey::Id(user(CAT)), Value::of(&report));
     let error = act(&mut host, "a", ActTerms::default(), op.clone()).unwrap_err();
     assert!(error.message.contains("A comment can have at most"), "{error}");
-    perform(&mut host, key(ANN), "b", CommandAction::Operations(vec![op])).unwrap();
+    perform(&mut host, key(ANN), "b", Action::Operations(vec![op])).unwrap();
 }
 
 #[test]
 fn concurrent_updates_of_a_filter_keep_both_changes_and_do_not_undo_its_deletion() {
     let mut host = upgraded();
     let before = FilterSettings { title: "old".into(), contexts: vec![FilterContext::Home], ..Default::default() };
-    let set = |value| CommandAction::Operations(vec![Operation::set(Collection::Filter, numbered::key(7, 0), value)]);
-    let update = |after| CommandAction::UpdateFilter(FilterUpdate { id: 7, before: before.clone(), after }, Vec::new());
+    let set = |value| Action::Operations(vec![Operation::set(Collection::Filter, numbered::key(7, 0), value)]);
+    let update = |after| Action::UpdateFilter(FilterUpdate { id: 7, before: before.clone(), after }, Vec::new());
     let renamed = FilterSettings { title: "new".into(), ..before.clone() };
     perform(&mut host, key(ANN), "create", set(Value::of(&before))).unwrap();
     perform(&mut host, key(ANN), "rename", update(renamed.clone())).unwrap();
@@ -43,8 +43,7 @@ fn concurrent_updates_of_a_filter_keep_both_changes_and_do_not_undo_its_deletion
 fn an_admin_read_needs_a_role() {
     let mut host = upgraded();
     for (id, role, expected) in [("grant", Some(Role::Moderator), None), ("revoke", None, Some(ErrorCode::NotAuthor))] {
-        perform(&mut host, operator_key(), id, CommandAction::Operations(vec![Role::change(user(ANN), role).1]))
-            .unwrap();
+        perform(&mut host, operator_key(), id, Action::Operations(vec![Role::change(user(ANN), role).1])).unwrap();
         let request = QueryRequest::new(
             user(ANN),
             reads::admin::account("bob".into()).query,

@@ -20,7 +20,7 @@ use gaggle_protocol::model::job::ScheduledPost;
 use gaggle_protocol::model::posts::post::{NewPost, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::remote::{Body, RemoteContent, RemoteProfile};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{Query, Scope};
 use gaggle_protocol::model::requests::response::{NotificationKind, QueryResponse};
@@ -149,7 +149,7 @@ fn an_account_that_is_used_while_it_expires_is_restored() {
 fn an_activity_of_an_account_that_has_just_expired_can_be_retried() {
     let mut host = connected();
     expire(&mut host);
-    let error = host.perform(FAY.key(), CommandAction::Receive(Received::Post(Box::new(FAY.note("1", "hello")))));
+    let error = host.perform(FAY.key(), Action::Receive(Received::Post(Box::new(FAY.note("1", "hello")))));
     assert_eq!(error.unwrap_err().code, ErrorCode::Busy);
 }
 

@@ -11,7 +11,7 @@ use gaggle_protocol::model::federation::{Activity, Received, Toggle};
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::Value;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Timeline;
 
@@ -153,7 +153,7 @@ fn an_account_that_returns_with_another_key_has_no_follows() {
     host.publish(ANN, new_post(Visibility::Direct, &format!("@{} psst", EVE.handle())));
     let (_, message) = host.outbox().remove(0);
     assert_eq!(host.inboxes(&message), inboxes(&[EVE]));
-    while host.perform(EVE.key(), CommandAction::DeleteAccount).unwrap().outcome.has_more {}
+    while host.perform(EVE.key(), Action::DeleteAccount).unwrap().outcome.has_more {}
     host.receive(EVE, Received::Return(Box::new(EVE.actor().actor)));
     host.store(EVE, "new", |_| {});
     assert_eq!(host.inboxes(&message), inboxes(&[]));

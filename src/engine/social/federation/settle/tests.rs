@@ -14,7 +14,7 @@ use gaggle_protocol::model::federation::{Activity, Received, Toggle};
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::NewPost;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::ReadOnes;
 
@@ -242,8 +242,7 @@ fn few_requests_are_stored_for_one_id() {
     assert_eq!((is_on(&host, &like), stored(&host, "a")), (false, limits::ACTIVITY_REPEATS_MAX * 5 / 2));
     host.wall.0 += HOUR;
     for (path, toggle) in [("a", like.0), ("b", boost.0)] {
-        let error =
-            host.perform(FAY.key(), CommandAction::Receive(Received::Toggle(FAY.url(path), toggle))).unwrap_err();
+        let error = host.perform(FAY.key(), Action::Receive(Received::Toggle(FAY.url(path), toggle))).unwrap_err();
         assert_eq!(error.code, ErrorCode::BadRequest);
     }
 }

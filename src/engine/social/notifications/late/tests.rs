@@ -10,7 +10,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::posts::post::Visibility;
-use gaggle_protocol::model::requests::command::CommandAction;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::QueryResponse;
@@ -34,7 +34,7 @@ fn mention(host: &mut Host, id: &str) {
 }
 
 fn checkpoint_command(host: &mut Host) -> Write {
-    let (id, command) = (host.fresh_id().parse().unwrap(), CommandAction::CheckpointInbox(Hlc::ZERO).into());
+    let (id, command) = (host.fresh_id().parse().unwrap(), Action::CheckpointInbox(Hlc::ZERO).into());
     let rules = AdmissionRules { source: Source::Door, ..host.rules.clone() };
     Write::Command(CommandRequest { key: key(ANN), id, command, rules, terms: None })
 }
