@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::io::{BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
-use std::path::Path;
-use std::process::Child;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
 use std::time::Duration;
 
 use gaggle::service::rows::Table;
@@ -19,7 +19,7 @@ use crate::limits::{Limits, number_after};
 use crate::seed::{self, Accounts, Seeder};
 use crate::{Options, Result};
 
-const HOSTS: [&str; 3] = ["a", "b", "c"];
+pub(crate) const HOSTS: [&str; 3] = ["a", "b", "c"];
 /// The processes of each host, as in `topology/spread.toml`.
 const ROLES: [&str; 4] = ["master", "worker", "worker", "connector"];
 const START_MAX: Duration = Duration::from_secs(120);
@@ -48,7 +48,9 @@ pub(crate) struct Cluster {
     /// After the hosts, which must be dropped first.
     limits: Vec<Limits>,
     pub(crate) gateways: Vec<SocketAddr>,
-    folder: TempDir,
+    gaggle: PathBuf,
+    log: PathBuf,
+    pub(crate) folder: TempDir,
 }
 
 impl Cluster {
@@ -71,32 +73,56 @@ impl Cluster {
                 fadvise(fs::File::open(data.join("store/data.mdb"))?, 0, None, Advice::DontNeed)?;
             }
         }
-        let (topology, log) = (folder.path().join("topology.toml"), folder.path().join("up.log"));
-        let mut cluster = Self { hosts: Vec::new(), limits, gateways: write_topology(&topology)?, folder };
-        for (host, limits) in HOSTS.into_iter().zip(&cluster.limits) {
-            let (mut up, log) = (
-                limits.command(&fs::canonicalize(&options.gaggle)?),
-                fs::File::options().create(true).append(true).open(&log)?,
-            );
-            up.args(["up", "--host", host, "--topology"]).arg(&topology).stdout(log.try_clone()?).stderr(log);
-            cluster.hosts.push(Host(up.env("GAGGLE_HOME", cluster.folder.path().join("home")).spawn()?));
-        }
-        let deadline = Instant::now() + START_MAX;
+        let log = options.log.clone().unwrap_or_else(|| folder.path().join("up.log"));
+        let (gateways, gaggle) =
+            (write_topology(&folder.path().join("topology.toml"))?, fs::canonicalize(&options.gaggle)?);
+        let mut cluster = Self { hosts: Vec::new(), limits, gateways, gaggle, log, folder };
+        HOSTS.iter().try_for_each(|_| cluster.start_a_host())?;
+        let started = Instant::now();
         for gateway in &cluster.gateways {
             let probe = async || Connection::open(*gateway).await?.call(&Request::get(0, "/readyz")).await;
             while !matches!(probe().await, Ok(200)) {
-                if Instant::now() > deadline || cluster.hosts.iter_mut().any(|up| !matches!(up.0.try_wait(), Ok(None)))
+                if started.elapsed() > START_MAX
+                    || cluster.hosts.iter_mut().any(|up| !matches!(up.0.try_wait(), Ok(None)))
                 {
-                    return Err(format!("the cluster did not start:\n{}", fs::read_to_string(log)?).into());
+                    return Err(format!("the cluster did not start:\n{}", fs::read_to_string(&cluster.log)?).into());
                 }
                 sleep(Duration::from_millis(100)).await;
             }
         }
+        println!("ready after {:.1} s", started.elapsed().as_secs_f64());
         Ok(cluster)
     }
 
+    /// A command for this cluster, within the limits of a host if one is given.
+    pub(crate) fn command(&self, host: Option<usize>) -> Command {
+        let mut command =
+            host.map_or_else(|| Command::new(&self.gaggle), |host| self.limits[host].command(&self.gaggle));
+        command.env("GAGGLE_HOME", self.folder.path().join("home"));
+        command.arg("--topology").arg(self.folder.path().join("topology.toml"));
+        command
+    }
+
+    /// Starts the first host that is not running.
+    pub(crate) fn start_a_host(&mut self) -> Result<()> {
+        let (host, log) = (self.hosts.len(), fs::File::options().create(true).append(true).open(&self.log)?);
+        let mut up = self.command(Some(host));
+        up.args(["up", "--host", HOSTS[host]]).stdout(log.try_clone()?).stderr(log);
+        self.hosts.push(Host(up.spawn()?));
+        Ok(())
+    }
+
+    /// Kills the last host that is running.
     pub(crate) fn kill_a_host(&mut self) {
         self.hosts.pop();
+    }
+
+    /// The hosts in the output of `gaggle status --json`.
+    pub(crate) async fn status(&self) -> Result<serde_json::Value> {
+        let mut command = self.command(None);
+        let output = tokio::task::spawn_blocking(move || command.args(["status", "--json"]).output()).await??;
+        let status = serde_json::from_slice::<serde_json::Value>(&output.stdout);
+        Ok(status.map_err(|_| format!("no status: {}", String::from_utf8_lossy(&output.stderr)))?["hosts"].take())
     }
 
     /// The CPU time that all processes have used, in seconds.

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use crate::cluster::Cluster;
-use crate::habits::Habits;
+use crate::cluster::{Cluster, HOSTS};
+use crate::habits::{Habits, VOCABULARY, word};
 use crate::http::Request;
-use crate::load::{Cost, Load, Measured, Random, Streams};
+use crate::load::{Cost, Load, Random, Streams};
+use crate::report::Report;
 use crate::seed::account_id;
+use crate::upkeep::{self, Task};
 use crate::{Options, Result};
 
 const CLIENTS: usize = 64;
@@ -17,7 +19,7 @@ const CLIENTS_OF_ONE_KIND: usize = 6;
 type Build = fn(u64, u128, u64) -> Request;
 
 /// Each kind of request, with its share of 100.
-const KINDS: [(&str, u64, Build); 9] = [
+const KINDS: [(&str, u64, Build); 10] = [
     ("home", 50, |me, _, _| Request::home(me)),
     ("notifications", 10, |me, _, _| Request::get(me, "/api/v1/notifications?limit=20")),
     ("profile", 8, |me, other, _| Request::get(me, &format!("/api/v1/accounts/{other}/statuses?limit=20"))),
@@ -27,6 +29,9 @@ const KINDS: [(&str, u64, Build); 9] = [
     ("like", 10, |me, _, post| Request::post(me, &format!("/api/v1/statuses/{post}/favourite"), "")),
     ("boost", 1, |me, _, post| Request::post(me, &format!("/api/v1/statuses/{post}/reblog"), "")),
     ("follow", 2, |me, other, _| Request::post(me, &format!("/api/v1/accounts/{other}/follow"), "")),
+    ("search", 0, |me, _, post| {
+        Request::get(me, &format!("/api/v2/search?type=statuses&q={}", word(post % (VOCABULARY - 1))))
+    }),
 ];
 
 pub(crate) async fn run(options: &Options) -> Result<()> {
@@ -41,19 +46,15 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
             println!("{accounts:>8}  {name:<13} {millis:>7.2} {:>11.1} {ratio:>10.2}", cost.pages);
         }
     }
-    if options.costs {
-        return Ok(());
-    }
-    println!(
-        "ACCOUNTS  PHASE        REQUESTS/S  P50 MS  P99 MS  WORST MS  ERRORS  STREAMS  EVENTS/S  ANONYMOUS MB/HOST"
-    );
-    let phases = || small.iter().chain([&large]).flat_map(|results| &results.phases);
-    phases().for_each(|phase| println!("{}", phase.row));
-    if let Some(small) = &small {
-        let [steady, killed] = [0, 1].map(|phase| large.phases[phase].rate / small.phases[phase].rate);
+    if let (Some(small), Some(large)) = (small.as_ref().and_then(|small| small.rates), large.rates) {
+        let [steady, killed] = [0, 1].map(|phase| large[phase] / small[phase]);
         println!("rate against the smaller community: {steady:.2}, and {killed:.2} with the host kill");
     }
-    if phases().any(|phase| phase.errors > 0) { Err("some requests failed".into()) } else { Ok(()) }
+    if small.iter().chain([&large]).any(|results| results.errors > 0) {
+        Err("some requests failed".into())
+    } else {
+        Ok(())
+    }
 }
 
 /// The results of one size.
@@ -61,14 +62,9 @@ struct Results {
     accounts: u64,
     /// One for each of the [`KINDS`].
     costs: Vec<Cost>,
-    phases: Vec<Phase>,
-}
-
-/// The results of one measurement of the mixed load.
-struct Phase {
-    rate: f64,
+    /// Of the mixed load, before and after a host is killed.
+    rates: Option<[f64; 2]>,
     errors: u64,
-    row: String,
 }
 
 async fn measure(options: &Options, count: u64) -> Result<Results> {
@@ -77,42 +73,63 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
     let name = format!("{shape}-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
     let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
     let (mut random, duration) = (Random::new(options.seed), Duration::from_secs(options.seconds.unwrap_or(15)));
-    let mut costs = Vec::new();
-    for (name, _, build) in KINDS {
+    let mut results = Results { accounts: count, costs: Vec::new(), rates: None, errors: 0 };
+    for (name, _, build) in KINDS.into_iter().filter(|_| !options.idle) {
         eprintln!("measuring: {name}");
         let next = move |random: &mut Random| request(random, habits, build);
-        costs.push(Load::cost(&cluster, (CLIENTS_OF_ONE_KIND, duration / 8), &mut random, next).await?);
+        results.costs.push(Load::cost(&cluster, (CLIENTS_OF_ONE_KIND, duration / 8), &mut random, next).await?);
     }
-    let phases = if options.costs { Vec::new() } else { mixed(&mut cluster, habits, duration, &mut random).await? };
-    Ok(Results { accounts: count, costs, phases })
+    if !options.costs {
+        let streams = Streams::open(&cluster, habits.streaming().filter(|_| !options.idle)).await?;
+        let mut report = Report::begin(&cluster, streams).await?;
+        let duration = if options.idle { Duration::ZERO } else { duration };
+        let rates = mixed(options, &mut cluster, (habits, duration), &mut random, &mut report).await?;
+        (results.rates, results.errors) = ((!options.idle).then_some(rates), report.errors);
+    }
+    Ok(results)
 }
 
-async fn mixed(cluster: &mut Cluster, habits: Habits, duration: Duration, random: &mut Random) -> Result<Vec<Phase>> {
-    let accounts = habits.accounts;
-    let streams = Streams::open(cluster, habits.streaming()).await?;
+async fn mixed(
+    options: &Options,
+    cluster: &mut Cluster,
+    (habits, duration): (Habits, Duration),
+    random: &mut Random,
+    report: &mut Report,
+) -> Result<[f64; 2]> {
     let next = move |random: &mut Random| {
         let mut shares = KINDS.iter().flat_map(|(_, share, build)| std::iter::repeat_n(*build, *share as usize));
         let build = shares.nth(random.below(100) as usize).unwrap_or(KINDS[0].2);
         request(random, habits, build)
     };
-    let mut start = |cluster: &Cluster| Load::start(cluster, (CLIENTS, duration), random, next);
-    let report = |name: &str, Measured { micros, errors, seconds, megabytes }| {
-        let [p50, p99, worst] = [0.5, 0.99, 1.0].map(|quantile| micros.value_at_quantile(quantile) as f64 / 1e3);
-        let (rate, open, events) =
-            (micros.len() as f64 / seconds, streams.count(), streams.take_events() as f64 / seconds);
-        eprintln!("{name}: {rate:.0} requests/s, p99 {p99:.0} ms");
-        let row = format!(
-            "{accounts:>8}  {name:<12} {rate:>10.0} {p50:>7.1} {p99:>7.1} {worst:>9.0} {errors:>7} {open:>8} \
-             {events:>9.0} {megabytes:>18}"
-        );
-        Phase { rate, errors, row }
-    };
-    report("warm-up", start(cluster).finish(cluster).await?);
-    let steady = report("three hosts", start(cluster).finish(cluster).await?);
-    let load = start(cluster);
+    let clients = if options.idle { 0 } else { CLIENTS };
+    let mut start = |cluster: &Cluster, interval| Load::paced(cluster, (clients, interval), random, next);
+    report.phase("warm-up", cluster, start(cluster, Duration::ZERO).end_in(duration)).await?;
+    let steady = report.phase("three hosts", cluster, start(cluster, Duration::ZERO).end_in(duration)).await?;
+    let half_rate = Duration::from_secs_f64(2.0 * CLIENTS as f64 / steady.max(1.0));
+    if !options.upkeep.is_empty() {
+        report.phase("half rate", cluster, start(cluster, half_rate).end_in(duration)).await?;
+    }
+    if options.upkeep.contains(&Task::Backup) {
+        upkeep::back_up(cluster, start(cluster, half_rate), report).await?;
+    }
+    if options.upkeep.contains(&Task::Failover) {
+        for host in 0..HOSTS.len() {
+            let load = start(cluster, half_rate);
+            upkeep::kill_primary(cluster, host).await?;
+            report.phase("primary kill", cluster, load.end_in(duration / 2)).await?;
+        }
+    }
+    let load = start(cluster, Duration::ZERO).end_in(duration);
     tokio::time::sleep(duration / 10).await;
     cluster.kill_a_host();
-    Ok(vec![steady, report("host kill", load.finish(cluster).await?)])
+    let killed = report.phase("host kill", cluster, load).await?;
+    if options.upkeep.contains(&Task::Replace) {
+        // A load balancer sends nobody to a host that is not ready.
+        cluster.gateways.pop();
+        let load = start(cluster, half_rate);
+        upkeep::replace(cluster, load, report).await?;
+    }
+    Ok([steady, killed])
 }
 
 fn request(random: &mut Random, habits: Habits, build: Build) -> Request {

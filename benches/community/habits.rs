@@ -15,7 +15,7 @@ use crate::{Options, Result};
 const BOOSTS_PER_ACCOUNT: u64 = 2;
 /// The seeded records of one kind and account. The load adds some, and must not reach the limit of 5,000 follows.
 const RECORDS_MAX: u64 = 4_000;
-const VOCABULARY: u64 = 20_000;
+pub(crate) const VOCABULARY: u64 = 20_000;
 /// Even a small community has so many active accounts. Fewer would reach their rate limits.
 const ACTIVE_MIN: u64 = 24;
 const ACCOUNTS_PER_MEMBER: u64 = 100;
@@ -180,7 +180,7 @@ impl History {
 }
 
 /// A made-up word. A repeated sentence would flatter both compression and the search index.
-fn word(rank: u64) -> String {
+pub(crate) fn word(rank: u64) -> String {
     let letters = (rank + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15).to_be_bytes().map(|byte| char::from(b'a' + byte % 26));
     letters.iter().take(2 + (rank + 1).ilog(6) as usize).collect()
 }

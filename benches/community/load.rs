@@ -1,8 +1,8 @@
 //! Clients and streams. Like apps behind a load balancer, they move to another gateway when their connection breaks.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -10,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::Result;
 use crate::cluster::Cluster;
@@ -57,6 +57,27 @@ fn gateways_of(cluster: &Cluster, client: usize) -> Vec<SocketAddr> {
     gateways
 }
 
+/// When a client sends its requests.
+struct Schedule {
+    due: Instant,
+    /// Zero if each request follows the previous one at once.
+    interval: Duration,
+    end: Arc<OnceLock<Instant>>,
+}
+
+impl Schedule {
+    /// Waits for the next request, and returns when it was due. So a stall counts for every request that it delays.
+    async fn next(&mut self) -> Option<Instant> {
+        if self.interval.is_zero() {
+            self.due = Instant::now();
+        } else {
+            self.due += self.interval;
+            sleep_until(self.due).await;
+        }
+        self.end.get().is_none_or(|end| Instant::now() < *end).then_some(self.due)
+    }
+}
+
 struct Client {
     gateways: Vec<SocketAddr>,
     connection: Option<Connection>,
@@ -81,10 +102,10 @@ impl Client {
     }
 
     /// Sends one request after another. Returns the latencies of the successful ones, and the number of the others.
-    async fn run(mut self, end: Instant, mut next: impl FnMut() -> Request) -> Result<(Histogram<u64>, u64)> {
+    async fn run(mut self, mut schedule: Schedule, mut next: impl FnMut() -> Request) -> Result<(Histogram<u64>, u64)> {
         let (mut micros, mut errors) = (Histogram::new(3)?, 0);
-        while Instant::now() < end {
-            let (request, start) = (next(), Instant::now());
+        while let Some(start) = schedule.next().await {
+            let request = next();
             let late = |_| format!("no response to {}", request.first_line());
             let (status, connection) = timeout(PATIENCE, self.call(&request)).await.map_err(late)?;
             if status == 200 {
@@ -103,6 +124,7 @@ impl Client {
 pub(crate) struct Load {
     clients: JoinSet<Result<(Histogram<u64>, u64)>>,
     start: Instant,
+    end: Arc<OnceLock<Instant>>,
 }
 
 /// The results of a [`Load`].
@@ -129,13 +151,29 @@ impl Load {
         random: &mut Random,
         next: impl Fn(&mut Random) -> Request + Copy + Send + 'static,
     ) -> Self {
-        let start = Instant::now();
+        Self::paced(cluster, (clients, Duration::ZERO), random, next).end_in(duration)
+    }
+
+    pub(crate) fn end_in(self, duration: Duration) -> Self {
+        self.end.get_or_init(|| Instant::now() + duration);
+        self
+    }
+
+    /// Each client sends one request per interval, until [`Self::end_in`] stops it.
+    pub(crate) fn paced(
+        cluster: &Cluster,
+        (clients, interval): (usize, Duration),
+        random: &mut Random,
+        next: impl Fn(&mut Random) -> Request + Copy + Send + 'static,
+    ) -> Self {
+        let (start, end) = (Instant::now(), Arc::default());
         let client = |number| {
             let mut random = Random::new(random.0.next_u64());
+            let due = start - interval.mul_f64(random.fraction());
             Client { gateways: gateways_of(cluster, number), connection: None }
-                .run(start + duration, move || next(&mut random))
+                .run(Schedule { due, interval, end: Arc::clone(&end) }, move || next(&mut random))
         };
-        Self { clients: (0..clients).map(client).collect(), start }
+        Self { clients: (0..clients).map(client).collect(), start, end }
     }
 
     /// The cost of a request, after a warm-up.

@@ -11,8 +11,10 @@ mod habits;
 mod http;
 mod limits;
 mod load;
+mod report;
 mod seed;
 mod shapes;
+mod upkeep;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -56,6 +58,15 @@ struct Options {
     /// Measure only the CPU time and the pages read from the disk for each kind of request.
     #[arg(long)]
     costs: bool,
+    /// What else to measure, at half the rate that the cluster has reached.
+    #[arg(long, value_enum, value_delimiter = ',', conflicts_with_all = ["costs", "quick"])]
+    upkeep: Vec<upkeep::Task>,
+    /// Only time the tasks of --upkeep, without any load.
+    #[arg(long, requires = "upkeep")]
+    idle: bool,
+    /// Append the hosts' output to this file.
+    #[arg(long)]
+    log: Option<PathBuf>,
     /// The mean of posts per account.
     #[arg(long, default_value_t = 10, default_value_if("shape", "fediverse", "50"), value_parser = value_parser!(u64).range(1..=500))]
     posts: u64,
