@@ -60,3 +60,7 @@ pub const PACKED_ROWS: u16 = limits::VERSION_13;
 pub const KEY_EXPIRY: u16 = limits::VERSION_14;
 /// The primary checks a late write of an app against its user's later acts.
 pub const ACT_ORDER: u16 = limits::VERSION_14;
+/// Notifications from the site.
+pub const SITE_NOTICES: u16 = limits::VERSION_14;
+/// A follow by a silenced local account needs approval.
+pub const SCREENED_LOCAL_FOLLOWS: u16 = limits::VERSION_14;

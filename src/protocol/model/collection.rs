@@ -315,6 +315,10 @@ collections! {
         /// A server that the owner blocks, by the hash of its domain.
         DomainBlock = 128,
     }
+    since limits::VERSION_14 => {
+        /// A notification from the site, for one account or for the staff.
+        SiteNotice = 136,
+    }
 }
 
 impl Serialize for Collection {

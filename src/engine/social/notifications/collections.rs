@@ -4,6 +4,7 @@ use crate::social::declaration::prelude::*;
 use gaggle_protocol::model::job::{PushKey, PushSubscription};
 use gaggle_protocol::model::users::inbox::InboxCheckpoint;
 use gaggle_protocol::model::users::personal::{NotificationPolicy, RequestDecision};
+use gaggle_protocol::model::users::site_notice::{Addressee, SiteNotice};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::NotificationsRead, Own, Text(20), Owner(ANY), Local).verb("read", "read"),
@@ -21,8 +22,20 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::PushKey, Id, typed::<PushKey>(), Operators, Cluster),
     declare(Collection::PushSubscription, Id, typed::<PushSubscription>(), Owner(FEW), Secret)
         .verb("subscribe", "subscribed"),
+    declare(Collection::SiteNotice, Id, large::<SiteNotice>(), Operators, Local)
+        .verb("notify", "notified")
+        .flags(&[Confidential, ForModerators])
+        .topics(address),
 ];
 
 fn move_to_top(owner: UserId, record: &Record) -> Vec<Topic> {
     Vec::from_iter((record.value == Value::On).then_some(Topic::Inbox(owner)))
+}
+
+/// The staff share the inbox of the operators, who own every notice.
+fn address(operators: UserId, record: &Record) -> Vec<Topic> {
+    Vec::from_iter(record.value.get().map(|notice: SiteNotice| match notice.to {
+        Addressee::Account(user) => Topic::Inbox(user),
+        Addressee::Staff(_) => Topic::Inbox(operators),
+    }))
 }

@@ -168,7 +168,8 @@ impl Operation {
     pub fn is_exempt_from_quota(&self) -> bool {
         use Collection::{AuditLog, Job, JobCheckpoint, Remove, Silence, Suspend, Warning};
         let Self::Record(record) = self else { return false };
-        matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
+        record.collection == Collection::SiteNotice
+            || matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
     }
 
     /// Whether it records the progress of delivery, which only operators can, and which no quota must stop.

@@ -6,4 +6,5 @@ pub mod admin;
 pub mod inbox;
 pub mod personal;
 pub mod preferences;
+pub mod site_notice;
 pub(crate) mod totp;
