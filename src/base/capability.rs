@@ -64,3 +64,5 @@ pub const ACT_ORDER: u16 = limits::VERSION_14;
 pub const SITE_NOTICES: u16 = limits::VERSION_14;
 /// A follow by a silenced local account needs approval.
 pub const SCREENED_LOCAL_FOLLOWS: u16 = limits::VERSION_14;
+/// Bulk actions and users' domain blocks are jobs, and admins can list remote accounts.
+pub const BULK_ACTIONS: u16 = limits::VERSION_14;

@@ -30,6 +30,7 @@
 
 mod admin;
 mod apps;
+mod bulk;
 mod cluster;
 mod commands;
 mod compat;
@@ -109,6 +110,8 @@ pub use gaggle_protocol::model::requests::command::{
 pub use gaggle_protocol::model::users::access;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::admin::Role;
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::bulk as bulk_model;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::inbox::InboxState;
 #[doc(hidden)]

@@ -8,6 +8,7 @@ const FEATURES: &[&[Declaration]] = &[
     crate::social::announcements::COLLECTIONS,
     crate::social::auth::collections::COLLECTIONS,
     crate::social::blocks::COLLECTIONS,
+    crate::social::bulk::COLLECTIONS,
     crate::social::compaction::collections::COLLECTIONS,
     crate::social::conversations::COLLECTIONS,
     crate::social::dates::collections::COLLECTIONS,

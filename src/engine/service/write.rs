@@ -1,5 +1,6 @@
 //! Writes: what a store commits. A store opens the transaction, calls [`commit`], and decides nothing.
 
+mod bulk;
 mod command;
 mod dates;
 mod inbox;

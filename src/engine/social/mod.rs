@@ -15,6 +15,7 @@ pub(crate) mod admin;
 pub(crate) mod announcements;
 pub(crate) mod auth;
 pub(crate) mod blocks;
+pub(crate) mod bulk;
 pub mod cache;
 pub mod compaction;
 pub mod context;

@@ -13,6 +13,7 @@ mod twins;
 use crate::replica::log::LogReader;
 use crate::replica::rows::Walk;
 use crate::replica::{entry, meta};
+use crate::social::bulk;
 use crate::social::moderation;
 use crate::social::records::list;
 use crate::social::tables::calendar;
@@ -48,6 +49,7 @@ pub fn read(view: View<'_>, user: UserId, scanned: &VersionVector, now: Wall) ->
     if meta::version(view.rows) >= capability::JOBS {
         read_due(view, now, &mut page);
         read_misdated(view, now, &mut page);
+        page.due.extend(bulk::jobs(view));
         read_checkpoints(view, &mut page);
         scan(view, scanned, now, &mut page);
     }

@@ -319,6 +319,16 @@ collections! {
         /// A notification from the site, for one account or for the staff.
         SiteNotice = 136,
     }
+    since limits::VERSION_14 => {
+        /// A decision of staff about many accounts.
+        BulkAction = 144,
+        /// A part of the list of those accounts.
+        BulkPart = 145,
+        /// How many accounts a bulk action, or its undo, has passed.
+        BulkProgress = 146,
+        /// The decision to undo a bulk action.
+        BulkUndo = 147,
+    }
 }
 
 impl Serialize for Collection {

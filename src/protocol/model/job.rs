@@ -48,6 +48,9 @@ pub enum Task {
     /// Like `Push`, for an entry that concerns the account's role. Since cluster version 10.
     #[n(221)]
     PushStaff(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Hlc, #[n(3)] StaffTopic),
+    /// Applies or undoes the bulk action with this id. Since cluster version 14.
+    #[n(144)]
+    Bulk(#[n(0)] UserId),
 }
 
 impl Task {
@@ -77,6 +80,7 @@ impl Task {
     /// Whether the job is dropped if no gateway finds its cause within a day.
     pub fn is_perishable(&self) -> bool {
         match self {
+            Self::Bulk(_) => false,
             Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) | Self::SuspendTwin(_) => {
                 false
             }
@@ -89,9 +93,9 @@ impl Task {
         matches!(self, Self::Publish(..) | Self::EndPoll(..))
     }
 
-    /// Whether an account's own record stands for the job. The task then removes that record itself.
+    /// Whether a record of its feature stands for the job. The task then records its end itself.
     pub fn has_own_record(&self) -> bool {
-        matches!(self, Self::Publish(..))
+        matches!(self, Self::Bulk(_) | Self::Publish(..))
     }
 }
 

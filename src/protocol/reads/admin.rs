@@ -6,6 +6,7 @@ use crate::model::requests::admin_views::{AccountView, EventView, Listing, Moder
 use crate::model::requests::query::{AdminQuery, Query, Related, TimeRange};
 use crate::model::requests::response::PostView;
 use crate::model::users::admin::{AccountFilter, ReportFilter};
+use crate::model::users::bulk::BulkView;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -52,4 +53,14 @@ pub fn removed(moderator: UserId, range: TimeRange) -> Read<Listing<PostView>> {
 /// The post with a timestamp, removed or not, if a moderator may see it.
 pub fn post(moderator: UserId, at: Hlc) -> Read<ModeratedPost> {
     Read::tagged(Query::Admin(AdminQuery::Post(moderator, at)))
+}
+
+/// A bulk action, and the time at which it was ordered.
+pub fn bulk_action(id: UserId) -> Read<Option<(Hlc, BulkView)>> {
+    Read::tagged(Query::Admin(AdminQuery::BulkAction(id)))
+}
+
+/// One page of bulk actions, or of those with a subject.
+pub fn bulk_actions(subject: Option<UserId>, range: TimeRange) -> Read<Listing<BulkView>> {
+    Read::tagged(Query::Admin(AdminQuery::BulkActions(subject, range)))
 }

@@ -1,5 +1,6 @@
 //! Runs background jobs in a gateway. [`gaggle_engine::jobs`] decides which, and [`tasks`] does the work.
 
+pub mod bulk;
 mod page_summary;
 mod poll_end;
 pub mod preview;

@@ -33,12 +33,15 @@ pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Resu
     })
 }
 
-/// Rejects operators' writes that a gateway sends for a user, unless the user may order them: moderators decide on sign-ups,
-/// and admins on everything else. The gateway validates the values, so staff cannot send these writes themselves.
+/// Rejects operators' writes that a gateway sends for a user, unless the user may order them: moderators decide on sign-ups
+/// and bulk actions, and admins on everything else. The gateway validates the values, so staff
+/// cannot send these writes themselves.
 pub(super) fn authorize_delegated(view: View<'_>, user: UserId, ops: &[Operation]) -> Result<(), Refusal> {
     moderation::check_active(view.rows, user)?;
-    let is_sign_up = |op: &Operation| matches!(op, Operation::Record(Record { collection: Collection::SignUp, .. }));
-    let least = if ops.iter().all(is_sign_up) { Role::Moderator } else { Role::Admin };
+    let is_for_moderators = |op: &Operation| {
+        op.orders_bulk_action() || matches!(op, Operation::Record(Record { collection: Collection::SignUp, .. }))
+    };
+    let least = if ops.iter().all(is_for_moderators) { Role::Moderator } else { Role::Admin };
     if roles::of(view, user) >= Some(least) { Ok(()) } else { Err(needs(least)) }
 }
 

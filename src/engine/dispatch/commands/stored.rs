@@ -67,7 +67,7 @@ impl CommandRequest {
         if matches!(*self.command.0, Action::Receive(_)) {
             return if is_remote_key(&self.key) { Ok(user) } else { Err(not_allowed()) };
         }
-        if matches!(*self.command.0, Action::ExpireRemote(..)) && user != operator_id() {
+        if matches!(*self.command.0, Action::ExpireRemote(..) | Action::AdvanceBulk(_)) && user != operator_id() {
             return Err(not_allowed());
         }
         if matches!(*self.command.0, Action::CheckpointInbox(_)) && self.rules.source != Source::Door {
@@ -113,7 +113,7 @@ impl CommandRequest {
         request
     }
 
-    fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
+    pub(crate) fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
         let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
         OperationRequest {
             readers: Readers::People,

@@ -38,6 +38,8 @@ impl Writer<'_> {
             inbox::plan(Sender { view, user, now, is_cut_off: request.rules.is_cut_off }, &request.id, received)?
         } else if let Action::ExpireRemote(_, before) = *request.command.0 {
             return self.expire_remote(before, &request.rules);
+        } else if let Action::AdvanceBulk(action) = *request.command.0 {
+            return self.advance_bulk(request, action);
         } else if let Action::CheckpointInbox(stable) = *request.command.0 {
             return self.checkpoint_inbox(user, stable);
         } else {

@@ -5,6 +5,7 @@ mod posts;
 mod reports;
 mod site;
 
+use crate::social::bulk;
 use crate::social::dates::annotate;
 use crate::social::federation::size::fit;
 use crate::social::roles;
@@ -44,6 +45,8 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
             Value::of(&annotate(view.rows, fit(posts::removed(view, *moderator, *range))))
         }
         AdminQuery::Post(moderator, at) => Value::of(&annotate(view.rows, posts::at(view, *moderator, *at)?)),
+        AdminQuery::BulkAction(id) => Value::of(&bulk::read(view, *id)?),
+        AdminQuery::BulkActions(subject, range) => Value::of(&bulk::list(view, *subject, *range)),
         _ => unknown_variant(),
     }))
 }

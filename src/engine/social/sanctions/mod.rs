@@ -3,9 +3,11 @@
 #[cfg(test)]
 mod tests;
 
+use crate::social::bulk::state::Pass;
 use crate::social::declaration::prelude::*;
 use crate::social::moderation;
 use crate::social::posts::publish;
+use gaggle_base::id::RequestId;
 use gaggle_protocol::model::users::admin::Warning;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
@@ -13,11 +15,11 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("suspend", "suspended")
         .flags(&[ForModerators, Sanction])
         .admission(admit_suspension)
-        .repeats(keeps_out),
+        .repeats(upholds),
     declare(Collection::Silence, Account, Toggle, Operators, Public)
         .verb("silence", "silenced")
         .flags(&[ForModerators, Sanction])
-        .repeats(keeps_out),
+        .repeats(upholds),
     declare(Collection::Remove, Post, Toggle, Operators, Public)
         .verb("remove", "removed")
         .flags(&[ForModerators])
@@ -32,6 +34,14 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .flags(&[Sanction])
         .admission(admit_deletion_order),
 ];
+
+/// A sanction by or after a bulk action is always stored, so that the undo of one decision leaves the other.
+fn upholds(cx: Context<'_>, record: &Record) -> Option<bool> {
+    let is_bulk = |id: &RequestId| Pass::Apply.action_of(id).is_some();
+    let last = cx.view().record(cx.user, record.collection, &record.key);
+    keeps_out(cx, record)
+        .map(|is_stored| is_stored || is_bulk(cx.id) || last.is_some_and(|(_, row)| is_bulk(&row.cause.request)))
+}
 
 fn admit_suspension(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if record.deletes_account_of(cx.user) { publish::check_nothing_left(cx) } else { Ok(()) }

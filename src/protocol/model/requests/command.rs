@@ -13,6 +13,7 @@
 //! | update filter | merges the changed fields into a filter, and writes its rules | |
 //! | checkpoint inbox | moves late notifications to the top, for a gateway only | the position to show |
 //! | delete account | deletes up to 128 posts, or the account once it has none | their number |
+//! | advance bulk action | applies or undoes it for 100 accounts, for operators only | whether more remain |
 //! | sign up | stores the password and the registration, for a gateway only | |
 //! | write | performs up to 32 operations, except logins | |
 
@@ -102,6 +103,9 @@ pub enum Action {
     /// Changes a filter, and then writes its rules. Since wire version 13.
     #[n(11)]
     UpdateFilter(#[n(0)] FilterUpdate, #[n(1)] Vec<Operation>),
+    /// Applies or undoes the next part of a bulk action. Only for operators, since cluster version 14.
+    #[n(144)]
+    AdvanceBulk(#[n(0)] gaggle_base::id::UserId),
 }
 
 /// A change of a filter's settings. Only the fields that differ are stored, so it undoes no concurrent change of another.
@@ -223,7 +227,7 @@ pub struct Outcome {
     #[n(4)]
     #[doc(hidden)]
     pub deleted: u32,
-    /// Whether that account has more.
+    /// Whether that account has more, or a bulk action has further parts.
     #[n(5)]
     #[doc(hidden)]
     pub has_more: bool,
@@ -262,7 +266,7 @@ impl Action {
             Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
             Self::Operations(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount | Self::UpdateFilter(..) => Vec::new(),
-            Self::Receive(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_) => Vec::new(),
+            Self::Receive(_) | Self::AdvanceBulk(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_) => Vec::new(),
         }
     }
 
@@ -290,7 +294,7 @@ impl Action {
     /// Whether it counts against no quota. A deletion is bounded by what the account has written, and checkpoints by what it
     /// receives.
     pub fn is_exempt_from_quota(&self) -> bool {
-        matches!(self, Self::DeleteAccount | Self::ExpireRemote(..) | Self::CheckpointInbox(_))
+        matches!(self, Self::DeleteAccount | Self::AdvanceBulk(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_))
             || matches!(self, Self::Operations(ops) if !ops.is_empty() && ops.iter().all(Operation::records_delivery))
             || matches!(self, Self::Moderate(_, ops) if ops.iter().all(Operation::is_exempt_from_quota))
     }
@@ -301,7 +305,7 @@ impl Action {
             return preferences.is_empty() && ops.iter().all(Operation::frees_space);
         }
         matches!(self, Self::Operations(ops) | Self::Moderate(_, ops) if ops.iter().all(Operation::frees_space))
-            || matches!(self, Self::DeleteAccount | Self::Mark(.., Value::Off))
+            || matches!(self, Self::DeleteAccount | Self::AdvanceBulk(_) | Self::Mark(.., Value::Off))
             || matches!(self, Self::ExpireRemote(..) | Self::Receive(Received::Delete(_) | Received::Undo(..)))
     }
 }

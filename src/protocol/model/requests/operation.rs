@@ -170,6 +170,14 @@ impl Operation {
         let Self::Record(record) = self else { return false };
         record.collection == Collection::SiteNotice
             || matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
+            || self.orders_bulk_action()
+    }
+
+    /// Whether it is a part of the order to apply or undo a bulk action.
+    #[doc(hidden)]
+    pub fn orders_bulk_action(&self) -> bool {
+        use Collection::{BulkAction, BulkPart, BulkUndo};
+        matches!(self, Self::Record(Record { collection: BulkAction | BulkPart | BulkUndo, .. }))
     }
 
     /// Whether it records the progress of delivery, which only operators can, and which no quota must stop.
@@ -187,6 +195,7 @@ impl Operation {
                 // A moderator's removal or suspension is logged first.
                 record.value == Value::Off
                     || matches!(record.collection, Collection::Remove | Collection::Suspend | Collection::AuditLog)
+                    || self.orders_bulk_action()
                     // A setting can raise the store's limit, or lower retention.
                     || record.collection == Collection::ClusterSetting
             }

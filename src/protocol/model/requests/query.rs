@@ -277,6 +277,12 @@ pub enum AdminQuery {
     /// One page of reports, with the evidence that has not expired at this time.
     #[n(7)]
     ReportsAt(#[n(0)] ReportFilter, #[n(1)] TimeRange, #[n(2)] Wall),
+    /// The bulk action with this id, if there is one. Since cluster version 14.
+    #[n(144)]
+    BulkAction(#[n(0)] UserId),
+    /// One page of bulk actions, or of those with this subject. Since cluster version 14.
+    #[n(145)]
+    BulkActions(#[n(0)] Option<UserId>, #[n(1)] TimeRange),
 }
 
 /// A read request. "As a value" means that the response is a `QueryResponse::Value`, which `Value::get` decodes.

@@ -3,6 +3,7 @@
 pub mod access;
 pub mod account;
 pub mod admin;
+pub mod bulk;
 pub mod inbox;
 pub mod personal;
 pub mod preferences;

@@ -1,0 +1,40 @@
+//! Commits one part of a [bulk action](crate::social::bulk). Each write can be repeated, so a failure undoes none.
+
+use super::Writer;
+use crate::dispatch::commands::stored::{CommandRequest, Performed};
+use crate::social::bulk::state::State;
+use crate::social::bulk::step::{self, Write};
+use crate::social::tables::view::View;
+use gaggle_base::build;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::UserId;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::requests::command::Outcome;
+use gaggle_protocol::model::requests::operation::Operation;
+
+impl Writer<'_> {
+    pub(super) fn advance_bulk(&mut self, request: &CommandRequest, action: UserId) -> Result<Performed, Refusal> {
+        let view = View::new(&self.commit.rows, &self.commit.meta().vector);
+        let writes = State::load(view, action).map(|state| step::plan(view, &state, &request.id)).unwrap_or_default();
+        let (entries, mut accepted) = (self.commit.meta().entries(), None);
+        for Write { owner, id, record } in writes {
+            if owner != operator_id() {
+                // The password of an applicant, who has no account to be admitted as.
+                self.commit.create_own(owner, id, Payload::Record(record))?;
+                continue;
+            }
+            let key = record.key.try_map(|user| Ok::<_, Refusal>(format!("~{user}")))?;
+            let mut write = request.of_operators(id, Operation::set(record.collection, key, record.value));
+            write.rules.in_debt = Box::default();
+            match self.request(&write) {
+                Ok(written) => accepted = Some(written),
+                Err(error) if error.code.is_no_change() || error.code == ErrorCode::IdReused => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let created = self.commit.meta().entries() - entries;
+        let outcome = Box::new(build!(Outcome { has_more: created > 0, ..Outcome::default() }));
+        Ok(Performed { accepted, created, outcome })
+    }
+}
