@@ -117,7 +117,7 @@ pub use gaggle_protocol::model::users::inbox::InboxState;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::preferences::Preferences;
 #[doc(hidden)]
-pub use gaggle_protocol::model::users::site_notice;
+pub use gaggle_protocol::model::users::{notification_filter, site_notice};
 #[doc(hidden)]
 pub use gaggle_protocol::model::{consent, federation as federation_model, relay, remote, tagged};
 #[doc(hidden)]

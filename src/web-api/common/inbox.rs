@@ -10,6 +10,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
+use gaggle_client::v2::notification_filter::is_hidden;
 use gaggle_client::v2::personal::key;
 use gaggle_client::v2::{Client, Collection, InboxState, Notification, Operation, Value, first_of, reads};
 use gaggle_web::entities::notification::{KINDS, has_numeric_id, type_name};
@@ -198,7 +199,8 @@ pub(crate) async fn unread_count(
     let (mut groups, mut before) = (BTreeSet::new(), None);
     for _ in 0..QUERIES_MAX {
         let batch = caller.client.notifications(ReadOnes::LeftOut, before).await?.0;
-        groups.extend(batch.iter().filter(is_wanted).map(&group));
+        groups
+            .extend(batch.iter().filter(is_wanted).filter(|one| !one.post.as_ref().is_some_and(is_hidden)).map(&group));
         if groups.len() >= limit || batch.len() < to_usize(limits::ANSWER_NOTIFICATIONS_MAX) {
             break;
         }

@@ -24,7 +24,11 @@ use crate::token::Token;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_client::ErrorCode;
-use gaggle_client::v2::{Collection, FollowState, Notification, Operation, RecordKey, Value, first_of, reads};
+use gaggle_client::v2::notification_filter::{is_hidden, matching};
+use gaggle_client::v2::personal::FilterAction;
+use gaggle_client::v2::{
+    Collection, FollowState, Notification, Operation, PostView, RecordKey, Value, first_of, reads,
+};
 use gaggle_engine::jobs::{PushPolicy, PushSubscription, StaffTopic};
 
 /// The most characters of a name, and of a post, in a message. Push services take 4 kB.
@@ -137,7 +141,7 @@ async fn payload(
 async fn notification(caller: &Caller, to: &PushSubscription, at: Hlc) -> ApiResult<Option<Json>> {
     let found = caller.client.read(reads::notifications::last_before(first_of(Hlc(at.0.saturating_add(1))))).await?;
     let Some(one) = found.filter(|one| one.timestamp.hlc == at) else { return Ok(None) };
-    if !is_wanted(caller, to, &one).await? {
+    if one.post.as_ref().is_some_and(is_hidden) || !is_wanted(caller, to, &one).await? {
         return Ok(None);
     }
     let accounts = caller.accounts([one.by.clone()].into()).await?;
@@ -150,7 +154,7 @@ async fn notification(caller: &Caller, to: &PushSubscription, at: Hlc) -> ApiRes
         "notification_type": type_name(one.kind),
         "icon": json!(account.json)["avatar"],
         "title": title(type_name(one.kind), &shortened(name, NAME_CHARS_MAX)),
-        "body": post.map(|post| shortened(post.headline(), BODY_CHARS_MAX)).unwrap_or_default(),
+        "body": post.map(body).unwrap_or_default(),
     })))
 }
 
@@ -165,6 +169,14 @@ async fn is_wanted(caller: &Caller, to: &PushSubscription, one: &Notification) -
         PushPolicy::Follower => relationship().await?.iter().any(|found| found.incoming == FollowState::Following),
         PushPolicy::Nobody => false,
     })
+}
+
+/// The start of a post, or the name of the filter that warns of it.
+fn body(post: &PostView) -> String {
+    match matching(post, FilterAction::Warn) {
+        Some(filter) => shortened(&format!("Filtered: {}", filter.title), BODY_CHARS_MAX),
+        None => shortened(post.headline(), BODY_CHARS_MAX),
+    }
 }
 
 fn title(kind: &str, name: &str) -> String {

@@ -22,7 +22,8 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Audience, ConversationId, Post};
 use gaggle_protocol::model::record::RecordKey;
-use gaggle_protocol::model::requests::response::{Conversation, QueryResponse};
+use gaggle_protocol::model::requests::response::{Conversation, PostView, QueryResponse};
+use gaggle_protocol::model::users::notification_filter::is_hidden;
 use gaggle_protocol::model::users::personal::Marker;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
@@ -33,10 +34,12 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 
 /// About how many rows it takes to load a conversation.
 const ROWS_PER_CONVERSATION: usize = 16;
+/// An unread message is searched for behind so many that a filter hides.
+const HIDDEN_MESSAGES_MAX: usize = 100;
 
 /// The viewer's conversations whose position is before a timestamp, the most recent first.
 pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
-    let mut reader = Reader::new(viewer, Filter::Muted);
+    let mut reader = Reader::new(viewer, Filter::Messages);
     let (limit, mut seen, mut found) =
         (to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)), BTreeSet::new(), Vec::new());
     let is_on_page = |one: &Conversation| before.is_none_or(|before| one.position() < before);
@@ -77,7 +80,7 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
 
 /// One conversation of the viewer, or none.
 pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
-    let found = load(&mut Reader::new(viewer, Filter::Muted), id).into_iter().collect();
+    let found = load(&mut Reader::new(viewer, Filter::Messages), id).into_iter().collect();
     QueryResponse::new_conversations(found, None)
 }
 
@@ -100,7 +103,10 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let lacks_late = |marker: Option<(Hlc, Hlc)>| moved > marker.map(|(at, _)| at);
     // A marker at zero marks the conversation as unread, even if its last message is the viewer's own.
     let is_marked = read.is_some_and(|(at, upto)| at > sent && upto == Hlc::ZERO);
-    let unread = is_marked || lacks_late(read) || (last.details.user != user && lacks_last(read));
+    let is_unread = |one: &PostView| one.details.user != user && read.is_none_or(|(_, upto)| one.timestamp.hlc > upto);
+    let earlier = messages.take(HIDDEN_MESSAGES_MAX).filter_map(|item| reader.read(&item));
+    let has_news = is_unread(&last) && (!is_hidden(&last) || earlier.take_while(is_unread).any(|one| !is_hidden(&one)));
+    let unread = is_marked || lacks_late(read) || has_news;
     (lacks_last(removed) || lacks_late(removed)).then_some(build!(Conversation {
         unread,
         moved,

@@ -14,10 +14,9 @@ use crate::replica::keys::Timestamp;
 use crate::social::moderation;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Merged;
-use crate::social::tables::records;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::event::{Event, Toggle};
-use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer};
+use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer, reach};
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
@@ -47,8 +46,7 @@ pub(crate) fn read_for_app(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32,
 
 /// The newest notifications that the viewer's policy has filtered.
 pub(crate) fn read_filtered(viewer: &Viewer<'_>) -> QueryResponse {
-    let may_filter = viewer.view.has_written(viewer.user, Collection::NotificationPolicy)
-        || records::is_in_use(viewer.view.rows, Collection::Silence);
+    let may_filter = reach::may_hold(viewer.view, viewer.user);
     select(viewer, Verdict::Filter, ReadOnes::Included, None, if may_filter { u32::MAX } else { 0 }, &BTreeSet::new())
 }
 

@@ -25,7 +25,7 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, lists, posts, records};
-use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer};
+use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer, reach};
 use crate::social::{notifications, repair_notices, timelines};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -295,7 +295,8 @@ impl<'a> Walk<'a> {
         }
         let others = self.subscribers.others(self.view, author, Kind::Post, &topics);
         streams.extend(listed(&self.viewers, others, author, &post));
-        streams.extend(self.subscribers.notified(self.view, author, &topics));
+        let notified = self.subscribers.notified(self.view, author, &topics).into_iter();
+        streams.extend(notified.filter(|slot| reach::delivers(&self.viewers.get(*slot), at, post.details())));
         self.emit_post(streams, &post, StreamEvent::Edited)
     }
 
@@ -472,6 +473,9 @@ fn listed(viewers: &Viewers<'_>, streams: Vec<(Slot, Filter)>, by: UserId, post:
     let keeps = |(slot, filter): &(Slot, Filter)| {
         if let Filter::List(id) = filter {
             return viewers.get(*slot).preferences.list_admits(*id, by, post.details());
+        }
+        if *filter == Filter::Messages {
+            return reach::delivers(&viewers.get(*slot), post.timestamp(), post.details());
         }
         *filter != Filter::Public || (is_public && !is_limited(*slot))
     };

@@ -88,7 +88,7 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         Timeline::Marked(Collection::Remove) => (Topic::Marked(operator_id(), Collection::Remove), Filter::Removed),
         Timeline::Marked(collection) => (Topic::Marked(viewer.user, *collection), Filter::Nothing),
         Timeline::Quotes(post) => (viewer.check_readable(post).map(|()| Topic::QuotesOf(post.clone()))?, Filter::Muted),
-        Timeline::Direct => (Topic::Direct(viewer.user), Filter::Muted),
+        Timeline::Direct => (Topic::Direct(viewer.user), Filter::Messages),
         Timeline::Conversation(id) => (Topic::Conversation(*id), Filter::Muted),
         Timeline::Thread(_) | Timeline::Versions(_) | Timeline::Search(_) | Timeline::At(_) | Timeline::One(_) => {
             return Ok((Sources::of(Vec::new()), Filter::Nothing));

@@ -21,7 +21,7 @@ use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::poll::Vote;
-use gaggle_protocol::model::posts::post::{Audience, PostExtension, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{Audience, ConversationId, PostExtension, PostId, Visibility};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::query::Scope;
@@ -65,6 +65,8 @@ pub struct Viewer<'a> {
     trees: RefCell<BTreeMap<(UserId, Role), bool>>,
     /// The toggles that the account has ever used. No other needs a lookup for each post.
     marks: OnceCell<Vec<(Collection, MayHave)>>,
+    /// Whether the viewer has a message in each conversation that was looked up.
+    pub(super) has_written_in: RefCell<BTreeMap<ConversationId, bool>>,
 }
 
 impl<'a> Viewer<'a> {
@@ -83,6 +85,7 @@ impl<'a> Viewer<'a> {
             follows,
             trees: RefCell::default(),
             marks,
+            has_written_in: RefCell::default(),
         }
     }
 

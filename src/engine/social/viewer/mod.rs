@@ -15,6 +15,7 @@ mod interests;
 pub(crate) mod mutes;
 mod opt_outs;
 mod preferences;
+pub(crate) mod reach;
 mod reader;
 mod render;
 mod rendered;

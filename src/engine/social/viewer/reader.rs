@@ -2,6 +2,7 @@
 
 use super::access::Viewer;
 use super::interests::Interests;
+use super::reach;
 use super::render::Renderer;
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
@@ -35,6 +36,8 @@ pub(crate) enum Filter {
     HomeWithHistory,
     /// What the list with this id does not show.
     List(u64),
+    /// Muted and blocked accounts, and messages that do not [reach] the viewer.
+    Messages,
 }
 
 impl Filter {
@@ -109,6 +112,9 @@ impl<'a> Reader<'a> {
                 Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),
                 Filter::MutedBoosts => details.user == item.user || !self.interests.hides(details.user),
                 Filter::Muted | Filter::Search => !self.interests.hides(details.user),
+                Filter::Messages => {
+                    !self.interests.hides(details.user) && reach::delivers(self.viewer, item.timestamp, details)
+                }
                 Filter::Public | Filter::Local => {
                     details.visibility() == Visibility::Public
                         && !self.interests.hides(details.user)

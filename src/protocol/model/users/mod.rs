@@ -5,6 +5,7 @@ pub mod account;
 pub mod admin;
 pub mod bulk;
 pub mod inbox;
+pub mod notification_filter;
 pub mod personal;
 pub mod preferences;
 pub mod site_notice;

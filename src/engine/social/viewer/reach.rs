@@ -1,0 +1,115 @@
+//! Who may reach a member. Notifications, conversations and their streams ask here, and counts and push read those.
+//!
+//! Nothing stores a verdict. So whatever was held appears as soon as the member accepts or follows its sender, or
+//! moderators lift a silence.
+
+use std::time::Duration;
+
+use super::access::Viewer;
+use crate::replica::keys::Timestamp;
+use crate::social::moderation;
+use crate::social::tables::follows::Follows;
+use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::topic::Topic;
+use crate::social::tables::view::View;
+use crate::social::tables::{calendar, records, remote};
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
+use gaggle_protocol::model::requests::response::PostDetails;
+use gaggle_protocol::model::users::personal::{NotificationPolicy, RequestDecision, Verdict};
+
+/// An account is new for so long.
+const NEW_ACCOUNT: Duration = Duration::from_secs(30 * 86_400);
+/// A follower counts as one after so long.
+const NEW_FOLLOWER: Duration = Duration::from_secs(3 * 86_400);
+/// So many of a conversation's newest messages are searched for one by the viewer.
+const MESSAGES_SEARCHED: usize = 1_000;
+
+/// Something that an account directs at the viewer.
+pub(crate) struct Approach<'a> {
+    pub(crate) by: UserId,
+    pub(crate) at: Timestamp,
+    /// The account's mention, reply, quote or message. `None` for a like, a boost or a follow.
+    pub(crate) post: Option<&'a PostDetails>,
+}
+
+/// Whether anything can be held for a user at all.
+pub(crate) fn may_hold(view: View<'_>, user: UserId) -> bool {
+    view.has_written(user, Collection::NotificationPolicy) || records::is_in_use(view.rows, Collection::Silence)
+}
+
+/// Whether a post that addresses the viewer is delivered.
+pub(crate) fn delivers(viewer: &Viewer<'_>, at: Timestamp, post: &PostDetails) -> bool {
+    post.user == viewer.user || verdict(viewer, &Approach { by: post.user, at, post: Some(post) }) == Verdict::Accept
+}
+
+/// Whether an approach is delivered, waits as a request, or is dropped.
+pub(crate) fn verdict(viewer: &Viewer<'_>, approach: &Approach<'_>) -> Verdict {
+    let verdict = by_site(viewer, approach).max(by_policy(viewer, approach));
+    if verdict == Verdict::Accept || approach.post.is_some_and(|post| is_exempt(viewer, post)) {
+        return Verdict::Accept;
+    }
+    let decision = viewer.view.record(viewer.user, Collection::NotificationRequest, &RecordKey::Account(approach.by));
+    match decision.and_then(|(at, row)| Some((at, row.record.value.get::<RequestDecision>()?.accepted))) {
+        Some((at, true)) if verdict == Verdict::Filter || at < approach.at => Verdict::Accept,
+        Some((at, false)) if at > approach.at => Verdict::Drop,
+        Some(_) | None => verdict,
+    }
+}
+
+/// The verdict that follows from the site's moderation.
+fn by_site(viewer: &Viewer<'_>, approach: &Approach<'_>) -> Verdict {
+    let view = viewer.view;
+    if moderation::is_silenced(view.rows, approach.by) && !Follows::new(view).is_following(viewer.user, approach.by) {
+        return policy_at(viewer, approach.at).unwrap_or_else(NotificationPolicy::initial).limited_accounts;
+    }
+    Verdict::Accept
+}
+
+/// The verdict of the policy that the viewer had at the time.
+fn by_policy(viewer: &Viewer<'_>, &Approach { by, at, post }: &Approach<'_>) -> Verdict {
+    let Some(policy) = policy_at(viewer, at) else { return Verdict::Accept };
+    let (view, user) = (viewer.view, viewer.user);
+    let (calendar, follows) = (calendar::load(view.rows), Follows::new(view));
+    let is_within = |since: Wall, span: Duration| calendar.date(at.hlc).0.saturating_sub(since.0) < micros(span);
+    let is_unknown = !follows.is_following(user, by);
+    let is_follower = follows.since(by, user).is_some_and(|since| !is_within(calendar.date(since.hlc), NEW_FOLLOWER));
+    // A remote account is registered here only when this site learns of it.
+    let is_new = || {
+        view.registration(by).is_some_and(|(since, _)| is_within(calendar.date(since.hlc), NEW_ACCOUNT))
+            && remote::profile(view.rows, by)
+                .and_then(|one| one.published)
+                .is_none_or(|since| is_within(since, NEW_ACCOUNT))
+    };
+    let is_unasked = |post: &PostDetails| {
+        post.visibility() == Visibility::Direct && post.reply_to.as_ref().is_none_or(|parent| parent.author != user)
+    };
+    let cases = [
+        (policy.not_following, is_unknown),
+        (policy.not_followers, !is_follower),
+        (policy.new_accounts, is_unknown && policy.new_accounts != Verdict::Accept && is_new()),
+        (policy.private_mentions, is_unknown && post.is_some_and(is_unasked)),
+    ];
+    cases.into_iter().filter(|(_, applies)| *applies).map(|(verdict, _)| verdict).max().unwrap_or_default()
+}
+
+fn policy_at(viewer: &Viewer<'_>, at: Timestamp) -> Option<NotificationPolicy> {
+    let stored = || viewer.view.record_before(viewer.user, Collection::NotificationPolicy, &RecordKey::Own, Some(at));
+    viewer.preferences.is_used().then(stored)??.1.record.value.get()
+}
+
+/// Whether a post gets through in any case: it is by the staff, or in a conversation in which the viewer has written.
+fn is_exempt(viewer: &Viewer<'_>, post: &PostDetails) -> bool {
+    let view = viewer.view;
+    let is_staff = view.value(operator_id(), Collection::Role, &RecordKey::Account(post.user)) != Value::Off;
+    let has_written = |id| {
+        let sources = [Source::all(Topic::Conversation(id))];
+        let search = || Merged::new(view, &sources, None).take(MESSAGES_SEARCHED).any(|item| item.user == viewer.user);
+        *viewer.has_written_in.borrow_mut().entry(id).or_insert_with(search)
+    };
+    (is_staff && !moderation::is_silenced(view.rows, post.user))
+        || post.audience.as_ref().and_then(|audience| audience.conversation(post.user)).is_some_and(has_written)
+}
