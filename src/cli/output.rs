@@ -341,6 +341,10 @@ impl Output {
 
     /// Formats a notification with the given time.
     pub(crate) fn notification_at(self, time: &str, notification: &Notification) -> String {
+        if let Some((title, text)) = notification.notice.as_ref().map(|notice| notice.summary()) {
+            let line = format!("{}  {title}: {}", self.paint(Paint::Dim, time), escape(&text));
+            return line.trim_end_matches([':', ' ']).to_owned();
+        }
         let is_direct = notification.post.as_ref().is_some_and(|post| post.visibility() == Visibility::Direct);
         let words = match notification.kind {
             NotificationKind::Mention if is_direct => "sent you a message",
@@ -360,7 +364,7 @@ impl Output {
                 let verb = if warning.sanction == Sanction::Silence { "silenced" } else { "warned" };
                 format!("was {verb} by the moderators: {}", escape(&warning.text)).trim_end_matches([':', ' ']).into()
             }),
-            _ => "notified you",
+            NotificationKind::Site | _ => "notified you",
         };
         let about = |post: &PostView| {
             let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));

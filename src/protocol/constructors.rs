@@ -199,7 +199,7 @@ impl StreamEvent {
 #[doc(hidden)]
 impl Notification {
     pub fn from_parts(kind: NotificationKind, by: String, timestamp: Timestamp) -> Self {
-        Self { kind, by, timestamp, post: None, warning: None, date: None }
+        Self { kind, by, timestamp, post: None, warning: None, notice: None, date: None }
     }
 }
 

@@ -8,6 +8,7 @@
 use crate::replica::{request_age, rows};
 use crate::social::context::Context;
 use crate::social::federation::{accounts, outbox, reach};
+use crate::social::notifications::site;
 use crate::social::posts::exclusion_tree;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::{given_id, names, records, remote};
@@ -88,13 +89,13 @@ pub(crate) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
     payloads.into_iter().enumerate().map(implied).collect()
 }
 
-/// The records that an entry, and what it implies already, cause for other accounts: the notifications of an edit, and the
+/// The records that an entry, and what it implies already, cause for other accounts: notices for the staff, the notifications of an edit, and the
 /// notes of former followers.
 pub(crate) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) -> Vec<Implied> {
     if cx.version < capability::FULL_FEDERATION || cx.is_import() {
         return Vec::new();
     }
-    let mut all = Vec::new();
+    let mut all = Vec::from_iter(site::caused_by(cx, entry).map(|notice| (operator_id(), notice)));
     for (owner, payload) in earlier.iter().map(|one| (one.owner, &one.payload)).chain([(entry.user, &entry.payload)]) {
         if let Payload::Record(record) = payload {
             all.extend(reach::former_follower(cx.rows, owner, record, cx.wall));

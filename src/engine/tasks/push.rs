@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::social::auth::devices;
 use crate::social::dates;
+use crate::social::notifications::site;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
@@ -35,7 +36,7 @@ fn notified(view: View<'_>, entry: &Entry) -> BTreeSet<UserId> {
     let mut users = BTreeSet::new();
     for topic in schema::topics(&entry.payload, entry.user) {
         if let Topic::Inbox(user) = topic {
-            users.insert(user);
+            users.extend(site::readers(view, user));
         } else if let Topic::Mention(name) = &topic {
             users.extend(names::resolve_name(view.rows, name));
         } else if let (Topic::By(author), Payload::Post(_)) = (topic, &entry.payload) {

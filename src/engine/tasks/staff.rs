@@ -1,4 +1,5 @@
 //! The messages that an entry causes for a site's staff: incidents for admins, and reports and sign-ups for moderators too.
+//! The latter are only for clusters that have no site notices yet.
 
 use super::push::subscriptions;
 use crate::replica::meta;
@@ -24,6 +25,9 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
         return Vec::new();
     };
     let incident = if let StaffTopic::Incident(key) = topic { Some(key) } else { None };
+    if incident.is_none() && meta::version(view.rows) >= capability::SITE_NOTICES {
+        return Vec::new();
+    }
     let alert = |channel| incident.map(|key| Task::Alert(key, entry.hlc, channel));
     let mut tasks = Vec::from_iter(alert(Channel::Webhook));
     for (key, _, role) in list::all(view, operator_id(), Collection::Role) {

@@ -1,4 +1,4 @@
-//! Fits responses to clients of the wire versions 4 to 12. They skip unknown fields of a response, but cannot decode an unknown
+//! Fits responses to clients of the wire versions 4 to 13. They skip unknown fields of a response, but cannot decode an unknown
 //! kind of notification, collection or field of an entry, and would reconnect without end.
 
 use super::client::{FeedFrame, Response, ServerFrame};
@@ -6,17 +6,20 @@ use crate::model::payload::Payload;
 use crate::model::posts::post::{Change, Post, Revision};
 use crate::model::requests::export::ExportItem;
 use crate::model::requests::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
-use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10, VERSION_13};
+use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10, VERSION_13, VERSION_14};
 
 impl ServerFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
         if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
-            if let QueryResponse::Notifications { found, .. } = response
-                && version < VERSION_13
+            if let QueryResponse::Notifications { found, next, .. } = response
+                && version < VERSION_14
             {
+                let (count, last) = (found.len(), found.last().map(|last| last.timestamp.hlc));
                 found.retain_mut(|notification| fit_notification(notification, version));
+                // The client would take a short page for the last one.
+                *next = next.or(last.filter(|_| found.len() < count));
             } else if let QueryResponse::Exported { items, .. } = response {
                 let fit = |item: ExportItem| Some(ExportItem { payload: fit_payload(item.payload, version)?, ..item });
                 *items = std::mem::take(items).into_iter().filter_map(fit).collect();
@@ -30,7 +33,7 @@ impl FeedFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
-        if version < VERSION_13
+        if version < VERSION_14
             && let Self::Events { events, .. } = &mut self
         {
             events.retain_mut(|event| {
@@ -56,6 +59,7 @@ fn fit_notification(notification: &mut Notification, version: u16) -> bool {
         Quote | Poll | Status => version >= VERSION_7,
         Warning => version >= VERSION_10,
         Update => version >= VERSION_13,
+        NotificationKind::Site => version >= VERSION_14,
     }
 }
 

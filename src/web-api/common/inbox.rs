@@ -84,7 +84,7 @@ pub(crate) async fn page(
         // Searching for an unsupported type would scan every notification.
         return Ok((Vec::new(), Links::default()));
     }
-    let is_wanted = |one: &Notification| is_kind(type_name(one.kind)) && of.as_ref().is_none_or(|of| *of == one.by);
+    let is_wanted = |one: &Notification| is_kind(type_name(one)) && of.as_ref().is_none_or(|of| *of == one.by);
     let (page, at) = (params.page(PageSize::NOTIFICATIONS), |one: &Notification| one.timestamp.hlc);
     let (mut found, mut stopped_at) = collect(caller, &page, is_wanted, group).await?;
     if filter.include_filtered == Some(true) {
@@ -194,7 +194,7 @@ pub(crate) async fn unread_count(
     let (limit, of) = (to_usize(params.limit(PageSize::UNREAD)), filter.account(caller).await?);
     let Window { cleared, .. } = Window::open(&caller.client).await?;
     let is_wanted = |one: &&Notification| {
-        one.timestamp.hlc > cleared && filter.wants(type_name(one.kind)) && of.as_ref().is_none_or(|of| *of == one.by)
+        one.timestamp.hlc > cleared && filter.wants(type_name(one)) && of.as_ref().is_none_or(|of| *of == one.by)
     };
     let (mut groups, mut before) = (BTreeSet::new(), None);
     for _ in 0..QUERIES_MAX {

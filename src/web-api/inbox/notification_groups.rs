@@ -16,8 +16,8 @@ use gaggle_web::entities::account::{Accounts, named};
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::entities::notification::{
     group_bounds, group_key, has_numeric_id, names, numeric_id, shares_numeric_id_after, type_name, ungrouped_key,
-    warning,
 };
+use gaggle_web::entities::site_notice::{details, sign_ups, with_applicants};
 use gaggle_web::entities::status::{Status, original};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -59,7 +59,7 @@ enum Expansion {
 impl Grouping {
     fn key_of(&self, one: &Notification) -> String {
         let kinds = &self.grouped_types;
-        let is_grouped = kinds.iter().all(String::is_empty) || kinds.iter().any(|kind| kind == type_name(one.kind));
+        let is_grouped = kinds.iter().all(String::is_empty) || kinds.iter().any(|kind| kind == type_name(one));
         if is_grouped { group_key(one) } else { ungrouped_key(one) }
     }
 }
@@ -156,7 +156,8 @@ fn groups(found: &[Notification], key_of: impl Fn(&Notification) -> String) -> V
 
 async fn sampled_accounts(caller: &Caller, groups: &[Group<'_>]) -> ApiResult<Accounts> {
     let names = names(groups.iter().flat_map(|(_, members)| members.iter().take(SAMPLE).copied()));
-    caller.accounts(names).await
+    let accounts = caller.accounts(names).await?;
+    with_applicants(accounts, groups.iter().flat_map(|(_, members)| members.iter().copied()), &caller.base)
 }
 
 /// The `GroupedNotificationsResults` entity: the groups, and each account and status that they refer to, once.
@@ -200,10 +201,11 @@ impl<'a> Results<'a> {
 fn group(key: &str, members: &[&Notification], sample: &[String], accounts: &Accounts) -> Option<Value> {
     let (newest, oldest) = members.first().zip(members.last())?;
     let timestamp = newest.timestamp.hlc;
+    let sign_ups = sign_ups(newest).filter(|_| *key == group_key(newest)).map_or(0, to_usize);
     let mut group = json!({
         "group_key": key,
-        "notifications_count": members.len(),
-        "type": type_name(newest.kind),
+        "notifications_count": members.len().max(sign_ups),
+        "type": type_name(newest),
         "most_recent_notification_id": numeric_id(newest),
         "page_min_id": ids::of_timestamp(oldest.timestamp.hlc),
         "page_max_id": ids::of_timestamp(timestamp),
@@ -213,8 +215,6 @@ fn group(key: &str, members: &[&Notification], sample: &[String], accounts: &Acc
     if let Some(post) = &newest.post {
         group["status_id"] = ids::of_timestamp(post.details.created).into();
     }
-    if let Some(warning) = warning(newest, accounts) {
-        group["moderation_warning"] = warning;
-    }
+    group.as_object_mut()?.extend(details(newest, accounts)?);
     Some(group)
 }

@@ -10,7 +10,8 @@ use crate::common::writes::set_text;
 use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
 use gaggle_client::v2::{Collection, Notification, first_of};
-use gaggle_web::entities::notification::{listed_post, names, notification, ungrouped_key, with_status};
+use gaggle_web::entities::notification::{listed_post, names, notification, parties, ungrouped_key, with_status};
+use gaggle_web::entities::site_notice::with_applicants;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
@@ -33,7 +34,9 @@ pub(crate) fn routes() -> ApiRoutes {
 async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
     let (found, links) = inbox::page(&caller, &page, &filter, ungrouped_key).await?;
     let posts = Vec::from_iter(found.iter().filter_map(listed_post));
-    let (statuses, accounts) = caller.statuses_with(&posts, found.iter().map(|one| one.by.clone()).collect()).await?;
+    let names = found.iter().flat_map(parties).collect();
+    let (statuses, accounts) = caller.statuses_with(&posts, names).await?;
+    let accounts = with_applicants(accounts, &found, &caller.base)?;
     let mut statuses = statuses.iter().map(Option::as_deref);
     let entity = |one: &Notification| with_status(one, &accounts, one.post.as_ref().and_then(|_| statuses.next()?));
     let entities = Vec::from_iter(found.iter().filter_map(entity));
@@ -43,7 +46,7 @@ async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(Page
 async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let timestamp = ids::timestamp(&id).ok_or_else(ApiError::not_found)?;
     let one = inbox::find(&caller, timestamp).await?.ok_or_else(ApiError::not_found)?;
-    let accounts = caller.accounts(names([&one])).await?;
+    let accounts = with_applicants(caller.accounts(names([&one])).await?, [&one], &caller.base)?;
     json(&notification(&one, &accounts, &caller.base))
 }
 

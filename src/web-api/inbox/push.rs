@@ -20,7 +20,7 @@ use gaggle_web::server::caller::{Caller, User};
 use gaggle_web::token::Token;
 
 /// The types of notification that a subscription can ask for.
-const ALERTS: [&str; 12] = [
+const ALERTS: [&str; 14] = [
     "mention",
     "quote",
     "status",
@@ -33,6 +33,8 @@ const ALERTS: [&str; 12] = [
     "quoted_update",
     "admin.sign_up",
     "admin.report",
+    "moderation_warning",
+    "severed_relationships",
 ];
 const ENDPOINT_BYTES_MAX: usize = 2_048;
 

@@ -10,6 +10,7 @@ use gaggle_base::build;
 use gaggle_base::id::Hashtag;
 use gaggle_client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
 use gaggle_web::entities::conversation::conversation;
+use gaggle_web::entities::site_notice::with_applicants;
 use gaggle_web::entities::{notification, status};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -176,7 +177,7 @@ async fn event(
         }
         StreamEvent::Notification { .. } if caller.check_scope("read:notifications").is_err() => None,
         StreamEvent::Notification { notification: one, .. } => {
-            let accounts = caller.accounts(notification::names([one])).await?;
+            let accounts = with_applicants(caller.accounts(notification::names([one])).await?, [one], &caller.base)?;
             match notification::notification(one, &accounts, &caller.base) {
                 Some(notification) => Some(("notification", text(&notification)?)),
                 None => None,

@@ -20,5 +20,6 @@ pub mod relationship;
 mod remote;
 pub mod role;
 pub mod site;
+pub mod site_notice;
 pub mod status;
 pub mod tag;

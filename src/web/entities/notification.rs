@@ -1,24 +1,26 @@
 //! The `Notification` entity, and the keys of notification groups.
 //!
-//! A group holds the likes of one post, the boosts of one post, or the follows, within half a day. Its key describes its
+//! A group holds the likes of one post, the boosts of one post, the follows or the sign-ups, within half a day. Its key describes its
 //! content, so a gateway does not need to store groups.
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::{Map, Value};
 
 use crate::entities::account::{Accounts, named};
 use crate::entities::dates::wall_time;
+use crate::entities::site_notice::{applicant, details, sign_ups};
 use crate::entities::status::{self, Status, original};
 use crate::ids;
 use gaggle_base::id::Origin;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::v2::site_notice::GROUP_SPAN_US as SPAN_US;
 use gaggle_client::v2::{Notification, NotificationKind, PostView};
 
 /// The API's names for the kinds of notification that Gaggle has.
-pub const KINDS: [&str; 10] = [
+pub const KINDS: [&str; 15] = [
     "status",
     "mention",
     "follow",
@@ -29,15 +31,18 @@ pub const KINDS: [&str; 10] = [
     "quote",
     "moderation_warning",
     "update",
+    "severed_relationships",
+    "admin.report",
+    "admin.sign_up",
+    "admin.wave",
+    "admin.appeal",
 ];
-/// The time that one group spans, in microseconds.
-const SPAN_US: u64 = 12 * 3_600 * 1_000_000;
 /// At the size of our ids, JavaScript can represent only every 1,024th integer.
 const NUMBER_STEP: u64 = 1_024;
 
-/// The API's name for a kind of notification.
-pub fn type_name(kind: NotificationKind) -> &'static str {
-    match kind {
+/// The API's name for the type of a notification.
+pub fn type_name(one: &Notification) -> &'static str {
+    match one.kind {
         NotificationKind::Mention | NotificationKind::Reply => "mention",
         NotificationKind::Follow => "follow",
         NotificationKind::FollowRequest => "follow_request",
@@ -48,13 +53,19 @@ pub fn type_name(kind: NotificationKind) -> &'static str {
         NotificationKind::Update => "update",
         NotificationKind::Quote => "quote",
         NotificationKind::Warning => "moderation_warning",
-        _ => "unknown",
+        NotificationKind::Site | _ => one.notice.as_ref().map_or("unknown", |notice| notice.subject.type_name()),
     }
 }
 
 /// The names of all accounts that these notifications refer to.
 pub fn names<'a>(found: impl IntoIterator<Item = &'a Notification>) -> BTreeSet<String> {
-    found.into_iter().flat_map(|one| status::names(&one.post).into_iter().chain([one.by.clone()])).collect()
+    found.into_iter().flat_map(|one| status::names(&one.post).into_iter().chain(parties(one))).collect()
+}
+
+/// The names of the account that a notification comes from, and of a reported one.
+pub fn parties(one: &Notification) -> impl Iterator<Item = String> {
+    let reported = one.notice.as_ref().filter(|notice| notice.report.is_some()).map(|notice| notice.about.clone());
+    applicant(one).is_none().then(|| one.by.clone()).into_iter().chain(reported)
 }
 
 /// The `Notification` entity.
@@ -67,8 +78,8 @@ pub struct Entity<'a, S> {
     account: &'a RawValue,
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<S>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    moderation_warning: Option<Value>,
+    #[serde(flatten)]
+    details: Map<String, Value>,
 }
 
 /// A notification. Its id is its timestamp.
@@ -88,33 +99,20 @@ pub fn with_status<'a, S>(one: &Notification, accounts: &'a Accounts, status: Op
     Some(Entity {
         group_key: group_key(one),
         id: ids::of_timestamp(one.timestamp.hlc),
-        r#type: type_name(one.kind),
+        r#type: type_name(one),
         created_at: wall_time(one.created_at()),
         account: &named(accounts, &one.by)?.json,
         status: if one.post.is_some() { Some(status?) } else { None },
-        moderation_warning: warning(one, accounts),
+        details: details(one, accounts)?,
     })
-}
-
-/// The `AccountWarning` entity of a notification from the moderators.
-pub fn warning(one: &Notification, accounts: &Accounts) -> Option<Value> {
-    let warning = one.warning.as_deref()?;
-    Some(json!({
-        "id": ids::of_timestamp(one.timestamp.hlc),
-        "action": warning.sanction,
-        "text": warning.text,
-        "status_ids": null,
-        "target_account": named(accounts, &one.by)?.json,
-        "appeal": null,
-        "created_at": wall_time(one.created_at()),
-    }))
 }
 
 /// The key of a notification's group.
 pub fn group_key(one: &Notification) -> String {
-    let (kind, span) = (type_name(one.kind), one.timestamp.hlc.wall().0 / SPAN_US);
+    let (kind, span) = (type_name(one), one.timestamp.hlc.wall().0 / SPAN_US);
     match (one.kind, &one.post) {
         (NotificationKind::Follow, _) => format!("{kind}-{span}"),
+        (NotificationKind::Site, _) if sign_ups(one).is_some() => format!("{kind}-{span}"),
         (NotificationKind::Like | NotificationKind::Boost, Some(post)) => {
             format!("{kind}-{}-{span}", ids::of_timestamp(post.details.created))
         }

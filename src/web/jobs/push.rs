@@ -26,6 +26,7 @@ use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_client::ErrorCode;
 use gaggle_client::v2::notification_filter::{is_hidden, matching};
 use gaggle_client::v2::personal::FilterAction;
+use gaggle_client::v2::site_notice::{NoticeView, Subject};
 use gaggle_client::v2::{
     Collection, FollowState, Notification, Operation, PostView, RecordKey, Value, first_of, reads,
 };
@@ -144,6 +145,17 @@ async fn notification(caller: &Caller, to: &PushSubscription, at: Hlc) -> ApiRes
     if one.post.as_ref().is_some_and(is_hidden) || !is_wanted(caller, to, &one).await? {
         return Ok(None);
     }
+    if let Some(notice) = &one.notice {
+        let (title, body) = notice.summary();
+        return Ok(Some(json!({
+            "notification_id": numeric_id(&one),
+            "notification_type": type_name(&one),
+            "icon": format!("{}/icon.png", to.base),
+            "title": title,
+            "body": shortened(&body, BODY_CHARS_MAX),
+            "path": path(notice),
+        })));
+    }
     let accounts = caller.accounts([one.by.clone()].into()).await?;
     let Some(account) = named(&accounts, &one.by) else { return Ok(None) };
     let name = if account.profile.display_name.is_empty() { &one.by } else { &account.profile.display_name };
@@ -151,16 +163,24 @@ async fn notification(caller: &Caller, to: &PushSubscription, at: Hlc) -> ApiRes
     let post = one.post.as_ref().filter(|post| may_read || !post.visibility().is_restricted());
     Ok(Some(json!({
         "notification_id": numeric_id(&one),
-        "notification_type": type_name(one.kind),
+        "notification_type": type_name(&one),
         "icon": json!(account.json)["avatar"],
-        "title": title(type_name(one.kind), &shortened(name, NAME_CHARS_MAX)),
+        "title": title(type_name(&one), &shortened(name, NAME_CHARS_MAX)),
         "body": post.map(body).unwrap_or_default(),
     })))
 }
 
 async fn is_wanted(caller: &Caller, to: &PushSubscription, one: &Notification) -> ApiResult<bool> {
-    if !to.alerts.iter().any(|alert| alert == type_name(one.kind)) {
+    // No app has a switch for these types.
+    let kind = match type_name(one) {
+        "admin.wave" | "admin.appeal" => "admin.report",
+        kind => kind,
+    };
+    if !to.alerts.iter().any(|alert| alert == kind) {
         return Ok(false);
+    }
+    if one.notice.is_some() || one.warning.is_some() {
+        return Ok(to.policy != PushPolicy::Nobody);
     }
     let relationship = || caller.client.relationships(vec![one.by.clone()]);
     Ok(match to.policy {
@@ -179,6 +199,17 @@ fn body(post: &PostView) -> String {
     }
 }
 
+/// The page of the web UI that a notice opens.
+fn path(notice: &NoticeView) -> &'static str {
+    match notice.subject {
+        Subject::Report { .. } => "/admin/reports",
+        Subject::SignUp { .. } if notice.is_open => "/admin/invites",
+        Subject::SignUp { .. } => "/admin/accounts",
+        Subject::Wave { .. } => "/admin/waves",
+        Subject::Appeal { .. } | Subject::Warning { .. } | Subject::Severed { .. } => "/notifications",
+    }
+}
+
 fn title(kind: &str, name: &str) -> String {
     match kind {
         "mention" => format!("{name} mentioned you"),
@@ -188,6 +219,7 @@ fn title(kind: &str, name: &str) -> String {
         "reblog" => format!("{name} boosted your post"),
         "quote" => format!("{name} quoted your post"),
         "update" => format!("{name} edited a post"),
+        "moderation_warning" => "A message from the moderators".to_owned(),
         "status" => format!("{name} posted"),
         "poll" => format!("A poll by {name} has ended"),
         _ => format!("New notification from {name}"),

@@ -138,6 +138,9 @@ fn print(output: Output, notification: &Notification, reading: Reading) -> Resul
     if let Some(post) = post {
         value = with_audience_and_warning(value, post);
     }
+    if let Some(notice) = &notification.notice {
+        (value["text"], value["type"]) = (json!(notice.summary().1), json!(notice.subject.type_name()));
+    }
     if let Some(warning) = &notification.warning {
         (value["text"], value["action"]) = (json!(warning.text), json!(warning.sanction));
     }

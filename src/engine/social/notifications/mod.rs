@@ -3,6 +3,7 @@
 pub(crate) mod collections;
 pub(crate) mod late;
 mod policy;
+pub(crate) mod site;
 mod sources;
 
 #[cfg(test)]
@@ -200,6 +201,9 @@ fn for_item(
                 NotificationKind::Update
             }
             (Collection::Warning, _) if viewer.scope == Scope::All => return for_warning(viewer, item, &record.value),
+            (Collection::SiteNotice, _) if viewer.scope == Scope::All => {
+                return site::notification(viewer, record, item.timestamp);
+            }
             (_, _) => return None,
         }
     };

@@ -8,6 +8,7 @@ use crate::replica::keys::Timestamp;
 use crate::replica::rows::{Rows, Walk};
 use crate::social::auth::devices;
 use crate::social::blocks;
+use crate::social::notifications::site;
 use crate::social::tables::spellings::{self, TagIndex};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
@@ -20,7 +21,7 @@ use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Audience, Visibility};
-use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::query::{Scope, StreamKind};
 use gaggle_protocol::model::text;
 use gaggle_protocol::unknown_variant;
@@ -160,6 +161,7 @@ impl Subscribers {
     pub(super) fn lists(&self, rows: &dyn Rows) -> BTreeSet<Option<Topic>> {
         let name = |user| names::shown_or_id(rows, user).to_ascii_lowercase();
         let notified = self.notified.keys().flat_map(move |user| [Topic::Inbox(*user), Topic::Mention(name(*user))]);
+        let notified = notified.chain((!self.notified.is_empty()).then(|| Topic::Inbox(operator_id())));
         let tags = self.all.values().filter_map(|stream| {
             if let StreamKind::Hashtag(tag) = &stream.kind { Some(spellings::topics(rows, tag)) } else { None }
         });
@@ -178,6 +180,7 @@ impl Subscribers {
             }
             if let Topic::Inbox(user) = topic { Some(*user) } else { None }
         });
+        let users = users.flat_map(|inbox| site::readers(view, inbox));
         let subscribed = || owners_among(rows, Collection::NotifyOfPosts, &RecordKey::Account(by), &self.notified);
         let users = users.chain(topics.contains(&Topic::By(by)).then(subscribed).unwrap_or_default());
         let users: BTreeSet<UserId> = users.filter(|user| self.notified.contains_key(user)).collect();

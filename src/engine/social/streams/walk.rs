@@ -110,6 +110,7 @@ impl<'a> Walk<'a> {
                 }
             }
             (Collection::Warning, _) => self.pass_item(entry) + limits::RECORD_BYTES_MAX,
+            (Collection::SiteNotice, _) => self.pass_item(entry) + limits::LARGE_RECORD_BYTES_MAX,
             (Collection::Locked, _) => {
                 self.listeners.remove(&entry.user);
                 let followers =

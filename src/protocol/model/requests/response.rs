@@ -20,6 +20,7 @@ use crate::model::users::account::{Device, Profile, Relationship};
 use crate::model::users::admin::Warning;
 use crate::model::users::inbox::InboxState;
 use crate::model::users::personal::Annotations;
+use crate::model::users::site_notice::NoticeView;
 use crate::order::Timestamp;
 use gaggle_base::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
@@ -299,6 +300,10 @@ pub struct Notification {
     #[n(230)]
     #[doc(hidden)]
     pub warning: Option<Box<Warning>>,
+    /// The content of a [`NotificationKind::Site`].
+    #[n(136)]
+    #[doc(hidden)]
+    pub notice: Option<Box<NoticeView>>,
     /// Its date, if that differs from the time in its timestamp.
     #[n(150)]
     #[doc(hidden)]

@@ -43,4 +43,7 @@ pub enum NotificationKind {
     /// A post that the account has boosted was edited. Since cluster version 13.
     #[n(240)]
     Update,
+    /// A notice from the site, such as a report for the staff. Since cluster version 14.
+    #[n(136)]
+    Site,
 }

@@ -102,7 +102,7 @@ impl From<v1::Notification> for Notification {
             v1::NotificationKind::Like => NotificationKind::Like,
             v1::NotificationKind::Boost => NotificationKind::Boost,
         };
-        Self { kind, by, timestamp, post: post.map(Into::into), warning: None, date: None }
+        Self { kind, by, timestamp, post: post.map(Into::into), warning: None, notice: None, date: None }
     }
 }
 
@@ -119,6 +119,7 @@ impl Notification {
             | NotificationKind::Update
             | NotificationKind::Status
             | NotificationKind::Poll
+            | NotificationKind::Site
             | NotificationKind::Warning => return None,
         };
         let post = match self.post {
