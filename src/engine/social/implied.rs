@@ -98,6 +98,7 @@ pub(crate) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) ->
     let mut all = Vec::from_iter(site::caused_by(cx, entry).map(|notice| (operator_id(), notice)));
     for (owner, payload) in earlier.iter().map(|one| (one.owner, &one.payload)).chain([(entry.user, &entry.payload)]) {
         if let Payload::Record(record) = payload {
+            all.extend(graph::screening(cx, record).map(|screening| (cx.user, screening)));
             all.extend(reach::former_follower(cx.rows, owner, record, cx.wall));
         } else if let Payload::Revision(Revision { post, change, .. }) = payload
             && !change.is_delete()

@@ -104,8 +104,11 @@ async fn follow(User(caller): User, Path(id): Path<String>, Params(params): Para
     caller.gateway.forget(&caller.me()?.name);
     let mut after = relationship_with(&caller, &name).await?;
     // The server of an unlocked account accepts in a moment. Apps do not ask again, and would keep showing a request.
-    if after.outgoing == FollowState::Requested && !caller.client.profile(Some(name)).await?.locked {
-        after.outgoing = FollowState::Following;
+    if after.outgoing == FollowState::Requested {
+        let followee = caller.client.profile(Some(name)).await?;
+        if followee.remote.is_some() && !followee.locked {
+            after.outgoing = FollowState::Following;
+        }
     }
     json(&relationship(&after, &account_options(&caller, &[after]).await?[0]))
 }

@@ -13,6 +13,7 @@ use crate::social::context::{Context, Intent, bad_request};
 use crate::social::tables::names;
 use crate::social::viewer::Follows;
 use crate::social::{moderation, repeats};
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_protocol::model::collection::Collection;
@@ -39,6 +40,24 @@ pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refu
         return Ok(());
     };
     Err(Refusal::new(code, message))
+}
+
+/// The record that makes a new follow between local accounts a request if its follower is silenced, or that ends the
+/// effect of an earlier such record. The inbox does the same for remote followers.
+pub(crate) fn screening(cx: Context<'_>, follow: &Record) -> Option<Record> {
+    let (&RecordKey::Account(followee), Collection::Follow, Value::On) =
+        (&follow.key, follow.collection, &follow.value)
+    else {
+        return None;
+    };
+    if cx.version < capability::SCREENED_LOCAL_FOLLOWS || cx.is_remote() {
+        return None;
+    }
+    let is_on = |collection| cx.view().is_on(cx.user, collection, &follow.key);
+    let is_screened = moderation::is_silenced(cx.rows, cx.user) && !names::is_remote(cx.rows, followee);
+    let value = if is_screened { Value::On } else { Value::Off };
+    (is_screened != is_on(Collection::ScreenedFollow) && !is_on(Collection::Follow))
+        .then(|| Record::from_parts(Collection::ScreenedFollow, follow.key.clone(), value))
 }
 
 /// Rejects an approval unless that account has a pending follow request.

@@ -24,7 +24,7 @@ pub(crate) struct Follows<'a> {
     view: View<'a>,
     /// Whether any account was ever locked.
     has_locks: bool,
-    /// Whether any follow is a request because its remote follower was silenced.
+    /// Whether any follow is a request because its follower was silenced.
     has_screened: bool,
 }
 
@@ -32,7 +32,7 @@ impl<'a> Follows<'a> {
     pub(crate) fn new(view: View<'a>) -> Self {
         let locks = Topic::Locks.key();
         let has_locks = view.rows.has_any(Table::Topics, &locks, &keys::end(&locks));
-        Self { view, has_locks, has_screened: has_locks && records::is_in_use(view.rows, Collection::ScreenedFollow) }
+        Self { view, has_locks, has_screened: records::is_in_use(view.rows, Collection::ScreenedFollow) }
     }
 
     /// When a follow that was requested at `requested` took effect; `None` while it is pending. Blocks are ignored.
@@ -61,8 +61,7 @@ impl<'a> Follows<'a> {
 
     /// Whether a follow waits for approval. Blocks are ignored.
     pub(crate) fn is_pending(&self, follower: UserId, followee: UserId) -> bool {
-        self.has_locks
-            && (self.has_screened || self.view.has_written(followee, Collection::Locked))
+        (self.has_screened || (self.has_locks && self.view.has_written(followee, Collection::Locked)))
             && self
                 .requested_at(follower, followee)
                 .is_some_and(|at| self.approved_at(follower, followee, at).is_none())
