@@ -66,3 +66,5 @@ pub const SITE_NOTICES: u16 = limits::VERSION_14;
 pub const SCREENED_LOCAL_FOLLOWS: u16 = limits::VERSION_14;
 /// Bulk actions and users' domain blocks are jobs, and admins can list remote accounts.
 pub const BULK_ACTIONS: u16 = limits::VERSION_14;
+/// Defences against sign-up abuse, letters to users, and the automatic deletion of a user's old posts.
+pub const ENTRANCE: u16 = limits::VERSION_14;

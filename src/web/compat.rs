@@ -50,6 +50,11 @@ pub async fn has_sanctions(client: &Client) -> Result<bool, ClientError> {
     is_version_10(client).await
 }
 
+/// Whether the cluster stores the addresses of sign-ups, their blocks, and a second e-mail address for an account.
+pub async fn has_entrance(client: &Client) -> Result<bool, ClientError> {
+    client.as_process().read(reads::entrance::is_supported()).await
+}
+
 /// Whether the cluster stores the pictures of link previews.
 pub(crate) async fn has_preview_images(client: &Client) -> Result<bool, ClientError> {
     is_version_10(client).await

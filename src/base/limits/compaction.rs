@@ -27,3 +27,5 @@ pub const JOURNAL_ERASURE_INTERVAL: Duration = Duration::from_hours(1);
 const _: () = assert!(
     DELETED_TEXT_KEPT.as_secs() + COMPACTION_INTERVAL.as_secs() + JOURNAL_ERASURE_INTERVAL.as_secs() < 8 * 86_400
 );
+/// How long a transient record is kept, such as the IP address of a sign-up. Abuse shows within weeks.
+pub const TRANSIENT_LIFETIME: Duration = Duration::from_hours(30 * 24);

@@ -93,6 +93,8 @@ struct RawPeople {
     public: Option<bool>,
     megabytes_per_day: Option<NonZeroU64>,
     registrations_per_hour: Option<NonZeroU64>,
+    #[serde(default)]
+    confirm_email: bool,
 }
 
 impl RawPeople {
@@ -333,6 +335,7 @@ impl Checker<'_> {
             allows_private_outbound: raw.outbound.allow_private,
             has_link_previews: raw.outbound.link_previews.unwrap_or(web.url.is_some()),
             bucket: raw.media.bucket(source)?,
+            confirms_email: raw.people.confirm_email,
             ..Settings::default()
         })
     }

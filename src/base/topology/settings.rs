@@ -28,6 +28,8 @@ pub struct Settings {
     pub dns: Option<Dns>,
     /// The SMTP server for invites and password resets.
     pub email: Option<Email>,
+    /// Whether a new account must confirm an e-mail address before it posts. It has no effect without `email`.
+    pub confirms_email: bool,
     /// When and where alarms are sent.
     pub alerts: Alerts,
     /// Set if the site federates.
@@ -70,6 +72,7 @@ impl Settings {
     pub fn is_alike_for(&self, other: &Self, process: &ProcessSpec) -> bool {
         let without_gateway = |settings: &Self| Self {
             email: None,
+            confirms_email: false,
             federation: None,
             failover: None,
             alerts: Alerts::default(),

@@ -15,6 +15,7 @@ use crate::social::accounts::register;
 use crate::social::auth::devices;
 use crate::social::compaction::removed;
 use crate::social::context::{AdmissionRules, Context, Intent, Source};
+use crate::social::entrance;
 use crate::social::implied::{self, Implied};
 use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
@@ -221,6 +222,7 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
     match op {
         Operation::Register(login) => register::admit(cx, login).map(Payload::Register),
         Operation::Post(post) => {
+            entrance::check_poster(cx)?;
             scheduled::check_publication(cx).and_then(|()| publish::admit(cx, post)).map(Payload::Post)
         }
         Operation::Record(record) if enrolment::is_enrolment(cx, record) => {

@@ -13,6 +13,7 @@ const FEATURES: &[&[Declaration]] = &[
     crate::social::conversations::COLLECTIONS,
     crate::social::dates::collections::COLLECTIONS,
     crate::social::domain_blocks::COLLECTIONS,
+    crate::social::entrance::COLLECTIONS,
     crate::social::federation::collections::COLLECTIONS,
     crate::social::filters::COLLECTIONS,
     crate::social::graph::collections::COLLECTIONS,

@@ -25,6 +25,7 @@ pub(crate) mod dated;
 pub(crate) mod dates;
 pub(crate) mod declaration;
 pub(crate) mod domain_blocks;
+pub(crate) mod entrance;
 pub mod evidence;
 pub mod expiry;
 pub(crate) mod export;

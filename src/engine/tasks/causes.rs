@@ -1,6 +1,7 @@
 //! The jobs that a log entry causes.
 
 use super::embeds;
+use super::letters;
 use super::push;
 use super::staff;
 use super::twins;
@@ -21,6 +22,7 @@ pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
     } else {
         jobs.extend(push::jobs(view, entry));
         jobs.extend(staff::jobs(view, entry));
+        jobs.extend(letters::job(view, entry));
     }
     jobs.extend(twins::jobs(view, entry));
     jobs

@@ -6,6 +6,7 @@
 mod causes;
 pub(crate) mod collections;
 mod embeds;
+mod letters;
 mod push;
 mod staff;
 mod twins;

@@ -329,6 +329,20 @@ collections! {
         /// The decision to undo a bulk action.
         BulkUndo = 147,
     }
+    since limits::VERSION_14 => {
+        /// The IP address of the sign-up with this account id.
+        SignUpAddress = 160,
+        /// The latest applicant for a name, by the hash of that name.
+        Applicant = 161,
+        /// A block of a range of IP addresses, by its id.
+        IpBlock = 162,
+        /// A block of an e-mail domain or address, by its hash.
+        EmailBlock = 163,
+        /// While it is on, new accounts must confirm an e-mail address. Gateways make it follow the setting.
+        ConfirmEmail = 164,
+        /// The address that replaces the owner's confirmed one, once it is confirmed too.
+        NewEmailAddress = 165,
+    }
 }
 
 impl Serialize for Collection {

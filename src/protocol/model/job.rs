@@ -51,9 +51,33 @@ pub enum Task {
     /// Applies or undoes the bulk action with this id. Since cluster version 14.
     #[n(144)]
     Bulk(#[n(0)] UserId),
+    /// E-mails an account or an applicant about the entry with this timestamp. Since cluster version 14.
+    #[n(160)]
+    Letter(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Letter),
+}
+
+/// What an e-mail to a user says. A job's record is never erased, so it holds no address.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum Letter {
+    /// A subject and a body, for the account's confirmed address.
+    #[n(0)]
+    Text(#[n(0)] String, #[n(1)] String),
+    /// The decision on a sign-up.
+    #[n(1)]
+    Decision,
+    /// A notice to the address that was replaced or removed.
+    #[n(2)]
+    AddressChanged,
 }
 
 impl Task {
+    /// The task that e-mails an account's confirmed address, even while it is suspended. The texts are cut to fit a record.
+    pub fn letter(user: UserId, cause: Hlc, subject: &str, body: &str) -> Self {
+        let cut = |text: &str, bytes: usize| text[..text.floor_char_boundary(bytes)].to_owned();
+        Self::Letter(user, cause, Letter::Text(cut(subject, 200), cut(body, 3_000)))
+    }
+
     /// The identity of the job, and the key of its record.
     pub fn key(&self) -> UserId {
         UserId::of(&PublicKey(blake3::derive_key("gaggle jobs", &tagged::encode(self))))
@@ -84,6 +108,8 @@ impl Task {
             Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) | Self::SuspendTwin(_) => {
                 false
             }
+            // After an upgrade, the scan passes decisions and changes of long ago.
+            Self::Letter(_, _, letter) => !matches!(letter, Letter::Text(..)),
             Self::Push(..) | Self::Preview(..) | Self::Alert(..) | Self::PushStaff(..) => true,
         }
     }

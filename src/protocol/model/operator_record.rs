@@ -9,6 +9,7 @@ use super::federation::{DomainRule, FederationSite, ServerStatus};
 use super::job;
 use super::relay::Relay;
 use super::users::access;
+use super::users::entrance::{EmailBlock, IpBlock};
 use gaggle_base::topology::shared::Setting;
 
 /// The value type of a collection of the cluster's own records.
@@ -83,4 +84,12 @@ impl OperatorRecord for ServerStatus {
 
 impl OperatorRecord for Relay {
     const COLLECTION: Collection = Collection::Relay;
+}
+
+impl OperatorRecord for IpBlock {
+    const COLLECTION: Collection = Collection::IpBlock;
+}
+
+impl OperatorRecord for EmailBlock {
+    const COLLECTION: Collection = Collection::EmailBlock;
 }

@@ -7,7 +7,7 @@ use super::slot::Slot;
 use super::{poll_end, preview, publish, twins};
 use crate::alerts::delivery;
 use crate::error::ApiError;
-use crate::oauth::mail;
+use crate::oauth::{letters, mail};
 use crate::outbound::OutboundError;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
@@ -30,6 +30,7 @@ pub(super) async fn perform(
         Task::Preview(post, link, _) => Ok(preview::run(gateway, post, link, task.request_id()).await?),
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
         Task::Mail(base, message) => mail::send(gateway, task, base, message).await,
+        Task::Letter(user, cause, letter) => letters::run(gateway, task.key(), *user, *cause, letter).await,
         Task::SuspendTwin(user) => Ok(twins::suspend(&gateway.client(), *user, task.request_id()).await?),
         Task::Push(owner, key, at) => {
             pusher.run(gateway, Message { owner: *owner, key: *key, at: *at, topic: None }, slot).await

@@ -148,7 +148,7 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
     }
 }
 
-enum Outcome {
+pub(super) enum Outcome {
     Sent,
     /// The server has rejected the message permanently.
     Rejected,
@@ -173,7 +173,7 @@ impl Sender<'_> {
         }
     }
 
-    async fn send(&self, to: &str, subject: &str, body: String) -> Result<Outcome, Retry> {
+    pub(super) async fn send(&self, to: &str, subject: &str, body: String) -> Result<Outcome, Retry> {
         let message = Message::builder()
             .from(self.config.from.clone())
             .to(to.parse::<lettre::Address>().map_err(Retry::of)?.into())

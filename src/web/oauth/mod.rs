@@ -8,6 +8,7 @@ pub mod apps;
 mod authorize;
 mod codes;
 mod error;
+pub mod letters;
 pub mod login;
 pub mod mail;
 mod pages;

@@ -158,6 +158,11 @@ impl Gateway {
         self.file_lookups.get((owner, id), lookup).await
     }
 
+    /// The base URL for links that no request leads to.
+    pub(crate) fn preferred_base(&self) -> &str {
+        self.names.first().map_or("", |name| name)
+    }
+
     /// The base URL with this host name, if it is one of ours. Some apps omit the port.
     pub fn base_of_host(&self, host: &str) -> Option<&Arc<str>> {
         let is_host = |name: &str| name.eq_ignore_ascii_case(host) || without_port(name).eq_ignore_ascii_case(host);

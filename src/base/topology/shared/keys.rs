@@ -53,6 +53,7 @@ pub const KEYS: &[Key] = &[
     key("ack", Kind::Text, Scope::Site, Some("peer")),
     key("people.registration", Kind::Text, Scope::Site, None),
     key("people.public", Kind::Flag, Scope::Site, None),
+    key("people.confirm_email", Kind::Flag, Scope::Site, Some("false")),
     key("people.megabytes_per_day", Kind::Number, Scope::Site, Some("64")),
     key("people.registrations_per_hour", Kind::Number, Scope::Site, Some("300")),
     key("web.url", Kind::Text, Scope::Network, None),

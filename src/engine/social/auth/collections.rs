@@ -21,6 +21,10 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .flags(&[Revocable])
         .admission(admit_address)
         .counts(index_address),
+    declare(Collection::NewEmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret)
+        .verb("set", "set")
+        .flags(&[Revocable])
+        .admission(admit_address),
     declare(Collection::Invite, Id, Text(20), Operators, Local)
         .verb("invite", "invited")
         .flags(&[ForModerators])

@@ -45,7 +45,7 @@ pub(crate) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
 }
 
 /// The value of an account's password, two-factor secret or e-mail address, unless a lockout has revoked it.
-pub(super) fn credential(rows: &dyn Rows, user: UserId, collection: Collection) -> Value {
+pub(crate) fn credential(rows: &dyn Rows, user: UserId, collection: Collection) -> Value {
     let last = records::last(rows, user, collection, &RecordKey::Own);
     last.filter(|(at, _)| at.hlc > last_lockout(rows, user)).map_or(Value::Off, |(_, row)| row.record.value)
 }
@@ -55,7 +55,7 @@ pub(super) fn is_recovery_code(cx: Context<'_>, user: UserId, code: &str) -> boo
     let changed = |collection| records::last(cx.rows, user, collection, &RecordKey::Own).map(|(at, _)| at);
     // An e-mailed link is void once the address changes, and any other link once its creator loses authority.
     let is_withdrawn = |issued| match code.starts_with(GRANT) {
-        true => changed(Collection::EmailAddress) > Some(issued),
+        true => changed(Collection::EmailAddress).max(changed(Collection::NewEmailAddress)) > Some(issued),
         false => issuers::is_reset_link_void(cx.view(), user),
     };
     // In capitals it would have another request id, and so allow a second use.

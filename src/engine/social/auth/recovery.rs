@@ -1,17 +1,21 @@
 //! What a user gets back into an account with: recovery codes, and an e-mail address.
 
+use std::cmp::Reverse;
+
 use super::invites::credential;
 use super::totp;
 use crate::social::context::{Context, Source, bad_request};
-use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::names;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
+use crate::social::{dates, moderation};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::users::access::{EmailAddress, Mailbox, Security};
+use gaggle_protocol::model::users::entrance::AddressHolder;
 
 /// The most accounts that are found for one address. A family may share one.
 const MAILBOXES_MAX: usize = 5;
@@ -41,13 +45,37 @@ pub(crate) fn mailboxes(view: View<'_>, name_or_address: &str) -> Vec<Mailbox> {
     if !text.contains('@') {
         return names::resolve_name(rows, text).and_then(mailbox).into_iter().collect();
     }
-    let candidates: Vec<UserId> = match Derived::open(rows) {
-        Some(derived) => derived.ids(Index::Mailbox(text)).collect(),
-        None => Ids::accounts(rows).descending(None).collect(),
-    };
-    let mut found: Vec<Mailbox> = candidates.into_iter().filter_map(mailbox).collect();
+    let mut found: Vec<Mailbox> = candidates(view, text).into_iter().filter_map(mailbox).collect();
     found.retain(|mailbox| mailbox.address.eq_ignore_ascii_case(text));
     found.sort_by_key(|mailbox| mailbox.name.to_ascii_lowercase());
     found.truncate(MAILBOXES_MAX);
     found
+}
+
+/// The accounts that have an address and are not deleted: first those that have confirmed it, then the newest.
+pub(crate) fn holders(view: View<'_>, address: &str) -> Vec<AddressHolder> {
+    let rows = view.rows;
+    let holder = |user| {
+        moderation::check_not_deleted(rows, user).ok()?;
+        let stored: EmailAddress = credential(rows, user, Collection::EmailAddress).get()?;
+        let (at, _) = view.unbounded().record(user, Collection::EmailAddress, &RecordKey::Own)?;
+        stored.address.eq_ignore_ascii_case(address).then(|| AddressHolder {
+            user,
+            name: names::shown_or_id(rows, user),
+            is_confirmed: stored.confirmation.is_none(),
+            since: dates::of(rows, at.hlc),
+        })
+    };
+    let mut found: Vec<AddressHolder> = candidates(view, address).into_iter().filter_map(holder).collect();
+    found.sort_by_key(|holder| Reverse((holder.is_confirmed, holder.since)));
+    found.truncate(MAILBOXES_MAX);
+    found
+}
+
+/// The accounts that may have an address.
+fn candidates(view: View<'_>, address: &str) -> Vec<UserId> {
+    match Derived::open(view.rows) {
+        Some(derived) => derived.ids(Index::Mailbox(address)).collect(),
+        None => Ids::accounts(view.rows).descending(None).collect(),
+    }
 }

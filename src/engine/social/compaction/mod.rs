@@ -147,6 +147,7 @@ fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>)
         let may_shrink = previous == prefix
             || next.is_some()
             || collection.has(Flag::Revocable)
+            || collection.has(Flag::Transient)
             || (plan::drops_tombstones(collection) && is_tombstone());
         if may_shrink && !collection.has(Flag::KeepsHistory) && found.last().is_none_or(|last| last.0 != prefix) {
             found.push((prefix.to_vec(), UserId(*owner), collection));

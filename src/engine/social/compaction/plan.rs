@@ -13,6 +13,7 @@
 //! - For locks, devices, uploads, notification policies, reports, the audit log: all writes, because readers use their
 //!   history.
 //! - For the parts of remote posts, and the results of remote polls: all writes, until they are erased.
+//! - For the IP address of a sign-up, and other transient records: nothing after 30 days.
 //! - For all others: the last write.
 
 use uuid::Uuid;
@@ -26,7 +27,7 @@ use crate::social::tables::policy::{Access, Declared, Flag, Writers};
 use crate::social::tables::records::RecordRow;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::unknown_variant;
@@ -69,18 +70,23 @@ pub(super) struct History {
     writes: Vec<RecordVersion>,
     /// So many of the first writes are old and held by every host. No reader's view ends before the last of them.
     settled: usize,
+    /// So many of those are older than a transient record may become.
+    expired: usize,
 }
 
 impl History {
     /// Reads the writes whose keys have this prefix. Every host holds `stable`.
     pub(super) fn load(rows: &dyn Rows, prefix: &[u8], now: Wall, stable: &VersionVector) -> Self {
-        let (mut writes, mut settled) = (Vec::new(), 0);
+        let (mut writes, mut settled, mut expired) = (Vec::new(), 0, 0);
+        let expiry = Wall(now.0.saturating_sub(micros(limits::TRANSIENT_LIFETIME)));
         let horizon = Hlc::at(request_age::horizon(now));
         rows.ascend(Table::Settings, prefix, &keys::end(prefix), &mut |key, row| {
             let Some((at, RecordRow { cause, record })) = RecordRow::parse(key, row) else { return Walk::On };
             let is_retryable = !request_age::forgotten(&cause.request, Hlc::at(now));
             let is_settled = (at.hlc < horizon || !is_retryable) && cause.entries.any_in(stable, at.origin);
             settled += usize::from(is_settled && settled == writes.len());
+            let is_expired = request_age::made_at(&cause.request).is_some_and(|made| made <= expiry);
+            expired += usize::from(is_settled && is_expired && expired == writes.len());
             let state = match record.value {
                 Value::On => State::On,
                 Value::Off => State::Off,
@@ -90,7 +96,7 @@ impl History {
             writes.push(RecordVersion { at: at.hlc, id: cause.request.uuid(), state, is_retryable });
             Walk::On
         });
-        Self { writes, settled }
+        Self { writes, settled, expired }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -107,6 +113,7 @@ impl History {
             && (at <= invites::last_lockout(rows, owner) || moderation::check_not_deleted(rows, owner).is_err());
         let plan = match state {
             _ if is_revoked => self.before(self.settled),
+            _ if collection.has(Flag::Transient) => self.before(self.expired.max(current)),
             // A toggle is on since the first of several such writes.
             State::On => self.through(self.writes[..current].iter().rposition(|write| write.state != State::On)?),
             State::Off if drops_tombstones(collection) => self.through(current),

@@ -99,6 +99,8 @@ pub enum Flag {
     Revocable,
     /// Its old values must leave the store even if that saves no space, as those of every [`Access::Secret`] do.
     Erased,
+    /// Compaction removes each of its writes after `TRANSIENT_LIFETIME`, even the last one.
+    Transient,
     /// Retention removes its records, as it does all whose key is a post.
     Expires,
     /// It holds the cutoffs of compaction.

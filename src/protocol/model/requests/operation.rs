@@ -169,6 +169,7 @@ impl Operation {
         use Collection::{AuditLog, Job, JobCheckpoint, Remove, Silence, Suspend, Warning};
         let Self::Record(record) = self else { return false };
         record.collection == Collection::SiteNotice
+            || matches!(record.collection, Collection::IpBlock | Collection::EmailBlock | Collection::ConfirmEmail)
             || matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
             || self.orders_bulk_action()
     }

@@ -13,6 +13,7 @@ use crate::model::posts::post::{ConversationId, PostId};
 use crate::model::record::RecordKey;
 use crate::model::tagged::positional;
 use crate::model::users::admin::{AccountFilter, ReportFilter};
+use crate::model::users::entrance::EntranceQuery;
 use crate::model::users::personal::PersonalQuery;
 use crate::order::Timestamp;
 use gaggle_base::id::{Hashtag, UserId, VersionVector, spelling};
@@ -481,6 +482,10 @@ pub enum Query {
     #[n(240)]
     #[doc(hidden)]
     Federation(#[n(0)] FederationQuery),
+    /// A read about sign-ups and addresses. Only for gateways. Since cluster version 14.
+    #[n(160)]
+    #[doc(hidden)]
+    Entrance(#[n(0)] EntranceQuery),
 }
 
 impl Query {
@@ -541,6 +546,7 @@ impl Query {
             }
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
+            Self::Entrance(query) => matches!(query, EntranceQuery::Holders(_)),
             Self::Invites(_) | Self::Mailboxes(_) => true,
             Self::Security | Self::Calendar | Self::Federation(_) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,

@@ -4,6 +4,7 @@ pub mod access;
 pub mod account;
 pub mod admin;
 pub mod bulk;
+pub mod entrance;
 pub mod inbox;
 pub mod notification_filter;
 pub mod personal;

@@ -1,0 +1,62 @@
+//! E-mail that informs a user, and has no secret link. A log entry causes each, so none is lost if a gateway dies.
+
+use crate::entities::account::handle;
+use crate::oauth::mail::Sender;
+use crate::retry::Retry;
+use crate::server::state::Gateway;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::entrance::Decision;
+use gaggle_client::v2::reads;
+use gaggle_client::{ClientError, ErrorCode};
+use gaggle_protocol::model::job::Letter;
+
+/// Runs the job with the key `id`, which the entry with the timestamp `cause` has caused.
+pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc, letter: &Letter) -> Result<(), Retry> {
+    let client = gateway.client();
+    match letter {
+        Letter::Text(subject, body) => send_now(gateway, id, user, subject, body.clone()).await,
+        Letter::Decision => {
+            let sign_up = client.read(reads::entrance::decided_sign_up(user, cause)).await?;
+            let Some((to, name)) = sign_up.and_then(|found| Some((found.email?, found.name))) else { return Ok(()) };
+            let (verb, next) = match client.read(reads::entrance::decision(user)).await? {
+                Some(Decision::Approved) => ("approved", "You can log in now."),
+                Some(Decision::Rejected) => ("declined", "No account was created."),
+                Some(Decision::Pending) | None => return Ok(()),
+            };
+            let body = format!("Your sign-up as @{name} was {verb}. {next}");
+            send(gateway, id, &to, &format!("Your sign-up was {verb}"), &body).await
+        }
+        Letter::AddressChanged => {
+            let Some(old) = client.read(reads::entrance::replaced_address(user, cause)).await? else { return Ok(()) };
+            let account = match client.read(reads::admin::account(format!("~{user}"))).await {
+                Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownUser => return Ok(()),
+                account => account?.profile,
+            };
+            let body = format!(
+                "This is no longer the e-mail address of @{}, so it cannot be used to log in or to reset the password.\n\n\
+                 If you did not change it, ask an administrator for a reset link.",
+                handle(&account.name)
+            );
+            send(gateway, id, &old.address, "Your e-mail address was changed", &body).await
+        }
+    }
+}
+
+/// Sends a message to an account's confirmed address, if it has one. `id` is the key of the job, and identifies the message.
+pub async fn send_now(gateway: &Gateway, id: UserId, user: UserId, subject: &str, body: String) -> Result<(), Retry> {
+    let client = gateway.client();
+    let addresses = client.read(reads::entrance::addresses(vec![user], client.cluster_time())).await?.pop();
+    match addresses.filter(|found| found.is_confirmed).and_then(|found| found.email) {
+        Some(to) => send(gateway, id, &to, subject, &body).await,
+        None => Ok(()),
+    }
+}
+
+async fn send(gateway: &Gateway, id: UserId, to: &str, subject: &str, body: &str) -> Result<(), Retry> {
+    let Some(config) = &gateway.settings.email else { return Ok(()) };
+    let (info, base) = (gateway.info().await, gateway.preferred_base());
+    let site = info.name().unwrap_or(&gateway.topology.cluster);
+    let sender = Sender { config, outbound: &gateway.outbound, id, base };
+    sender.send(to, &format!("{site}: {subject}"), format!("{}\n\n{site}\n{base}\n", body.trim_end())).await.map(drop)
+}
