@@ -68,3 +68,5 @@ pub const SCREENED_LOCAL_FOLLOWS: u16 = limits::VERSION_14;
 pub const BULK_ACTIONS: u16 = limits::VERSION_14;
 /// Defences against sign-up abuse, letters to users, and the automatic deletion of a user's old posts.
 pub const ENTRANCE: u16 = limits::VERSION_14;
+/// Strikes, appeals, severed follows, and reports that outlive their accounts.
+pub const STANDING: u16 = limits::VERSION_14;

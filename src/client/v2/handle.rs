@@ -22,11 +22,13 @@ pub struct Client {
     base: handle::Client,
     /// [`Scope::Unrestricted`] makes it send version 1 requests. That is how the version 1 client shares this code.
     pub(super) scope: Scope,
+    /// Whether its queries ignore suspensions.
+    pub(super) reads_own_data: bool,
 }
 
 impl From<handle::Client> for Client {
     fn from(base: handle::Client) -> Self {
-        Self { base, scope: Scope::All }
+        Self { base, scope: Scope::All, reads_own_data: false }
     }
 }
 
@@ -41,7 +43,7 @@ impl Deref for Client {
 impl handle::Client {
     /// This session with the model's types, but in the version 1 protocol.
     pub(crate) fn unrestricted(&self) -> Client {
-        Client { base: self.clone(), scope: Scope::Unrestricted }
+        Client { base: self.clone(), scope: Scope::Unrestricted, reads_own_data: false }
     }
 
     /// Sends a version 2 request, or its version 1 form for [`Scope::Unrestricted`].
@@ -71,7 +73,7 @@ impl Client {
     /// The same session, acting for another key that this program has authenticated. Only for processes of the cluster.
     #[must_use]
     pub fn on_behalf_of(&self, key: PublicKey) -> Self {
-        Self { base: self.base.on_behalf_of(key), scope: self.scope }
+        Self { base: self.base.on_behalf_of(key), scope: self.scope, reads_own_data: false }
     }
 
     /// The same client, whose writes belong to this HTTP request, or to none.
@@ -86,7 +88,15 @@ impl Client {
     #[doc(hidden)]
     #[must_use]
     pub fn as_process(&self) -> Self {
-        Self { base: self.base.as_itself(), scope: self.scope }.acting(None)
+        Self { base: self.base.as_itself(), scope: self.scope, reads_own_data: false }.acting(None)
+    }
+
+    /// The same client, which reads only the user's own data, and reads it as if no account were suspended. Only for
+    /// gateways, which must not share its results among users.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_own_data(self) -> Self {
+        Self { reads_own_data: true, ..self }
     }
 
     /// The HTTP request that its writes belong to.

@@ -132,3 +132,5 @@ pub mod admin_model {
     pub use gaggle_protocol::model::requests::query::AdminQuery;
     pub use gaggle_protocol::model::users::admin::*;
 }
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::{standing, strike};

@@ -19,6 +19,7 @@ use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
 use gaggle_protocol::model::requests::response::{Conversation, Notification, PostView, QueryResponse};
 use gaggle_protocol::model::users::account::{Profile, Relationship};
+use gaggle_protocol::model::users::standing::StandingQuery;
 use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::{RequestBody, Response};
@@ -379,6 +380,7 @@ impl Client {
             | Response::Performed(..)
             | Response::Missing { .. } => None,
         };
+        let query = if self.reads_own_data { StandingQuery::of_own_data(query) } else { query };
         self.call_in(self.scope, RequestBody::Query(query), deadline, take).await
     }
 }

@@ -22,7 +22,7 @@ use crate::social::posts::{publish, revise};
 use crate::social::tables::names;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
-use crate::social::{dated, graph, imported_ids, record_admission, scheduled, withdrawal};
+use crate::social::{dated, graph, imported_ids, record_admission, scheduled, standing, withdrawal};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
@@ -114,7 +114,7 @@ pub(crate) fn admit(
     }
     let OperationRequest { key, id, op, rules, scope, readers, terms, intent } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
-    let user = if is_import { UserId::of(key) } else { devices::authenticate_writer(rows, key, rules.source)? };
+    let user = if is_import { UserId::of(key) } else { writer(rows, key, rules.source, op)? };
     let AdmissionContext { held, wall, version, .. } = *host;
     // Older processes would notify of a repeated like again.
     let intent = if *intent == Intent::Act && version < capability::ACTS { Intent::Change } else { *intent };
@@ -161,7 +161,14 @@ pub(crate) fn admit(
     let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated };
     implied.extend(implied::for_others(cx, &entry, &implied));
     implied.extend(implied::for_federation(cx, &entry));
+    implied.extend(implied::for_standing(cx, &entry));
     Ok(Admitted::New(Box::new(entry), caller, implied))
+}
+
+/// The account that a key writes for. A suspended one can only log out.
+fn writer(rows: &dyn Rows, key: &PublicKey, source: Source, op: &Operation) -> Result<UserId, Refusal> {
+    let user = devices::authenticate_writer(rows, key, source);
+    user.or_else(|error| standing::logging_out(rows, key, source, op).ok_or(error))
 }
 
 /// Rejects the write of an account that is far over its quota, unless it takes something back.

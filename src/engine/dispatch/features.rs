@@ -31,6 +31,7 @@ const FEATURES: &[&[Declaration]] = &[
     crate::social::scheduled::COLLECTIONS,
     crate::social::search::collections::COLLECTIONS,
     crate::social::site::COLLECTIONS,
+    crate::social::standing::COLLECTIONS,
     crate::social::timelines::COLLECTIONS,
     crate::social::uploads::COLLECTIONS,
 ];

@@ -11,6 +11,7 @@ use crate::social::cache::Cache;
 use crate::social::dates;
 use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
+use crate::social::standing::{self, unsuspended::Unsuspended};
 use crate::social::tables::calendar;
 use crate::social::tables::policy::Declared;
 use crate::social::tables::view::View;
@@ -32,6 +33,7 @@ use gaggle_protocol::model::media::files::MediaId;
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::standing::StandingQuery;
 use gaggle_protocol::unknown_variant;
 
 /// A query, and who sends it.
@@ -70,8 +72,25 @@ impl QueryRequest {
             .map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 
+    /// The account that the query acts for. A suspended one can only read its standing.
+    fn authenticate(&self, rows: &dyn Rows) -> Result<UserId, Refusal> {
+        let unsuspended = Unsuspended(rows);
+        let rows: &dyn Rows = if matches!(self.query, Query::Standing(_)) { &unsuspended } else { rows };
+        devices::authenticate_reader(rows, self.key, self.readers)
+    }
+
+    fn evaluate_standing(&self, view: View<'_>, user: UserId, query: &StandingQuery) -> Result<QueryResponse, Refusal> {
+        if meta::version(view.rows) < capability::STANDING {
+            return Err(needs_upgrade());
+        }
+        match query.own_data() {
+            Some(query) => Self { query, ..self.clone() }.evaluate_with(&Unsuspended(view.rows), None),
+            None => standing::read(view, user, query).map(QueryResponse::Value),
+        }
+    }
+
     fn evaluate_with(&self, rows: &dyn Rows, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {
-        let user = devices::authenticate_reader(rows, self.key, self.readers)?;
+        let user = self.authenticate(rows)?;
         let mut view = View::new(rows, &self.high_watermark);
         view.newest = cache.map(|cache| &cache.newest);
         let mut viewer = Viewer::new(view, user, self.scope);
@@ -125,6 +144,7 @@ impl QueryRequest {
             Query::AccountRecord(owner, collection, key) => tasks::record(view, user, (*owner, *collection, key))?,
             Query::Admin(query) => admin::read(view, user, query)?,
             Query::Federation(query) => federation::reads::read(view, user, query)?,
+            Query::Standing(query) => self.evaluate_standing(view, user, query)?,
             Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
             _ => unknown_variant(),
@@ -135,7 +155,7 @@ impl QueryRequest {
 /// Whether only a process of the cluster or an operator may send a query.
 pub(crate) fn is_for_operators(query: &Query) -> bool {
     matches!(query, Query::Export(..) | Query::MediaFiles(..) | Query::RelatedByTime(..) | Query::SitePictures)
-        || matches!(query, Query::Admin(_))
+        || matches!(query, Query::Admin(_) | Query::Standing(_))
         || matches!(query, Query::Personal(query) if query.is_for_apps())
         || reads_secrets(query)
 }
@@ -146,6 +166,7 @@ pub(crate) fn reads_secrets(query: &Query) -> bool {
         || matches!(query, Query::Entrance(_))
         || matches!(query, Query::Invites(_) | Query::Mailboxes(_) | Query::Security | Query::Federation(_))
         || matches!(query, Query::Record(collection, _) | Query::Records(collection, _) if collection.is_secret())
+        || matches!(query, Query::Standing(query) if query.own_data().is_some_and(|query| reads_secrets(&query)))
 }
 
 /// The value of one of an account's records.

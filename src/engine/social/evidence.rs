@@ -71,6 +71,6 @@ pub fn expiry(rows: &dyn Rows, report: UserId) -> Option<Wall> {
 pub fn find(rows: &dyn Rows, key: &RecordKey, now: Wall) -> Option<Evidence> {
     // Both sides of a partition may have accepted the report. The earlier copy is what was reported.
     let evidence: Evidence = records::history(rows, operator_id(), Collection::Evidence, key).first()?.1.get()?;
-    let has_parties = evidence.parties.iter().all(|user| moderation::check_not_deleted(rows, *user).is_ok());
+    let has_parties = evidence.parties.iter().all(|user| moderation::keeps_reports(rows, *user));
     (has_parties && expiry(rows, evidence.report).is_none_or(|expiry| now < expiry)).then_some(evidence)
 }

@@ -14,7 +14,7 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::{given_id, names, records, remote};
 use crate::social::uploads::redraft;
 use crate::social::viewer::Viewer;
-use crate::social::{evidence, graph, withdrawal};
+use crate::social::{evidence, graph, standing, withdrawal};
 use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
@@ -111,6 +111,16 @@ pub(crate) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) ->
         Implied { owner, request, payload: Payload::Record(record) }
     };
     all.into_iter().enumerate().map(implied).collect()
+}
+
+/// The records that inform users of moderation, and those that keep a deleted account's reports.
+pub(crate) fn for_standing(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
+    let Payload::Record(record) = &entry.payload else { return Vec::new() };
+    let implied = |(owner, record): (UserId, Record)| {
+        let request = request_age::timed(cx.wall, key_of(rows::encode(&(entry.id, record.collection, "standing"))));
+        Implied { owner, request, payload: Payload::Record(record) }
+    };
+    standing::implied(cx, entry.user, record).into_iter().map(implied).collect()
 }
 
 /// A toggle notifies when it is turned on, so that of an earlier edit is turned off first.

@@ -53,6 +53,7 @@ pub(crate) mod sanctions;
 pub(crate) mod scheduled;
 pub mod search;
 pub(crate) mod site;
+pub(crate) mod standing;
 pub mod streams;
 pub mod tables;
 pub(crate) mod timelines;

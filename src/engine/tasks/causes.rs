@@ -4,6 +4,7 @@ use super::embeds;
 use super::letters;
 use super::push;
 use super::staff;
+use super::standing;
 use super::twins;
 use crate::replica::entry::backdated;
 use crate::social::repair_notices;
@@ -21,6 +22,7 @@ pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
         jobs.retain(|job| matches!(job.task, Task::EndPoll(..)));
     } else {
         jobs.extend(push::jobs(view, entry));
+        jobs.extend(standing::job(view, entry));
         jobs.extend(staff::jobs(view, entry));
         jobs.extend(letters::job(view, entry));
     }

@@ -9,6 +9,7 @@ mod embeds;
 mod letters;
 mod push;
 mod staff;
+mod standing;
 mod twins;
 
 use crate::replica::log::LogReader;

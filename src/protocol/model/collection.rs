@@ -343,6 +343,18 @@ collections! {
         /// The address that replaces the owner's confirmed one, once it is confirmed too.
         NewEmailAddress = 165,
     }
+    since gaggle_base::capability::STANDING => {
+        /// A decision of the moderators, as its subject reads it.
+        Strike = 172,
+        /// A user's objection to a strike. A gateway writes it, because a suspended account cannot.
+        Appeal = 173,
+        /// The outcome of an appeal.
+        AppealDecision = 174,
+        /// The follows between the owner and an account that the owner's block of a server has ended.
+        SeveredTie = 175,
+        /// The reports by and about a deleted account stay. Only the primary writes it.
+        KeptReports = 176,
+    }
 }
 
 impl Serialize for Collection {

@@ -8,6 +8,7 @@ use super::media::files::MediaId;
 use super::posts::post::{NewPost, PostId};
 use super::tagged;
 use super::users::access::Mail;
+use super::users::standing::Severance;
 use gaggle_base::id::{ProcessId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 
@@ -54,6 +55,9 @@ pub enum Task {
     /// E-mails an account or an applicant about the entry with this timestamp. Since cluster version 14.
     #[n(160)]
     Letter(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Letter),
+    /// Notifies the users whose follows a block of a server cuts. Since cluster version 14.
+    #[n(172)]
+    AnnounceSeverance(#[n(0)] Severance),
 }
 
 /// What an e-mail to a user says. A job's record is never erased, so it holds no address.
@@ -110,6 +114,7 @@ impl Task {
             }
             // After an upgrade, the scan passes decisions and changes of long ago.
             Self::Letter(_, _, letter) => !matches!(letter, Letter::Text(..)),
+            Self::AnnounceSeverance(_) => false,
             Self::Push(..) | Self::Preview(..) | Self::Alert(..) | Self::PushStaff(..) => true,
         }
     }

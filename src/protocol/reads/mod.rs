@@ -10,6 +10,7 @@ pub mod posts;
 mod read;
 pub mod records;
 pub mod site;
+pub mod standing;
 pub mod tags;
 pub mod trends;
 

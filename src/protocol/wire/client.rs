@@ -220,6 +220,7 @@ impl RequestBody {
                 capability::FILTER_UPDATES
             }
             Self::Perform { .. } => capability::COMMANDS,
+            Self::Query(Query::Standing(_)) => capability::STANDING,
             Self::Query(Query::Personal(PersonalQuery::RequestDate(_))) => capability::KEY_EXPIRY,
             Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
             Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,

@@ -8,6 +8,7 @@ mod preview_image;
 mod publish;
 mod push;
 mod push_queues;
+mod severance;
 mod slot;
 mod staff_push;
 mod tasks;

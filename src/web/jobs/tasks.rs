@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::push::{Message, Pusher};
 use super::slot::Slot;
-use super::{poll_end, preview, publish, twins};
+use super::{poll_end, preview, publish, severance, twins};
 use crate::alerts::delivery;
 use crate::error::ApiError;
 use crate::oauth::{letters, mail};
@@ -31,6 +31,7 @@ pub(super) async fn perform(
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
         Task::Mail(base, message) => mail::send(gateway, task, base, message).await,
         Task::Letter(user, cause, letter) => letters::run(gateway, task.key(), *user, *cause, letter).await,
+        Task::AnnounceSeverance(block) => Ok(severance::announce(&gateway.client(), block).await?),
         Task::SuspendTwin(user) => Ok(twins::suspend(&gateway.client(), *user, task.request_id()).await?),
         Task::Push(owner, key, at) => {
             pusher.run(gateway, Message { owner: *owner, key: *key, at: *at, topic: None }, slot).await

@@ -75,6 +75,13 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
     Some(profile)
 }
 
+/// The profile of a suspended or deleted account, with nothing but its name.
+pub(crate) fn blank(view: View<'_>, user: UserId) -> Option<Profile> {
+    let (since, registration) = view.registration(user)?;
+    let (name, remote) = (names::shown_or_id(view.rows, user), registration.is_remote().then(Box::default));
+    Some(build!(Profile { user, name, remote, since: since.hlc, suspended: Some(true), ..Profile::default() }))
+}
+
 /// The account that a profile has moved to.
 fn successor(view: View<'_>, profile: &Profile) -> Option<UserId> {
     let uri = match &profile.remote {

@@ -1,15 +1,16 @@
-//! The queue of reports. A report is gone once its reporter or the reported account is deleted.
+//! The queue of reports. A report outlives its reporter and the reported account.
 
 use super::{accounts, posts};
-use crate::social::evidence;
+use crate::social::accounts::profile;
 use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
+use crate::social::{evidence, moderation};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
-use gaggle_protocol::model::requests::admin_views::{Listing, ReportView};
+use gaggle_protocol::model::requests::admin_views::{AccountView, Listing, ReportView};
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::admin::{Report, ReportFilter, Triage};
 
@@ -33,8 +34,8 @@ pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now:
         Some(ReportView {
             key,
             updated,
-            reporter: accounts::read(view, item.user)?,
-            target: accounts::read(view, report.account)?,
+            reporter: party(view, item.user)?,
+            target: party(view, report.account)?,
             assigned: triage.assigned.and_then(|user| accounts::read(view, user)),
             resolved_by: triage.resolved.and_then(|(user, _)| accounts::read(view, user)),
             posts,
@@ -42,5 +43,13 @@ pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now:
             report,
             triage,
         })
+    })
+}
+
+/// The reporter or the reported account. Of a deleted one, only the name is left.
+fn party(view: View<'_>, user: UserId) -> Option<AccountView> {
+    accounts::read(view, user).or_else(|| {
+        let profile = profile::blank(view, user).filter(|_| moderation::keeps_reports(view.rows, user))?;
+        Some(AccountView { profile, is_suspended: true })
     })
 }

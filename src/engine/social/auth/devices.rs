@@ -173,7 +173,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
                 return Err(wrong_code());
             }
             // This comes last, so that only the account's owner learns of a suspension.
-            moderation::check_active(cx.rows, user).map(|()| added(cx))
+            check_login(cx, user, code).map(|()| added(cx))
         }
         (RecordKey::Id(key), Value::Off) => {
             let key = &added_with_code(cx, *key).filter(|_| cx.is_job()).unwrap_or(*key);
@@ -190,6 +190,14 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
         }
         (_, _) => Err(bad_request("a device is added by a code and revoked by its id")),
     }
+}
+
+/// A suspended user may log in at a gateway, in order to appeal, export or leave, but may not authorize an app.
+fn check_login(cx: Context<'_>, user: UserId, code: &str) -> Result<(), Refusal> {
+    if cx.rules.source == Source::Door && !code.starts_with(GRANT) && cx.version >= gaggle_base::capability::STANDING {
+        return moderation::check_not_deleted(cx.rows, user);
+    }
+    moderation::check_active(cx.rows, user)
 }
 
 /// Rejects a wrong password, and a missing or wrong two-factor code.

@@ -198,7 +198,9 @@ impl Page<'_> {
         // The files of a deleted account are collected, and its notes, lists, filters and votes end with it.
         let ends_with_account = !payload.media_files().is_empty()
             || matches!(&payload, Payload::Record(record) if record.since() >= limits::VERSION_7);
-        if ends_with_account && moderation::check_not_deleted(view.rows, user).is_err() {
+        let is_kept = matches!(&payload, Payload::Record(record) if record.collection == Collection::Report)
+            && moderation::keeps_reports(view.rows, user);
+        if ends_with_account && !is_kept && moderation::check_not_deleted(view.rows, user).is_err() {
             return;
         }
         if self.viewer.scope == Scope::Unrestricted

@@ -157,7 +157,7 @@ fn retraction(view: View<'_>, user: UserId, author: UserId, id: UserId) -> Optio
 }
 
 /// The URLs of the files of a remote post or profile that is not hidden.
-fn media(view: View<'_>, owner: &Object) -> Vec<String> {
+pub(crate) fn media(view: View<'_>, owner: &Object) -> Vec<String> {
     let (rows, hidden, url) = (view.rows, Hidden::new(view.rows), |emoji: RemoteEmoji| emoji.url);
     match owner {
         Object::Account(user) => {

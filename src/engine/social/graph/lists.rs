@@ -16,7 +16,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::query::{Related, TimeRange};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::account::{FollowState, Profile, Relationship};
@@ -134,6 +134,23 @@ impl<'a> List<'a> {
         since.map(|since| since.hlc)
     }
 
+    /// The suspended accounts in the viewer's own list of followers, by time. Their follows resume with them, so the viewer
+    /// must be able to remove them.
+    fn suspended_followers(&self) -> BTreeSet<(Hlc, UserId)> {
+        let (rows, me) = (self.viewer.view.rows, self.viewer.user);
+        if !matches!(self.relation, Relation::To(RecordKey::Account(user), Collection::Follow) if user == me) {
+            return BTreeSet::new();
+        }
+        let is_listed = |user: &UserId| {
+            moderation::is_suspended(rows, *user)
+                && moderation::check_not_deleted(rows, *user).is_ok()
+                && self.follows.is_following(*user, me)
+        };
+        let followers = Ids::owners_of(rows, Collection::Follow, &RecordKey::Account(me));
+        let found = Ids::keys_of(rows, operator_id(), Collection::Suspend).joined(followers, None);
+        found.filter(is_listed).filter_map(|user| Some((self.since(user)?, user))).collect()
+    }
+
     /// The profile of a candidate, if it is listed.
     fn profile(&self, user: UserId) -> Option<Profile> {
         let (view, me, follows) = (self.viewer.view, self.viewer.user, self.follows);
@@ -185,14 +202,31 @@ pub(crate) fn read_by_time(
     last: Option<&str>,
 ) -> Result<QueryResponse, Refusal> {
     let list = List::new(viewer, related)?;
+    let suspended = list.suspended_followers();
     if let Some(last) = last.filter(|_| range.before_account.is_none()) {
-        let last = names::resolve_name(viewer.view.rows, last).filter(|user| list.profile(*user).is_some());
+        let is_listed = |user: &UserId| list.profile(*user).is_some() || suspended.iter().any(|(_, one)| one == user);
+        let last = names::resolve_name(viewer.view.rows, last).filter(is_listed);
         range.before_account = last.filter(|_| list.is_readable());
         range.before = Some(range.before_account.and_then(|user| list.since(user)).unwrap_or(Hlc::ZERO));
     }
     let page = |dated: &mut dyn Iterator<Item = (Hlc, UserId)>| {
         let profiles = dated.filter_map(|(at, user)| Some((at, list.profile(user)?)));
-        let mut page = Vec::from_iter(profiles.take(to_usize(range.limit).min(limits::ANSWER_PEOPLE_MAX)));
+        let limit = to_usize(range.limit).min(limits::ANSWER_PEOPLE_MAX);
+        let mut page = Vec::from_iter(profiles.take(limit));
+        if !suspended.is_empty() {
+            let mut more = Vec::from_iter(suspended.iter().filter(|(at, user)| range.has_account(*at, *user)));
+            if !range.from_oldest {
+                more.reverse();
+            }
+            page.extend(
+                more.into_iter().take(limit).filter_map(|&(at, user)| Some((at, profile::blank(viewer.view, user)?))),
+            );
+            page.sort_by_key(|(at, profile)| (*at, profile.user));
+            if !range.from_oldest {
+                page.reverse();
+            }
+            page.truncate(limit);
+        }
         if range.from_oldest {
             page.reverse();
         }

@@ -5,9 +5,10 @@ mod tests;
 
 use std::cell::OnceCell;
 
-use crate::replica::rows::Rows;
+use crate::replica::keys;
+use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::tables::item::Item;
-use crate::social::tables::records;
+use crate::social::tables::{names, records};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
@@ -51,6 +52,24 @@ pub(crate) fn check_not_deleted(rows: &dyn Rows, user: UserId) -> Result<(), Ref
         Some(_) => Err(Refusal::new(ErrorCode::Suspended, "this account was deleted")),
         None => Ok(()),
     }
+}
+
+/// Whether the reports by and about an account exist. A deletion before cluster version 14 has ended them, and their files
+/// may have been collected since.
+pub(crate) fn keeps_reports(rows: &dyn Rows, user: UserId) -> bool {
+    check_not_deleted(rows, user).is_ok()
+        || records::has_owner(rows, Collection::KeptReports, &RecordKey::Account(user))
+}
+
+/// The number of local accounts that are suspended or deleted.
+pub(crate) fn inactive_accounts(rows: &dyn Rows) -> u64 {
+    let (prefix, mut all) = ([Collection::Suspend as u8], Vec::new());
+    rows.ascend(Table::SettingsBySubject, &prefix, &keys::end(&prefix), &mut |key, _| {
+        all.extend(key.get(1..=size_of::<UserId>()).and_then(keys::parse_user));
+        Walk::On
+    });
+    all.dedup();
+    all.into_iter().filter_map(|user| names::registration(rows, user)).map(|(_, row)| u64::from(!row.is_remote())).sum()
 }
 
 /// What operators hide. That is usually nothing, and then two lookups serve a whole list.

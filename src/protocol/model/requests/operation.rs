@@ -172,6 +172,7 @@ impl Operation {
             || matches!(record.collection, Collection::IpBlock | Collection::EmailBlock | Collection::ConfirmEmail)
             || matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
             || self.orders_bulk_action()
+            || matches!(record.collection, Collection::Strike | Collection::Appeal | Collection::AppealDecision)
     }
 
     /// Whether it is a part of the order to apply or undo a bulk action.
@@ -197,6 +198,7 @@ impl Operation {
                 record.value == Value::Off
                     || matches!(record.collection, Collection::Remove | Collection::Suspend | Collection::AuditLog)
                     || self.orders_bulk_action()
+                    || record.collection == Collection::Strike
                     // A setting can raise the store's limit, or lower retention.
                     || record.collection == Collection::ClusterSetting
             }

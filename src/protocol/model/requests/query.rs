@@ -15,6 +15,7 @@ use crate::model::tagged::positional;
 use crate::model::users::admin::{AccountFilter, ReportFilter};
 use crate::model::users::entrance::EntranceQuery;
 use crate::model::users::personal::PersonalQuery;
+use crate::model::users::standing::StandingQuery;
 use crate::order::Timestamp;
 use gaggle_base::id::{Hashtag, UserId, VersionVector, spelling};
 use gaggle_base::limits;
@@ -486,6 +487,10 @@ pub enum Query {
     #[n(160)]
     #[doc(hidden)]
     Entrance(#[n(0)] EntranceQuery),
+    /// A read about the effects of moderation. Only for gateways and operators. Since cluster version 14.
+    #[n(172)]
+    #[doc(hidden)]
+    Standing(#[n(0)] StandingQuery),
 }
 
 impl Query {
@@ -547,6 +552,7 @@ impl Query {
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,
             Self::Jobs(..) | Self::AccountRecord(..) => false,
             Self::Entrance(query) => matches!(query, EntranceQuery::Holders(_)),
+            Self::Standing(query) => query.own_data().map_or(*query != StandingQuery::Strikes, |own| own.is_long()),
             Self::Invites(_) | Self::Mailboxes(_) => true,
             Self::Security | Self::Calendar | Self::Federation(_) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,

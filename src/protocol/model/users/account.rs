@@ -135,6 +135,10 @@ pub struct Profile {
     #[n(242)]
     #[doc(hidden)]
     pub verified_links: Option<Vec<VerifiedLink>>,
+    /// `Some(true)` in the blank profile that a user's own list of followers has for a suspended account.
+    #[n(172)]
+    #[doc(hidden)]
+    pub suspended: Option<bool>,
 }
 
 impl Profile {

@@ -10,4 +10,6 @@ pub mod notification_filter;
 pub mod personal;
 pub mod preferences;
 pub mod site_notice;
+pub mod standing;
+pub mod strike;
 pub(crate) mod totp;

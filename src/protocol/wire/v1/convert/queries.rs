@@ -147,7 +147,7 @@ impl Query {
             Self::Hashtags(prefix) => Question::Hashtags(prefix),
             Self::FollowedTags => Question::FollowedTags,
             Self::Totals => Question::Totals,
-            Self::Jobs(..) | Self::AccountRecord(..) => return None,
+            Self::Jobs(..) | Self::Standing(_) | Self::AccountRecord(..) => return None,
             Self::MediaFiles(..) | Self::MediaUsage(_) | Self::Admin(_) | Self::SitePictures => return None,
             Self::Invites(_) | Self::Mailboxes(_) | Self::Entrance(_) | Self::Security => return None,
             Self::RelatedByTime(..) | Self::FollowedTagsByTime(_) | Self::Directory { .. } | Self::AppToken(_) => {

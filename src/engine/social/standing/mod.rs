@@ -1,0 +1,96 @@
+//! What users learn of moderation, and what they keep under it.
+//!
+//! A suspended account fails authentication, so every request is rejected unless this module makes an exception: a login
+//! and a logout at a gateway, and the reads of [`StandingQuery`]. The gateway files its appeal and deletes it as an operator.
+//! `tests/api/standing` has the tests.
+
+pub(crate) mod severance;
+pub(crate) mod strikes;
+pub(crate) mod unsuspended;
+
+use self::unsuspended::Unsuspended;
+use crate::replica::rows::Rows;
+use crate::social::auth::devices;
+use crate::social::context::Source;
+use crate::social::declaration::prelude::*;
+use crate::social::tables::view::View;
+use crate::social::tables::{journal, remote};
+use crate::social::{federation, moderation, roles};
+use gaggle_base::capability;
+use gaggle_base::id::PublicKey;
+use gaggle_protocol::model::record::{key_of, operator_id};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::users::admin::Role;
+use gaggle_protocol::model::users::standing::{StandingQuery, Tie};
+use gaggle_protocol::model::users::strike::{Appeal, Decision, Strike};
+
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Strike, Id, large::<Strike>(), Operators, Private).flags(&[Confidential, ForModerators]),
+    declare(Collection::Appeal, Id, large::<Appeal>(), Operators, Private)
+        .flags(&[Confidential])
+        .admission(strikes::admit_appeal)
+        .topics(list_for_staff),
+    declare(Collection::AppealDecision, Id, typed::<Decision>(), Operators, Private)
+        .flags(&[Confidential, ForModerators]),
+    declare(Collection::SeveredTie, Account, typed::<Tie>(), Owner(ANY), Local),
+    declare(Collection::KeptReports, Account, Toggle, Operators, Local).admission(only_primary),
+];
+
+fn list_for_staff(_: UserId, record: &Record) -> Vec<Topic> {
+    Vec::from_iter((record.value != Value::Off).then_some(Topic::Marked(operator_id(), record.collection)))
+}
+
+/// The records that an owner's write implies, each with its owner.
+pub(crate) fn implied(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<(UserId, Record)> {
+    if cx.version < capability::STANDING {
+        return Vec::new();
+    }
+    if record.deletes_account_of(owner) {
+        return vec![(operator_id(), Record::from_parts(Collection::KeptReports, record.key.clone(), Value::On))];
+    }
+    if cx.is_import() {
+        return Vec::new();
+    }
+    let notice = strikes::notice(cx, record).map(|notice| (operator_id(), notice));
+    notice.into_iter().chain(severance::ended_tie(cx, owner, record).map(|tie| (cx.user, tie))).collect()
+}
+
+/// The account of a key that revokes itself at a gateway, even if the account is suspended.
+pub(crate) fn logging_out(rows: &dyn Rows, key: &PublicKey, source: Source, op: &Operation) -> Option<UserId> {
+    let key = UserId::of(key);
+    let is_logout = source == Source::Door && *op == Operation::revoke_device(key);
+    is_logout.then(|| devices::authenticate(&Unsuspended(rows), key).ok())?
+}
+
+/// Evaluates a query other than a valid [`StandingQuery::OwnData`]. `user` may be suspended.
+pub(crate) fn read(view: View<'_>, user: UserId, query: &StandingQuery) -> Result<Value, Refusal> {
+    let is_staff = || roles::of(view, user).is_some() && !moderation::is_suspended(view.rows, user);
+    Ok(match query {
+        StandingQuery::OwnData(_) => return Err(bad_request("this query does not read an account's own data")),
+        StandingQuery::Strikes => Value::of(&strikes::newest(view.unbounded(), user)),
+        StandingQuery::Severed(after) => Value::of(&severance::list(view, user, *after)),
+        StandingQuery::Appeals(is_pending, range) if is_staff() => {
+            Value::of(&strikes::appeals(view, *is_pending, *range))
+        }
+        StandingQuery::Appeals(..) => return Err(roles::needs(Role::Moderator)),
+        _ if user != operator_id() => return Err(bad_request("this query cannot be sent for a user")),
+        StandingQuery::MissingNotices(block) => Value::of(&severance::missing_notices(view.unbounded(), block)),
+        StandingQuery::InactiveAccounts => Value::of(&moderation::inactive_accounts(view.rows)),
+        StandingQuery::RemovedMedia(range) => {
+            let load = |_: &_, record: Record| Some(attachment_urls(view.rows, &record.key).unwrap_or_default());
+            Value::of(&journal::page(view.unbounded(), Collection::Remove, *range, load))
+        }
+        StandingQuery::ServedMedia(files) => {
+            let files = files.iter().take(limits::ANSWER_PEOPLE_MAX);
+            let is_served = |owner, key| federation::reads::media(view, owner).iter().any(|url| key_of(url) == key);
+            Value::of(&Vec::from_iter(files.map(|(owner, key)| is_served(owner, *key))))
+        }
+    })
+}
+
+/// The URLs of a remote post's attachments, even if it is removed.
+fn attachment_urls(rows: &dyn Rows, post: &RecordKey) -> Option<Vec<String>> {
+    let RecordKey::Post(post) = post else { return None };
+    let content = remote::view(rows, post, remote::federated(rows, post)?.as_ref()).remote?;
+    Some(content.media.into_iter().map(|media| media.url).collect())
+}

@@ -1,0 +1,131 @@
+//! Strikes and appeals.
+//!
+//! A user reads only the reason in a strike, never the audit log, where earlier releases kept a suspension's text as a private
+//! note. A suspension without a strike counts as one without a reason, so it can be appealed too.
+
+use std::cmp::Reverse;
+use std::iter::successors;
+
+use crate::social::context::{Context, bad_request};
+use crate::social::tables::posts::{self, PostRow};
+use crate::social::tables::view::View;
+use crate::social::tables::{journal, names};
+use crate::social::{dates, moderation};
+use gaggle_base::error::Refusal;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::requests::admin_views::Listing;
+use gaggle_protocol::model::requests::query::TimeRange;
+use gaggle_protocol::model::users::admin::{Role, Sanction, Warning};
+use gaggle_protocol::model::users::site_notice::{Addressee, SiteNotice, Subject};
+use gaggle_protocol::model::users::strike::{Appeal, Decision, Measure, Strike, StrikeView};
+
+/// The most strikes that a user sees. With their texts, posts and appeals they fit in one response.
+const STRIKES_MAX: usize = 50;
+
+fn stored<T: for<'a> minicbor::Decode<'a, ()>>(view: View<'_>, of: Collection, key: UserId) -> Option<(Hlc, T)> {
+    let (at, row) = view.record(operator_id(), of, &RecordKey::Id(key))?;
+    Some((at.hlc, row.record.value.get()?))
+}
+
+/// The strike with a key. If none is stored, the key stands for a suspension, and ends with the timestamp of that.
+fn find(view: View<'_>, account: UserId, key: UserId) -> (Hlc, Strike) {
+    let since = Hlc(key.0.last_chunk().copied().map_or(0, u64::from_be_bytes));
+    stored(view, Collection::Strike, key).unwrap_or_else(|| (since, Strike::new(account, Measure::Suspend, "")))
+}
+
+fn key_at(mut account: UserId, at: Hlc) -> UserId {
+    account.0[8..].copy_from_slice(&at.0.to_be_bytes());
+    account
+}
+
+/// The newest strikes of an account. Those of its current suspension come first.
+pub(super) fn newest(view: View<'_>, user: UserId) -> Vec<StrikeView> {
+    let keys = |of: Collection| {
+        let next = move |after: &UserId| {
+            let RecordKey::Id(key) = view.next_key(operator_id(), of, Some(&RecordKey::Id(*after)))? else {
+                return None;
+            };
+            (key.0[..8] == user.0[..8]).then_some(key)
+        };
+        successors(next(&key_at(user, Hlc::ZERO)), next)
+    };
+    let load = |key| (key, find(view, user, key));
+    let mut all = Vec::from_iter(keys(Collection::Strike).chain(keys(Collection::Appeal)).map(load));
+    all.retain(|(_, (_, strike))| strike.account == user);
+    let since = view.on_since(operator_id(), Collection::Suspend, &RecordKey::Account(user)).map(|since| since.hlc);
+    let is_current =
+        |(at, strike): &(Hlc, Strike)| strike.measure == Measure::Suspend && since.is_some_and(|since| since <= *at);
+    if !all.iter().any(|(_, found)| is_current(found)) {
+        all.extend(since.map(|since| load(key_at(user, since))));
+    }
+    all.sort_by_key(|(key, found)| Reverse((is_current(found), found.0, *key)));
+    all.dedup_by_key(|(key, _)| *key);
+    all.into_iter().take(STRIKES_MAX).map(|(key, found)| describe(view, key, found)).collect()
+}
+
+fn describe(view: View<'_>, key: UserId, (at, strike): (Hlc, Strike)) -> StrikeView {
+    let rows = view.rows;
+    let is_approved = stored::<Decision>(view, Collection::AppealDecision, key).map(|(_, found)| found.is_approved);
+    let is_in_force = strike.sanction(strike.account).map_or(is_approved != Some(true), |(collection, key)| {
+        view.on_since(operator_id(), collection, &key).is_some_and(|since| since.hlc <= at)
+    });
+    // Only its author gets this, and moderators once the author has appealed.
+    let post = strike.post.as_ref().filter(|post| post.author == strike.account);
+    let post = post.and_then(|post| posts::find(rows, post));
+    StrikeView {
+        key,
+        date: dates::of(rows, at),
+        name: names::shown_or_id(rows, strike.account),
+        is_in_force,
+        post_text: post.and_then(|(_, row)| PostRow::decode(&row).map(|post| post.text.to_owned())),
+        appeal: stored::<Appeal>(view, Collection::Appeal, key).map(|(at, appeal)| (dates::of(rows, at), appeal.text)),
+        is_approved,
+        strike,
+    }
+}
+
+/// One page of appeals. One is pending while it is undecided and its sanction holds.
+pub(super) fn appeals(view: View<'_>, is_pending: Option<bool>, range: TimeRange) -> Listing<StrikeView> {
+    journal::page(view, Collection::Appeal, range, |_, record| {
+        let (RecordKey::Id(key), Some(Appeal { account, .. })) = (&record.key, record.value.get()) else { return None };
+        moderation::check_not_deleted(view.rows, account).ok()?;
+        let found = describe(view.unbounded(), *key, find(view.unbounded(), account, *key));
+        is_pending.is_none_or(|wanted| wanted == (found.is_in_force && found.is_approved.is_none())).then_some(found)
+    })
+}
+
+/// Admits one appeal against each of an account's strikes that is in force.
+pub(super) fn admit_appeal(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let Some(appeal) = record.value.get::<Appeal>().filter(|_| !cx.is_import()) else { return Ok(()) };
+    match newest(cx.view(), appeal.account).into_iter().find(|strike| RecordKey::Id(strike.key) == record.key) {
+        Some(StrikeView { appeal: Some(_), .. }) => Err(bad_request("You have already appealed against this decision")),
+        Some(StrikeView { is_in_force: true, .. }) => Ok(()),
+        Some(_) | None => Err(bad_request("This decision is no longer in force")),
+    }
+}
+
+/// The operators' record that notifies the subject of a new strike, or the staff of an appeal.
+pub(super) fn notice(cx: Context<'_>, record: &Record) -> Option<Record> {
+    let RecordKey::Id(key) = record.key else { return None };
+    if record.collection == Collection::Appeal {
+        let subject = Subject::Appeal { account: record.value.get::<Appeal>()?.account };
+        return Some(SiteNotice { to: Addressee::Staff(Role::Moderator), subject }.record(key_of(key.0)));
+    }
+    let is_new =
+        record.collection == Collection::Strike && stored::<Strike>(cx.view(), Collection::Strike, key).is_none();
+    let Strike { account, measure, text, post, .. } = is_new.then(|| record.value.get::<Strike>())??;
+    // Released clients know these two as warnings.
+    let sanction = match measure {
+        Measure::Warn => Sanction::None,
+        Measure::Silence => Sanction::Silence,
+        Measure::Suspend | Measure::RemovePost => {
+            let posts = Vec::from_iter(post.and_then(|post| posts::find(cx.rows, &post)).map(|(at, _)| at.hlc));
+            let subject = Subject::Warning { action: measure.name().to_owned(), text, posts };
+            return Some(SiteNotice { to: Addressee::Account(account), subject }.record(key));
+        }
+    };
+    Some(Record::from_parts(Collection::Warning, RecordKey::Id(key), Value::of(&Warning { account, sanction, text })))
+}

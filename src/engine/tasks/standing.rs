@@ -1,0 +1,48 @@
+//! The jobs that inform users of moderation.
+
+use crate::replica::meta;
+use crate::social::dates;
+use crate::social::standing::severance;
+use crate::social::tables::remote;
+use crate::social::tables::schema::Entry;
+use crate::social::tables::view::View;
+use gaggle_base::capability;
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{DOMAIN_SANCTION, DomainRule};
+use gaggle_protocol::model::job::{Job, Task};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::users::standing::{Cause, Severance};
+
+const DAY_US: u64 = 24 * 3_600 * 1_000_000;
+
+/// The job that an entry causes.
+pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
+    let Payload::Record(record) = &entry.payload else { return None };
+    let task = match (record.collection, &record.key) {
+        (Collection::DomainBlock, _) => {
+            let domain = record.value.get()?;
+            Task::AnnounceSeverance(Severance { cause: Cause::OwnBlock, account: entry.user, domain, at: entry.hlc })
+        }
+        (Collection::Suspend, RecordKey::Account(account))
+            if record.value == Value::On && entry.request.as_str().starts_with(DOMAIN_SANCTION) =>
+        {
+            Task::AnnounceSeverance(site_block(view, *account, entry.hlc)?)
+        }
+        (_, _) => return None,
+    };
+    (meta::version(view.rows) >= capability::STANDING).then(|| Job::new(task, dates::of(view.rows, entry.hlc)))
+}
+
+/// The block that has suspended a remote account, if that has follows here.
+fn site_block(view: View<'_>, account: UserId, suspended: Hlc) -> Option<Severance> {
+    severance::tied_to(view, account).next()?;
+    let domain = remote::actor(view.rows, account)?.handle.rsplit_once('@')?.1.to_owned();
+    let rule = |name| view.record(operator_id(), Collection::DomainRule, &RecordKey::Id(key_of(name)));
+    let written = DomainRule::covering(&domain).filter_map(rule).map(|(at, _)| at.hlc).max();
+    // An allow list blocks without a rule. The suspensions of one day then count as one block.
+    let at = written.unwrap_or(Hlc::at(Wall(suspended.wall().0 / DAY_US * DAY_US)));
+    Some(Severance { cause: Cause::SiteBlock, account, domain, at })
+}

@@ -1,0 +1,52 @@
+//! Strikes, appeals, severed follows and other effects of moderation. Only for gateways and operators.
+
+use super::read::Read;
+use crate::model::federation::{Object, Page};
+use crate::model::requests::admin_views::Listing;
+use crate::model::requests::query::{Query, TimeRange};
+use crate::model::users::site_notice::SiteNotice;
+use crate::model::users::standing::{Severance, SeveredTie, StandingQuery};
+use crate::model::users::strike::StrikeView;
+use gaggle_base::id::UserId;
+
+/// The caller's strikes, the newest first.
+pub fn strikes() -> Read<Vec<StrikeView>> {
+    Read::tagged(Query::Standing(StandingQuery::Strikes)).or_empty()
+}
+
+/// Whether the cluster stores strikes.
+pub fn has_strikes() -> Read<bool> {
+    Read::new(Query::Standing(StandingQuery::Strikes), |_| Some(true)).or_empty()
+}
+
+/// One page of the accounts whose follows with the caller were cut.
+pub fn severed(after: Option<UserId>) -> Read<Page<SeveredTie>> {
+    let read = Read::tagged(Query::Standing(StandingQuery::Severed(after)));
+    Read { before_upgrade: Some(|| Page { items: Vec::new(), next: None }), ..read }
+}
+
+/// One page of appeals, by the time at which they were filed.
+pub fn appeals(is_pending: Option<bool>, range: TimeRange) -> Read<Listing<StrikeView>> {
+    let read = Read::tagged(Query::Standing(StandingQuery::Appeals(is_pending, range)));
+    Read { before_upgrade: Some(|| Listing { found: Vec::new(), is_full: false }), ..read }
+}
+
+/// Some of the notices that a block still needs, with their keys.
+pub fn missing_notices(block: Severance) -> Read<Vec<(UserId, SiteNotice)>> {
+    Read::tagged(Query::Standing(StandingQuery::MissingNotices(block)))
+}
+
+/// The number of local accounts that are suspended or deleted.
+pub fn inactive_accounts() -> Read<u64> {
+    Read::tagged(Query::Standing(StandingQuery::InactiveAccounts)).or_empty()
+}
+
+/// One page of removed posts, each as the URLs of its attachments on other servers.
+pub fn removed_media(range: TimeRange) -> Read<Listing<Vec<String>>> {
+    Read::tagged(Query::Standing(StandingQuery::RemovedMedia(range)))
+}
+
+/// Whether each of up to `ANSWER_PEOPLE_MAX` remote posts and profiles is visible, and has the file with that key.
+pub fn served_media(files: Vec<(Object, UserId)>) -> Read<Vec<bool>> {
+    Read::tagged(Query::Standing(StandingQuery::ServedMedia(files)))
+}
