@@ -254,7 +254,7 @@ pub const SHRINK_BYTES_MIN: u64 = 64 << 20;
 /// Bytes of recent commits that a primary keeps to invalidate its cache. If more is written between two reads of
 /// timelines, the cache is cleared.
 pub const HISTORY_BYTES_MAX: usize = 1 << 20;
-/// Bytes of rendered posts in one cache, some 20,000. Between queries, a thread also keeps to its share of all caches.
+/// Bytes in a query cache of the default size. A primary sizes its own by the machine's memory.
 pub const CACHE_BYTES_MAX: usize = 32 << 20;
 /// Writes in one commit. The rest wait for the next one.
 pub const COMMIT_WRITES_MAX: usize = 4_096;

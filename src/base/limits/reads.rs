@@ -1,8 +1,8 @@
 //! The limits of reader threads and of stream delivery.
 
-/// Threads of a primary for short reads. Each has its own cache, and one thread encodes the responses of all.
+/// Threads of a primary for short reads. One thread encodes the responses of all.
 pub const READER_THREADS_MAX: usize = 8;
-/// Bytes in the query caches of a primary's threads, if the machine has eight times as much. Each has an equal share.
+/// Bytes in a primary's query cache, if the machine has eight times as much.
 pub const READ_CACHES_BYTES_MAX: usize = 128 << 20;
 /// Frames of one stream that are not yet written. Beyond that, the stream falls behind and later continues at its cursor.
 pub const STREAM_FRAMES_UNWRITTEN_MAX: usize = 2;

@@ -1,13 +1,15 @@
 //! Routes each query to its feature. Every feature gets the caller as a [`Viewer`].
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use crate::dispatch::admission::needs_upgrade;
+use crate::replica::cache::Cache;
+use crate::replica::memo::{Memo, SharedCache};
 use crate::replica::meta;
 use crate::replica::rows::{Rows, Table};
 use crate::social::accounts::{self, directory, profile, ranking, suggestions};
 use crate::social::auth::{devices, invites, recovery};
-use crate::social::cache::Cache;
 use crate::social::dates;
 use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
@@ -68,7 +70,14 @@ impl QueryRequest {
     /// [`Self::evaluate`] with fewer lookups.
     #[doc(hidden)]
     pub fn evaluate_cached(&self, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
-        self.evaluate_with(rows, cache.refresh(rows))
+        cache.refresh(rows);
+        self.evaluate_shared(rows, &RefCell::new(cache))
+    }
+
+    /// [`Self::evaluate_cached`] with a cache that other readers of the same store use meanwhile.
+    #[doc(hidden)]
+    pub fn evaluate_shared(&self, rows: &dyn Rows, cache: &dyn SharedCache) -> Result<QueryResponse, Refusal> {
+        self.evaluate_with(rows, Memo::open(cache, rows).as_ref())
             .map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 
@@ -89,19 +98,17 @@ impl QueryRequest {
         }
     }
 
-    fn evaluate_with(&self, rows: &dyn Rows, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {
+    fn evaluate_with(&self, rows: &dyn Rows, memo: Option<&Memo<'_>>) -> Result<QueryResponse, Refusal> {
         let user = self.authenticate(rows)?;
         let mut view = View::new(rows, &self.high_watermark);
-        view.newest = cache.map(|cache| &cache.newest);
-        let mut viewer = Viewer::new(view, user, self.scope);
-        (viewer.cache, viewer.events) = cache.map(|cache| (&cache.posts, &cache.events)).unzip();
-        let viewer = &viewer;
+        view.memo = memo;
+        let viewer = &Viewer::new(view, user, self.scope);
         Ok(match &self.query {
             Query::WhoAmI => who_am_i(view, user)?,
             Query::Names { part, after, .. } => directory::list(view, user, *part, after),
             Query::Posts(query) => read_posts(viewer, query)?,
-            Query::Profile(name) => one_profile(viewer, name.as_deref(), cache)?,
-            Query::Profiles(accounts) => shared_profiles(view, accounts, cache),
+            Query::Profile(name) => one_profile(viewer, name.as_deref())?,
+            Query::Profiles(accounts) => shared_profiles(view, accounts),
             Query::Devices => QueryResponse::Devices(devices::list(rows, user)),
             Query::SearchAccounts { text, after, .. } => directory::search(viewer, text, after),
             Query::Notifications { read, before, limit, .. } => notifications::read(viewer, *read, *before, *limit),
@@ -195,24 +202,18 @@ fn who_am_i(view: View<'_>, user: UserId) -> Result<QueryResponse, Refusal> {
 }
 
 /// The profile with a name, or the viewer's own. A gateway reads that to authenticate a token.
-fn one_profile(viewer: &Viewer<'_>, name: Option<&str>, cache: Option<&Cache>) -> Result<QueryResponse, Refusal> {
+fn one_profile(viewer: &Viewer<'_>, name: Option<&str>) -> Result<QueryResponse, Refusal> {
     let &Viewer { view, user, scope, .. } = viewer;
-    let own = |view: View<'_>| profile::read(&Viewer::new(view, user, scope), user);
     let profile = match name {
         Some(name) => profile::read(viewer, accounts::resolve(view, name)?),
-        None => view.memoized(cache.map(|cache| &cache.profiles), (user, Some(scope)), own),
+        None => profile::cached(view, user, Some(scope)),
     };
     Ok(QueryResponse::new_profiles(vec![profile.ok_or_else(devices::not_registered)?], None))
 }
 
 /// Profiles as an anonymous reader sees them, because gateways share them among their users.
-fn shared_profiles(view: View<'_>, accounts: &[String], cache: Option<&Cache>) -> QueryResponse {
-    let (memo, mut seen) = (cache.map(|cache| &cache.profiles), BTreeSet::new());
-    let read = |user| {
-        view.memoized(memo, (user, None), |view| {
-            profile::read(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)
-        })
-    };
+fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
+    let (read, mut seen) = (|user| profile::cached(view, user, None), BTreeSet::new());
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
     QueryResponse::new_profiles(users.filter(|user| seen.insert(*user)).filter_map(read).collect(), None)
 }

@@ -4,8 +4,8 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::memo::{Prefix, Watched};
 use super::rows::{Rows, Table};
+use super::watched::{Prefix, Watched};
 
 /// The key prefixes that each result depends on. The owner numbers the results.
 #[derive(Debug, Default)]

@@ -19,6 +19,7 @@
 //! other hosts. [`digest`] and [`log_digest`] detect divergence, and [`repair`] finds the rows that differ. [`trim`],
 //! [`cutoff`] and [`erasure`] remove data in the same way on every host.
 
+pub mod cache;
 pub mod carved;
 mod collision;
 pub mod commit;
@@ -32,7 +33,7 @@ pub(crate) mod fork;
 pub mod keys;
 pub mod log;
 pub mod log_digest;
-pub(crate) mod memo;
+pub mod memo;
 mod memory_key;
 pub(crate) mod memory_tables;
 pub(crate) mod merge;
@@ -45,3 +46,4 @@ pub mod rows;
 pub mod snapshot;
 pub(crate) mod sweep;
 pub mod trim;
+mod watched;

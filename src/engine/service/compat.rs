@@ -23,7 +23,7 @@ pub mod answer {
 
 /// The cache for home timelines.
 pub mod cache {
-    pub use crate::social::cache::Cache;
+    pub use crate::replica::cache::Cache;
 }
 
 /// Committing writes to a store.

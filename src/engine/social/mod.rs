@@ -16,7 +16,6 @@ pub(crate) mod announcements;
 pub(crate) mod auth;
 pub(crate) mod blocks;
 pub(crate) mod bulk;
-pub mod cache;
 pub mod compaction;
 pub mod context;
 pub(crate) mod conversations;

@@ -20,6 +20,7 @@ use super::inline_reads::InlineReads;
 use super::links::Links;
 use super::multiplex::FeedSink;
 use super::outcome::Outcome;
+use super::query_cache::QueryCache;
 use super::reader::{self, ReaderThreads};
 use super::repair::last_replica::LastReplica;
 use super::siblings::Command;
@@ -114,6 +115,7 @@ pub(super) struct Driver {
     /// Results of reads, and consequences of full queues. They come before all waiting events.
     next: VecDeque<Input>,
     inline: InlineReads,
+    cache: QueryCache,
     /// `None` for a store that has no files.
     pub(super) last_replica: Option<Arc<LastReplica>>,
     outcome: Option<Outcome>,
@@ -133,6 +135,7 @@ impl Driver {
             next: VecDeque::new(),
             last_replica: None,
             inline: InlineReads::default(),
+            cache: QueryCache::for_this_machine(),
             outcome: None,
             look_interval: limits::PROC_POLL_INTERVAL,
         }
@@ -358,11 +361,7 @@ impl Driver {
             Output::Pulse { to, pulse } => self.channels.links.send_pulse(to, pulse),
             Output::Record(event) => LocalStatus::get().record(event),
             Output::Feed { feed, frame } => self.feed(feed, frame),
-            Output::TakeEpoch => {
-                // Another process may have written meanwhile, so reset the cache.
-                self.inline = InlineReads::default();
-                self.write(WriteCommand::TakeEpoch);
-            }
+            Output::TakeEpoch => self.write(WriteCommand::TakeEpoch),
             Output::Persist { id, epoch, write } => self.write(WriteCommand::Persist(id, epoch, write)),
             Output::BoundClock(bounds) => self.channels.writer_clock.set_bounds(bounds),
             Output::ReadLog { read, after, bytes_max } => self.read_log(read, after, bytes_max),
@@ -481,13 +480,11 @@ impl Driver {
         if request.query == Query::WhoAmI {
             return self.read(|rows| done(commit::epoch(rows), request.evaluate(rows)));
         }
-        if let Some((epoch, result)) = self.inline.try_evaluate(&*self.channels.store, &request) {
+        if let Some((epoch, result)) = self.inline.try_evaluate(&*self.channels.store, &self.cache, &request) {
             return self.next.push_back(done(epoch, result));
         }
-        let (share, readers) = (reader::cache_share(&*self.channels.store), self.channels.readers.of(length));
-        if !readers
-            .try_push(move |rows, cache| done(commit::epoch(rows), reader::evaluate(&request, rows, cache, share)))
-        {
+        let (cache, readers) = (self.cache.clone(), self.channels.readers.of(length));
+        if !readers.try_push(move |rows, ()| done(commit::epoch(rows), request.evaluate_shared(rows, &cache))) {
             // It goes through the node, which counts the pending queries.
             self.next.push_back(done(Epoch::ZERO, Err(busy())));
         }

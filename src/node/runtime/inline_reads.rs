@@ -1,15 +1,15 @@
 //! The queries that the driver evaluates on its own thread.
 //!
-//! Reader threads have caches and no row limit. But waking one takes longer than a single post or a small page, so
+//! Reader threads have no row limit. But waking one takes longer than a single post or a small page, so
 //! the driver tries those itself, for as long as they turn out small and it has nothing else to do. It tries none
 //! while the store is on disk, where each of their page faults would delay heartbeats.
 
-use super::{cores, reader};
+use super::cores;
+use super::query_cache::QueryCache;
 use crate::store::Store;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::Epoch;
 use gaggle_engine::service::answer::QueryRequest;
-use gaggle_engine::service::cache::Cache;
 use gaggle_engine::service::commit;
 use gaggle_engine::service::rows::Limited;
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
@@ -26,7 +26,6 @@ type QueryResult = Result<QueryResponse, Refusal>;
 /// The state of the reads on the driver's own thread.
 #[derive(Debug, Default)]
 pub(super) struct InlineReads {
-    cache: Cache,
     /// The pages that still go straight to the readers.
     pages_to_skip: usize,
     /// Whether several clients wait for the driver, and other cores could read for them.
@@ -40,7 +39,12 @@ impl InlineReads {
     }
 
     /// The result of a query with the epoch of its transaction, or `None` if a reader thread must evaluate it.
-    pub(super) fn try_evaluate(&mut self, store: &dyn Store, request: &QueryRequest) -> Option<(Epoch, QueryResult)> {
+    pub(super) fn try_evaluate(
+        &mut self,
+        store: &dyn Store,
+        cache: &QueryCache,
+        request: &QueryRequest,
+    ) -> Option<(Epoch, QueryResult)> {
         let is_page = is_first_page(&request.query) && self.takes_page();
         if (!is_page && !is_small(&request.query)) || store.is_on_disk() {
             return None;
@@ -50,7 +54,7 @@ impl InlineReads {
             let few = Limited::new(rows, INLINE_ROWS);
             // A single post has usually just changed.
             let result = if !request.query.is_one_post() {
-                reader::evaluate(request, &few, &mut self.cache, reader::cache_share(store))
+                request.evaluate_shared(&few, cache)
             } else {
                 request.evaluate(&few)
             };

@@ -37,6 +37,7 @@ mod pids;
 mod place;
 mod pool;
 mod process;
+mod query_cache;
 mod reader;
 mod repair;
 mod restart;

@@ -2,7 +2,7 @@
 //!
 //! Short reads, long reads, live streams and replication each have their own [`Pool`], so that none delays the others. Short
 //! reads may use every core, and long ones half of them. While the store is on disk, they get all their threads on any machine,
-//! so that their page faults overlap. Every thread has its own cache, so a query takes no lock.
+//! so that their page faults overlap.
 //!
 //! A primary evaluates queries on up to eight threads, and searches on up to four more. They start on demand. Its main
 //! thread reads small pages itself, unless clients wait and other cores could.
@@ -22,12 +22,9 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::limits;
 use gaggle_engine::core::io::{Input, Length};
 use gaggle_engine::replica::repair::Finding;
-use gaggle_engine::service::answer::QueryRequest;
-use gaggle_engine::service::cache::Cache;
 use gaggle_engine::service::feed::StreamIndex;
 use gaggle_engine::service::rows::Rows;
 use gaggle_net::tasks::Tracker;
-use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// A read in one short transaction, with the state of its thread. Its result is an input of the node.
 type Read<S> = Box<dyn Fn(&dyn Rows, &mut S) -> Input + Send>;
@@ -43,29 +40,10 @@ fn long_threads(store: &dyn Store) -> usize {
     (short_threads(store) / 2).max(1)
 }
 
-/// The bytes that the cache of a reader thread or of the driver may have.
-pub(super) fn cache_share(store: &dyn Store) -> usize {
-    // On a small machine, the page cache needs the rest.
-    let all = usize::try_from(crate::machine::memory_bytes() / 8).unwrap_or(usize::MAX);
-    all.min(limits::READ_CACHES_BYTES_MAX) / (short_threads(store) + long_threads(store) + 1)
-}
-
-/// Evaluates a query, and keeps the cache within its share.
-pub(super) fn evaluate(
-    request: &QueryRequest,
-    rows: &dyn Rows,
-    cache: &mut Cache,
-    share: usize,
-) -> Result<QueryResponse, Refusal> {
-    let result = request.evaluate_cached(rows, cache);
-    cache.shrink_to(share);
-    result
-}
-
 /// All reader threads of a process. They end when this is dropped.
 pub(super) struct ReaderThreads {
-    short: ReadQueue<Cache>,
-    long: ReadQueue<Cache>,
+    short: ReadQueue<()>,
+    long: ReadQueue<()>,
     /// One thread, which owns the index.
     pub(super) live: ReadQueue<StreamIndex>,
     /// Reads for other hosts. With a thread for each, one that catches up does not delay the rest.
@@ -90,7 +68,7 @@ impl ReaderThreads {
     }
 
     /// The queue for reads of this length.
-    pub(super) fn of(&mut self, length: Length) -> &mut ReadQueue<Cache> {
+    pub(super) fn of(&mut self, length: Length) -> &mut ReadQueue<()> {
         if length == Length::Long { &mut self.long } else { &mut self.short }
     }
 }

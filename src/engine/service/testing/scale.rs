@@ -4,11 +4,11 @@ use std::cell::Cell;
 
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
+use crate::replica::cache::Cache;
 use crate::replica::memory_tables::{Tables, Transaction};
 use crate::replica::rows::{Changed, Rows, RowsMut, RowsVersion, Table, Walk};
 use crate::service::commit::{Write, WriteId, WriteOutcome, commit_in_blocks};
 use crate::service::testing::host::Host;
-use crate::social::cache::Cache;
 use crate::social::context::Source;
 use crate::social::counts::verify;
 use gaggle_base::id::{PostText, PublicKey, RequestId, UserId};

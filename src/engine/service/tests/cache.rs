@@ -1,7 +1,7 @@
 //! The rows that a reader's cache saves, above all for an account that follows thousands.
 
+use crate::replica::cache::Cache;
 use crate::service::testing::scale::{Site, mark, name, text};
-use crate::social::cache::Cache;
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::Value;

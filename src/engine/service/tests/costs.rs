@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::dispatch::commands::stored::CommandRequest;
+use crate::replica::cache::Cache;
 use crate::service::admission::AdmissionRules;
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::requests;
@@ -10,7 +11,6 @@ use crate::service::testing::requests::NEW_KEY;
 use crate::service::testing::scale::{
     Site, key, mark, name, poll, private, quote, register, relate, text, user, with_poll,
 };
-use crate::social::cache::Cache;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;

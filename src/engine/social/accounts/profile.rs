@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use unicode_normalization::char::is_combining_mark;
 
 use crate::replica::keys::Timestamp;
+use crate::replica::memo::Cached;
 use crate::replica::rows;
 use crate::social::context::{Context, bad_request};
 use crate::social::counts::Counter;
@@ -37,6 +38,7 @@ use gaggle_protocol::model::posts::post::{Audience, Post, Visibility};
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::remote::{Migration, remote_id};
 use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::{self, Syntax};
 use gaggle_protocol::model::users::account::{Profile, ProfileExtras};
 use gaggle_protocol::model::users::personal::PostingDefaults;
@@ -54,6 +56,24 @@ pub(crate) fn default_visibility(view: View<'_>, user: UserId) -> Option<Visibil
 /// The profile of an account, as the viewer sees it.
 pub(crate) fn read(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
     if moderation::is_suspended(viewer.view.rows, user) { None } else { read_unmoderated(viewer, user) }
+}
+
+/// A profile in the cache. Most of its fields are empty, so its encoding is far smaller.
+#[derive(Debug, Clone, PartialEq)]
+struct EncodedProfile(Option<Vec<u8>>);
+
+impl Cached for EncodedProfile {
+    fn heap_bytes(&self) -> usize {
+        self.0.as_ref().map_or(0, Vec::len)
+    }
+}
+
+/// [`read`] through the cache: for the account itself with its scope, or else for an anonymous reader.
+pub(crate) fn cached(view: View<'_>, user: UserId, own: Option<Scope>) -> Option<Profile> {
+    let (reader, scope) = own.map_or((UserId::NOBODY, Scope::Unrestricted), |scope| (user, scope));
+    let encode =
+        |view: View<'_>| EncodedProfile(read(&Viewer::new(view, reader, scope), user).as_ref().map(tagged::encode));
+    tagged::decode(&view.memoized((user, own.map(|scope| scope == Scope::All)), encode).0?).ok()
 }
 
 /// [`read`], even if the account is suspended.

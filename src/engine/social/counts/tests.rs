@@ -1,8 +1,8 @@
 //! Counts and lists beyond the sizes at which a scan would stop.
 
+use crate::replica::cache::Cache;
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::scale::{OPERATOR, Site, mark, name, poll, quote, relate, text, user, with_poll};
-use crate::social::cache::Cache;
 use crate::social::counts::Counter;
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;

@@ -83,7 +83,7 @@ fn select(
                 for_edit(viewer, item.timestamp, render(viewer, &mut renderer, &view.post(&post)?)?)
             } else {
                 // One lookup settles all writes of a record.
-                let load = || view.memoized(viewer.events, item.key(), |view| Event::of(view, &item));
+                let load = || view.memoized(item.key(), |view| Event::of(view, &item));
                 let event = events.entry((item.user, item.kind, item.subject.clone())).or_insert_with(load);
                 for_event(viewer, &mut renderer, &item, event)
             };

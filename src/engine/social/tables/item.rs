@@ -128,7 +128,7 @@ impl Item {
 }
 
 impl Cached for Vec<Item> {
-    fn text_bytes(&self) -> usize {
+    fn heap_bytes(&self) -> usize {
         self.iter().map(|item| size_of::<Item>() + item.subject.len()).sum()
     }
 }

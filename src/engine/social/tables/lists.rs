@@ -102,10 +102,10 @@ impl Run {
 
     /// A list before a timestamp. That of an author begins with what the cache has.
     fn newest(view: View<'_>, source: &Source, before: Option<Timestamp>) -> Self {
-        let (Some(cache), Some(Topic::By(author)), None) = (view.newest, &source.topic, before) else {
+        let (Some(memo), Some(Topic::By(author)), None) = (view.memo, &source.topic, before) else {
             return Self::new(source.range(before));
         };
-        let mut newest = cache.items.get(view.rows, *author, |rows| {
+        let mut newest: Vec<Item> = memo.get(view.rows, *author, |rows| {
             let (list, mut newest) = (Topic::By(*author).key(), Vec::new());
             rows.descend(Table::Topics, &list, &keys::end(&list), &mut |key, value| {
                 newest.extend(Item::parse(Table::Topics, key, value));

@@ -7,13 +7,12 @@ use std::cell::Cell;
 use std::fmt::Debug;
 
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::memo::{Cached, Memo};
+use crate::replica::memo::{Cached, Key, Memo};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::tables::item::Item;
 use crate::social::tables::names::{self, UserRow};
-use crate::social::tables::newest::NewestCache;
 use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::id::{EntryId, UserId, VersionVector};
@@ -39,7 +38,7 @@ pub struct View<'a> {
     pub rows: &'a dyn Rows,
     pub upto: &'a VersionVector,
     /// A cache that is valid for these rows.
-    pub(crate) newest: Option<&'a NewestCache>,
+    pub(crate) memo: Option<&'a Memo<'a>>,
     bound: Bound,
     /// Set as soon as a result may differ in a later view of the same rows.
     is_provisional: Option<&'a Cell<bool>>,
@@ -47,19 +46,17 @@ pub struct View<'a> {
 
 /// A cached value that holds in every view with at least these entries.
 #[derive(Debug)]
-pub(crate) struct AsOf<V>(VersionVector, V);
+struct AsOf<V>(VersionVector, V);
 
 impl<V: Cached> Cached for AsOf<V> {
-    const MEMO_BYTES_MAX: usize = V::MEMO_BYTES_MAX;
-
-    fn text_bytes(&self) -> usize {
-        self.1.text_bytes() + self.0.len() * size_of::<EntryId>()
+    fn heap_bytes(&self) -> usize {
+        self.1.heap_bytes() + self.0.len() * size_of::<EntryId>()
     }
 }
 
 impl<'a> View<'a> {
     pub fn new(rows: &'a dyn Rows, upto: &'a VersionVector) -> Self {
-        Self { rows, upto, newest: None, bound: Bound::Vector, is_provisional: None }
+        Self { rows, upto, memo: None, bound: Bound::Vector, is_provisional: None }
     }
 
     /// [`Self::unbounded`], for code that has no vector.
@@ -84,17 +81,16 @@ impl<'a> View<'a> {
     }
 
     /// What `make` makes of this view, from a memo if possible. It may use the vector only through this type's methods.
-    pub(crate) fn memoized<K: Ord + Copy, V: Cached + Clone + PartialEq + Debug>(
+    pub(crate) fn memoized<K: Key, V: Cached + Clone + PartialEq + Debug>(
         &self,
-        memo: Option<&Memo<K, AsOf<V>>>,
         key: K,
         make: impl Fn(View<'_>) -> V,
     ) -> V {
-        let Some(memo) = memo.filter(|_| self.bound == Bound::Vector) else { return make(*self) };
+        let Some(memo) = self.memo.filter(|_| self.bound == Bound::Vector) else { return make(*self) };
         let is_provisional = Cell::new(false);
         memo.get_with(
             (self.rows, key),
-            |AsOf(since, value)| self.upto.covers(since).then(|| value.clone()),
+            |AsOf(since, value): &AsOf<V>| self.upto.covers(since).then(|| value.clone()),
             |rows| make(View { is_provisional: Some(&is_provisional), ..View::new(rows, self.upto) }),
             |value| (!is_provisional.get()).then(|| AsOf(self.upto.clone(), value.clone())),
         )

@@ -15,7 +15,7 @@ use crate::replica::keys::Timestamp;
 use crate::replica::rows::Table;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::{IMPORTED, Topic};
-use crate::social::tables::{backdated, spellings};
+use crate::social::tables::{backdated, newest, spellings};
 use crate::social::viewer::{Filter, Follows, Viewer};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
@@ -30,10 +30,10 @@ pub(super) fn sources<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> Sources<'a>
     let (follows, has_history) = (Follows::new(view), filter == Filter::HomeWithHistory);
     // Imported posts start at the follow only if that has kept its time too. In an archive or an older import it has not.
     let adds_imported = !has_history && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
-    let cached = view.newest.and_then(|cache| cache.follows(view.rows, user, view.upto));
+    let cached = newest::follows(view, user);
     let followed = cached.unwrap_or_else(|| view.accounts_on(user, Collection::Follow));
     let author = |(index, (id, requested)): (usize, &(UserId, Timestamp))| {
-        let newest = view.newest.map_or(Hlc(u64::MAX), |cache| cache.bound(view.rows, *id));
+        let newest = newest::bound(view, *id);
         let has_posts = if has_history || adds_imported { newest > Hlc::ZERO } else { newest >= requested.hlc };
         has_posts.then_some(Author { newest, index })
     };

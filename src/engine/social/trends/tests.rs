@@ -1,8 +1,8 @@
 //! Trends follow every change, and a flood of newer posts does not displace them.
 
+use crate::replica::cache::Cache;
 use crate::service::commit::Write;
 use crate::service::testing::scale::{OPERATOR, Site, mark, private, relate, text};
-use crate::social::cache::Cache;
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, micros};
 use gaggle_protocol::model::collection::Collection;

@@ -3,9 +3,7 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use super::event::EventCache;
 use super::preferences::Preferences;
-use super::rendered::PostCache;
 use crate::replica::{meta, rows};
 use crate::social::moderation::Hidden;
 use crate::social::tables::exclusions::Role;
@@ -51,9 +49,6 @@ pub struct Viewer<'a> {
     pub user: UserId,
     pub scope: Scope,
     pub preferences: Preferences<'a>,
-    /// Caches that are valid for the view's rows.
-    pub(crate) cache: Option<&'a PostCache>,
-    pub(crate) events: Option<&'a EventCache>,
     /// Whether audiences do not apply.
     is_moderating: bool,
     /// Whether each account that was looked up blocks the viewer; `None` if nobody does.
@@ -77,8 +72,6 @@ impl<'a> Viewer<'a> {
             user,
             scope,
             preferences: Preferences::new(view, user),
-            cache: None,
-            events: None,
             is_moderating: false,
             blocked_by,
             has_restricted,

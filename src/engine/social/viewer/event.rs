@@ -1,19 +1,16 @@
 //! What an item of an inbox stands for. That takes several lookups and is the same for every viewer, so it is cached.
 
 use crate::replica::keys::Timestamp;
-use crate::replica::memo::{Cached, Memo};
+use crate::replica::memo::Cached;
 use crate::replica::rows;
 use crate::social::moderation;
-use crate::social::tables::item::{Item, ItemKey};
+use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
-use crate::social::tables::view::{AsOf, View};
-use gaggle_base::limits;
+use crate::social::tables::view::View;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
-
-pub(crate) type EventCache = Memo<ItemKey, AsOf<Event>>;
 
 /// A post, or a write of a record.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -42,10 +39,9 @@ impl Event {
 }
 
 impl Cached for Event {
-    const MEMO_BYTES_MAX: usize = limits::CACHE_BYTES_MAX / 4;
-
-    fn text_bytes(&self) -> usize {
-        self.toggle.as_ref().map_or(0, |toggle| rows::encode(&toggle.record).len())
+    fn heap_bytes(&self) -> usize {
+        self.by.as_ref().map_or(0, String::len)
+            + self.toggle.as_ref().map_or(0, |toggle| rows::encode(&toggle.record).len())
     }
 }
 

@@ -28,4 +28,4 @@ pub(crate) use access::{Viewer, unknown_post};
 pub(crate) use interests::Interests;
 pub(crate) use reader::{Filter, Reader};
 pub(crate) use render::Renderer;
-pub(crate) use rendered::{PostCache, Rendered};
+pub(crate) use rendered::Rendered;

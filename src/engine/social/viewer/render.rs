@@ -37,8 +37,7 @@ const QUOTE_DEPTH: u8 = 2;
 impl Viewer<'_> {
     /// [`Renderer::render`] through the viewer's cache, if it has one.
     pub(crate) fn cached(&self, item: &Item) -> Option<Option<Rendered>> {
-        let cache = self.cache?;
-        Some(self.view.memoized(Some(cache), item.key(), |view| Renderer::new(view).render(item)))
+        self.view.memo.map(|_| self.view.memoized(item.key(), |view| Renderer::new(view).render(item)))
     }
 
     /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.

@@ -1,17 +1,14 @@
 //! A post between its rendering, which all readers share, and the check of one viewer.
 
 use crate::replica::keys::Timestamp;
-use crate::replica::memo::{Cached, Memo};
-use crate::social::tables::item::ItemKey;
-use crate::social::tables::view::AsOf;
+use crate::replica::memo::Cached;
 use gaggle_base::id::Seq;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::posts::post::{Audience, PostId};
 use gaggle_protocol::model::requests::response::{PostDetails, PostView};
 
-/// Rendered posts and boosts.
-pub(crate) type PostCache = Memo<ItemKey, AsOf<Option<Rendered>>>;
+/// The approximate size of the names and ids in a post.
+const NAMES_BYTES: usize = 128;
 
 /// A post that no viewer has been checked for. Only `Viewer::reveal` gives access to its content.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,9 +53,7 @@ impl Rendered {
 }
 
 impl Cached for Option<Rendered> {
-    const MEMO_BYTES_MAX: usize = limits::CACHE_BYTES_MAX;
-
-    fn text_bytes(&self) -> usize {
-        self.as_ref().map_or(0, Rendered::content_bytes)
+    fn heap_bytes(&self) -> usize {
+        self.as_ref().map_or(0, |post| NAMES_BYTES + post.content_bytes())
     }
 }

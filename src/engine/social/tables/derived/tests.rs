@@ -2,12 +2,12 @@
 
 use proptest::prelude::*;
 
+use crate::replica::cache::Cache;
 use crate::replica::rows::Table;
 use crate::service::commit::{Write, WriteOutcome, forget_origin};
 use crate::service::testing::entries::{entries, recipes};
 use crate::service::testing::requests;
 use crate::service::testing::scale::{OPERATOR, Site, mark, name, poll, private, quote, text, user, with_poll};
-use crate::social::cache::Cache;
 use crate::social::counts::verify;
 use crate::social::tables::derived;
 use gaggle_base::limits;
