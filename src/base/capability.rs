@@ -70,3 +70,5 @@ pub const BULK_ACTIONS: u16 = limits::VERSION_14;
 pub const ENTRANCE: u16 = limits::VERSION_14;
 /// Strikes, appeals, severed follows, and reports that outlive their accounts.
 pub const STANDING: u16 = limits::VERSION_14;
+/// Remote replies join their parents later, a missing remote post is only hidden, and an undone activity's id counts again.
+pub const INBOX_RECOVERY: u16 = limits::VERSION_14;

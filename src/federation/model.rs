@@ -115,6 +115,8 @@ pub struct Actor {
     pub locked: bool,
     /// Whether it is a `Service` or an `Application`.
     pub bot: bool,
+    /// Whether its server has suspended it.
+    pub suspended: bool,
     /// Whether it is a `Group`.
     pub group: bool,
     /// Whether it agrees to appear in directories.

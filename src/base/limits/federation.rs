@@ -40,3 +40,9 @@ pub const RELAYS_MAX: usize = 16;
 pub const POLL_UPDATE_PERIOD: Duration = Duration::from_secs(30);
 /// Local accounts that are notified of an edit because they boosted the post. Each costs an entry in the edit's transaction.
 pub const EDIT_NOTIFICATIONS_MAX: usize = 500;
+/// Waiting replies that join a post in its transaction. Further ones join when they are opened.
+pub const LATE_REPLIES_MAX: usize = 500;
+/// A remote post that its server does not find is fetched again after this time, and whenever the time has doubled.
+pub const MISSING_POST_PAUSE: Duration = Duration::from_secs(60);
+/// The number of those fetches. The last is after almost six days.
+pub const MISSING_POST_FETCHES: u32 = 14;

@@ -25,7 +25,7 @@ use crate::replica::trim::RetentionLimits;
 use crate::social::auth::devices;
 use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
-use crate::social::federation::{accounts, settle};
+use crate::social::federation::{accounts, orphans, settle};
 use crate::social::implied::Implied;
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{calendar, derived};
@@ -276,6 +276,7 @@ impl Writer<'_> {
         revealed.retain(|write| !gained.missed.contains(write));
         repair_notices::create(&mut self.commit, &[gained.missed, revealed].concat());
         accounts::restore(&mut self.commit);
+        orphans::after_merge(&mut self.commit, &mut gained.conflicts);
         settle::after(&mut self.commit, &gained.conflicts);
         outcome
     }

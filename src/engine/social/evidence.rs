@@ -48,7 +48,7 @@ fn copy(cx: Context<'_>, report: UserId, post: &PostId) -> Option<Evidence> {
         // Admission has no randomness. The author and the post's other readers know only the last of these values.
         attachment.files.id = MediaId(key_of(rows::encode(&(report, cx.key, cx.wall.0, attachment.files.id))));
     }
-    let edited = posts::request(cx.rows, post)?.revisions.iter().map(|known| known.entry.hlc).max();
+    let edited = posts::last_edit(cx.rows, post);
     let (parties, text) = ([cx.user, post.author], text.to_owned());
     Some(Evidence { report, parties, created, edited, text, reply_to, presentation, extension })
 }

@@ -44,7 +44,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     }
     let record = resolve(cx, request)?;
     let declared = record.collection.declaration();
-    if policy::is_forbidden_to(&record, cx.user) {
+    if policy::is_forbidden_to(&record, cx.user) || (policy::marks_missing_post(&record, cx.user) && !cx.is_remote()) {
         return Err(not_operator());
     }
     if declared.policy.key == KeyType::OwnPost && matches!(&record.key, RecordKey::Post(post) if post.author != cx.user)

@@ -36,6 +36,7 @@ pub(super) fn parse(value: &Value) -> Result<Document, ParseError> {
         keys: keys.take(KEYS_MAX).collect(),
         locked: value.flag("manuallyApprovesFollowers"),
         bot: value.is("Service") || value.is("Application"),
+        suspended: value.flag("suspended"),
         group: value.is("Group"),
         discoverable: value.flag("discoverable"),
         indexable: value.flag("indexable"),

@@ -190,6 +190,17 @@ pub enum Received {
     /// Rejects a quote of one of the account's posts.
     #[n(13)]
     RejectQuote(#[n(0)] PostId),
+    /// Hides a post or withdraws a stamp that its server does not find, until it is served again. Since version 14.
+    #[n(20)]
+    Missing(#[n(0)] String),
+}
+
+impl Received {
+    /// Whether it only takes something back. That counts even if its account is suspended.
+    pub fn is_retraction(&self) -> bool {
+        matches!(self, Self::Delete(_) | Self::Undo(..) | Self::Reject(_) | Self::RejectQuote(_) | Self::Missing(_))
+            || matches!(self, Self::Toggle(_, Toggle::Block(_)))
+    }
 }
 
 /// A remote account as its server describes it.
@@ -445,6 +456,12 @@ pub enum FederationQuery {
     /// The quote that an account has approved with this stamp: `Option<PostId>`.
     #[n(11)]
     Stamped(#[n(0)] UserId, #[n(1)] String),
+    /// `Option<RemoteAccount>`. This query and the next are new in version 14.
+    #[n(20)]
+    RemoteAccount(#[n(0)] UserId),
+    /// The missing remote posts whose next fetch is due between two times: `Vec<PostId>`.
+    #[n(21)]
+    MissingPosts(#[n(0)] Wall, #[n(1)] Wall),
 }
 
 /// Part of a list.
@@ -506,10 +523,15 @@ pub struct RemoteAccount {
     pub suspension: SanctionState,
     #[n(4)]
     pub silence: SanctionState,
+    /// `Some(true)` if its own server has suspended it.
+    #[n(5)]
+    pub suspended_at_origin: Option<bool>,
 }
 
 /// The start of the request id of a sanction that follows from a [`DomainRule`]. Only those end with the rule.
 pub const DOMAIN_SANCTION: &str = "domain-";
+/// The same for a suspension by the account's own server. It counts as a [`DOMAIN_SANCTION`], and so keeps the follows.
+pub const ORIGIN_SANCTION: &str = "domain-origin-";
 
 /// Who has last turned a sanction on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -77,6 +77,16 @@ pub struct Federated {
 }
 
 impl Federated {
+    /// The key of the parent that a remote reply lacked when this version arrived.
+    pub fn missing_parent(&self) -> Option<UserId> {
+        self.remote.as_ref()?.missing_parent
+    }
+
+    /// The cluster version since which every process understands it.
+    pub(super) fn since(&self) -> u16 {
+        if self.missing_parent().is_some() { limits::VERSION_14 } else { limits::VERSION_11 }
+    }
+
     /// Whether both are versions of a remote post, and this one is not the later one by its server's clock.
     pub(super) fn is_outdated_by(&self, other: &Self) -> bool {
         self.remote.as_ref().zip(other.remote.as_ref()).is_some_and(|(own, other)| own.updated <= other.updated)
@@ -96,6 +106,9 @@ pub struct RemotePost {
     /// Its [`RemoteContent`].
     #[n(2)]
     pub body: Body,
+    /// The [`key_of`] the URI that it replies to, if that post was not stored then. Since cluster version 14.
+    #[n(3)]
+    pub missing_parent: Option<UserId>,
 }
 
 /// A remote post as apps show it.
@@ -134,6 +147,9 @@ pub struct RemoteContent {
     /// `Some(true)` if its server asks for consent to its quote. `None` if it was stored before stamps were checked.
     #[n(11)]
     pub asks_consent: Option<bool>,
+    /// The URI of the post that it replies to.
+    #[n(12)]
+    pub parent: Option<String>,
 }
 
 impl RemoteContent {
@@ -301,6 +317,9 @@ pub struct RemoteProfile {
     pub username: Option<String>,
     #[n(16)]
     pub details: Option<RemoteDetails>,
+    /// `Some(true)` if its own server has suspended it.
+    #[n(17)]
+    pub suspended: Option<bool>,
 }
 
 /// The other accounts of an account's user, by their URIs.
@@ -337,7 +356,8 @@ impl FederatedView {
     pub(super) fn content_bytes(&self) -> usize {
         let of_media = |media: &RemoteMedia| 256 + media.url.len() + media.description.as_ref().map_or(0, String::len);
         let of_content = |content: &RemoteContent| {
-            let links = content.url.iter().chain(&content.replies).chain([&content.uri, &content.html]);
+            let links =
+                content.url.iter().chain(&content.replies).chain(&content.parent).chain([&content.uri, &content.html]);
             let links = links.chain(&content.warning).chain(&content.link).chain(content.option_names.iter().flatten());
             let emojis = content.emojis.iter().map(|emoji| 8 + emoji.shortcode.len() + emoji.url.len());
             links.map(String::len).chain(content.media.iter().map(of_media)).chain(emojis).sum::<usize>()

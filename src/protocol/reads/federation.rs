@@ -68,5 +68,15 @@ pub fn stamped(author: UserId, stamp: String) -> Read<Option<PostId>> {
     Read::tagged(Query::Federation(FederationQuery::Stamped(author, stamp)))
 }
 
+/// A remote account with its sanctions.
+pub fn remote_account(user: UserId) -> Read<Option<RemoteAccount>> {
+    Read::tagged(Query::Federation(FederationQuery::RemoteAccount(user)))
+}
+
+/// The missing remote posts whose next fetch is due in a period.
+pub fn missing_posts(period: std::ops::Range<gaggle_base::time::Wall>) -> Read<Vec<PostId>> {
+    Read::tagged(Query::Federation(FederationQuery::MissingPosts(period.start, period.end)))
+}
+
 /// A page of activities that wait for delivery, with their keys.
 pub type Queue = Page<(UserId, Outgoing)>;

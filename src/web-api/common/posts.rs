@@ -59,7 +59,8 @@ pub(crate) async fn at(client: &Client, timestamp: Hlc) -> ApiResult<Option<Post
 
 /// Whether a post replies to another user. Continuing one's own thread does not count.
 pub(crate) fn is_reply(post: &PostView) -> bool {
-    post.details.reply_to.as_ref().is_some_and(|to| to.author != post.post_id().author)
+    post.details.has_unknown_parent()
+        || post.details.reply_to.as_ref().is_some_and(|to| to.author != post.post_id().author)
 }
 
 /// Whether a post is unlisted. During a rolling upgrade, a process older than cluster version 4 still returns those in

@@ -8,8 +8,8 @@ use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::convert::{self, is_unseen};
 use gaggle_base::id::{PostText, UserId};
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_base::{capability, limits};
 use gaggle_client::v2::federation_model::{AccountState, ActorDraft, Received};
 use gaggle_client::v2::remote::{
     Body, BodyPart, Migration, RemoteActor, RemoteDetails, RemoteEmoji, RemoteProfile, remote_id,
@@ -28,6 +28,11 @@ pub(super) struct Remote {
 }
 
 impl Remote {
+    /// Whether the cluster joins replies to late parents, and hides missing posts, yet.
+    pub(super) fn has_recovery(&self) -> bool {
+        self.state.version >= Some(capability::INBOX_RECOVERY)
+    }
+
     /// Whether the cluster stores policies, stamps and the counts of other servers yet.
     pub(super) fn has_full_federation(&self) -> bool {
         self.state.version.is_some()
@@ -147,6 +152,7 @@ fn profile(actor: &Actor, details: Option<RemoteDetails>) -> RemoteProfile {
         discoverable: actor.discoverable,
         outbox: text(&actor.outbox),
         details,
+        suspended: actor.suspended.then_some(true),
         username: Some(actor.username.clone()).filter(|name| name.contains(char::is_uppercase)),
         featured: text(&actor.featured),
         migration: Migration {

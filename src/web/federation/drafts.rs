@@ -13,7 +13,7 @@ use gaggle_base::time::{Wall, micros};
 use gaggle_base::{build, limits};
 use gaggle_client::v2::federation_model::{Arrival, RemoteDraft};
 use gaggle_client::v2::remote::{Body, BodyPart, RemoteContent, RemoteMedia, RemotePost, RemoteState, RemoteTally};
-use gaggle_client::v2::{Poll, PostId, Presentation, Visibility};
+use gaggle_client::v2::{Poll, PostId, Presentation, Visibility, key_of};
 use gaggle_client::{Part, parts};
 use gaggle_federation::{AttachmentKind, Audience, Document, Note, Reference, authority, html};
 use gaggle_protocol::model::posts::preview::first_link;
@@ -54,9 +54,16 @@ pub(super) fn of(
     let is_old = |date: &Wall| arrival == Arrival::Fetch && date.0.saturating_add(micros(NEWS_AGE)) < site.now().0;
     let poll = poll(note, site.now());
     let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
+    let missing_parent = note.in_reply_to.as_ref().filter(|_| known.parent.is_none() && author.has_recovery());
+    let missing_parent = missing_parent.map(|uri| key_of(uri.as_str()));
     let mut draft = RemoteDraft {
         state: author.has_full_federation().then(|| (state(site, author, note), arrival)),
-        post: RemotePost { key: UserId::NOBODY, updated: note.updated.map(Wall), body: Body::default() },
+        post: RemotePost {
+            key: UserId::NOBODY,
+            updated: note.updated.map(Wall),
+            body: Body::default(),
+            missing_parent,
+        },
         text: plain_text(note, warning.as_ref().map_or("", PostText::as_str), space)
             .ok_or_else(|| unavailable("No text"))?,
         presentation: Presentation {
@@ -163,6 +170,7 @@ fn content(site: &Site, note: &Note, draft: &RemoteDraft) -> RemoteContent {
             .filter(|(poll, ..)| poll.options != note.option_names)
             .map(|_| note.option_names.clone()),
         replies_to_other: note.in_reply_to.as_ref().filter(|parent| !is_own(parent)).map(|_| true),
+        parent: note.in_reply_to.as_ref().map(Url::to_string),
         asks_consent: (note.quote.is_some() && draft.state.is_some()).then_some(note.asks_consent),
         uri: note.id.to_string(),
         url: note.url.as_ref().filter(|url| **url != note.id).map(Url::to_string),

@@ -28,7 +28,18 @@ pub(super) async fn apply_to_all(site: &Site) -> ApiResult<()> {
 /// Applies the rules to an account that has just been stored.
 pub(super) async fn apply_to_new(site: &Site, actor: &RemoteActor, user: UserId) -> ApiResult<()> {
     let (uri, handle) = (actor.uri.clone(), actor.handle.clone());
-    apply(site, &RemoteAccount { user, uri, handle, suspension: SanctionState::Off, silence: SanctionState::Off }).await
+    apply(
+        site,
+        &RemoteAccount {
+            user,
+            uri,
+            handle,
+            suspension: SanctionState::Off,
+            silence: SanctionState::Off,
+            suspended_at_origin: None,
+        },
+    )
+    .await
 }
 
 async fn apply(site: &Site, account: &RemoteAccount) -> ApiResult<()> {

@@ -20,6 +20,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::Received;
 use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::PostId;
@@ -64,7 +65,11 @@ impl CommandRequest {
     /// The account that the steps write as, if the caller may send this command.
     pub(crate) fn authorize(&self, rows: &dyn Rows, held: &VersionVector) -> Result<UserId, Refusal> {
         let user = devices::authenticate_writer(rows, &self.key, self.rules.source)?;
-        if matches!(*self.command.0, Action::Receive(_)) {
+        if let Action::Receive(received) = &*self.command.0 {
+            // The actor says when a suspension by its own server ends.
+            if !received.is_retraction() && !matches!(received, Received::Actor(_)) {
+                crate::social::moderation::check_active(rows, user)?;
+            }
             return if is_remote_key(&self.key) { Ok(user) } else { Err(not_allowed()) };
         }
         if matches!(*self.command.0, Action::ExpireRemote(..) | Action::AdvanceBulk(_)) && user != operator_id() {

@@ -70,7 +70,7 @@ impl Remote<'_> {
     /// A public post whose URI has this path.
     pub(crate) fn note(self, path: &str, words: &str) -> RemoteDraft {
         let mut draft = RemoteDraft {
-            post: RemotePost { key: UserId::NOBODY, updated: None, body: Body::default() },
+            post: RemotePost { key: UserId::NOBODY, updated: None, body: Body::default(), missing_parent: None },
             text: text(words),
             presentation: Presentation::default(),
             visibility: Visibility::Public,
@@ -100,7 +100,7 @@ pub(crate) fn current(name: &str, first: Option<&Host>) -> Host {
 
 /// Builds the derived rows of a host.
 pub(crate) fn indexed(mut host: Host) -> Host {
-    while derived::is_due(&host.rows, limits::VERSION_12) {
+    while derived::is_due(&host.rows, crate::replica::meta::version(&host.rows).max(limits::VERSION_12)) {
         host.write(Write::Index);
     }
     host
@@ -131,6 +131,12 @@ pub(crate) fn connected() -> Host {
 pub(crate) fn connected_at_13() -> Host {
     let mut host = connected();
     host.write(Write::RaiseVersion(limits::VERSION_13));
+    indexed(host)
+}
+
+/// The same host at version 14.
+pub(crate) fn upgraded(mut host: Host) -> Host {
+    host.write(Write::RaiseVersion(limits::VERSION_14));
     indexed(host)
 }
 

@@ -14,7 +14,7 @@ use crate::dispatch::commands::plan::Plan;
 use crate::dispatch::commands::stored::{CommandRequest, Performed, StoredFacts};
 use crate::replica::fork::Conflict;
 use crate::replica::requests::RequestRow;
-use crate::social::federation::settle;
+use crate::social::federation::{orphans, settle};
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Seq, UserId};
@@ -52,8 +52,8 @@ impl Writer<'_> {
         // A single step is rejected before it writes.
         let savepoint = (plan.steps.len() > 1).then(|| self.commit.savepoint());
         let mut result = self.steps(request, user, &mut plan);
-        if let (Action::Receive(_), Ok(Some(accepted))) = (&*request.command.0, &mut result) {
-            self.settle(user, &plan, accepted);
+        if let (Action::Receive(received), Ok(Some(accepted))) = (&*request.command.0, &mut result) {
+            self.settle(user, received, &plan, accepted);
         }
         let created = self.commit.meta().entries() - entries;
         match savepoint {
@@ -92,8 +92,8 @@ impl Writer<'_> {
         Ok(all.into_iter().next().zip(latest).map(|(first, entry)| Accepted { entry, ..first }))
     }
 
-    /// Corrects the record that a received activity concerns. The acknowledgement covers the correction.
-    fn settle(&mut self, user: UserId, plan: &Plan, accepted: &mut Accepted) {
+    /// Corrects the record or the thread that a received activity concerns. The acknowledgement covers the correction.
+    fn settle(&mut self, user: UserId, received: &Received, plan: &Plan, accepted: &mut Accepted) {
         let conflicts = Vec::from_iter(plan.steps.iter().filter_map(|step| {
             let row =
                 RequestRow::<Payload>::get(&self.commit.rows, user, &step.id).filter(|row| row.kind == Kind::Record)?;
@@ -101,6 +101,9 @@ impl Writer<'_> {
         }));
         let before = self.commit.next_id();
         settle::after(&mut self.commit, &conflicts);
+        if let Received::Post(draft) = received {
+            orphans::after_arrival(&mut self.commit, user, draft);
+        }
         if let Some(next) = self.commit.next_id().filter(|next| Some(*next) != before) {
             accepted.entry = EntryId { seq: Seq(next.seq.0 - 1), ..next };
         }

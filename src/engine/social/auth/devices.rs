@@ -67,6 +67,10 @@ pub(crate) fn authenticate_writer(rows: &dyn Rows, key: &PublicKey, source: Sour
     match job_account(key) {
         Some(user) if source == Source::Door => moderation::check_job(rows, user).map(|()| user),
         Some(_) => Err(not_registered()),
+        // A suspended remote account may still take things back. The authorization of its commands checks that.
+        None if source == Source::Door && gaggle_protocol::model::remote::is_remote_key(key) => {
+            moderation::check_not_deleted(rows, UserId::of(key)).map(|()| UserId::of(key))
+        }
         None => authenticate(rows, UserId::of(key)),
     }
 }

@@ -1,8 +1,8 @@
 //! Distinguishes a retried activity from a new one with the same id, by the times at which it and its undo arrived.
 //!
 //! Most servers give each activity a new id. Some derive it from the two accounts, so that a follow after an unfollow has
-//! the id of the first. Nothing in such an activity differs from a retry, except time: a server retries soon if it has
-//! lost our response. So an id that arrives again after [`limits::ACTIVITY_RETRY_WINDOW`] is a new activity.
+//! the id of the first. Nothing in such an activity differs from a retry. It counts as new if its toggle has ended since it
+//! last arrived, or if that was over [`limits::ACTIVITY_RETRY_WINDOW`] ago: a server retries soon if it has lost our response.
 //!
 //! For eight days, an `Undo` stands in for an activity that has never arrived. An id is rejected if it names another
 //! object than before, or has counted 32 times within the retention.
@@ -10,14 +10,14 @@
 #[cfg(test)]
 mod tests;
 
-use crate::replica::keys;
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::replica::{keys, meta};
 use crate::social::tables::calendar;
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_base::{capability, limits};
 use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
@@ -89,11 +89,18 @@ impl<'a> Arrivals<'a> {
     /// Whether the latest activity is undone. If none has arrived: whether one that arrives at `now` is.
     pub(crate) fn is_undone(&self, now: Wall) -> bool {
         let Some(undo) = self.last_undo() else { return false };
+        let first_ids = [Form::Write, Form::Marker].map(|form| self.first_id(Purpose::Activity, form));
+        // A retry is never stored under a further id.
+        let is_renewal = |(id, row): &Stored| {
+            !first_ids.contains(id) && !is_marker(&row.subject) && row.entries.iter().any(|entry| entry.hlc > undo)
+        };
+        if self.activities.iter().any(is_renewal) && meta::version(self.rows) >= capability::INBOX_RECOVERY {
+            return false;
+        }
         let (calendar, times) = (calendar::load(self.rows), self.times(Purpose::Activity));
         let is_retry = |first: Hlc, next: Hlc| is_within_window(calendar.date(first), calendar.date(next));
         let latest = times.iter().copied().reduce(|first, next| if is_retry(first, next) { first } else { next });
         // An undo overtakes an activity only if no attempt to deliver that has succeeded, and those end after a week.
-        let first_ids = [Form::Write, Form::Marker].map(|form| self.first_id(Purpose::Activity, form));
         let is_first = latest == times.first().copied() && self.activities.iter().all(|(id, _)| first_ids.contains(id));
         let is_overtaken = calendar.date(undo) >= request_age::horizon(latest.map_or(now, |at| calendar.date(at)));
         latest.is_some_and(|at| at <= undo) || (is_first && is_overtaken)
@@ -103,6 +110,13 @@ impl<'a> Arrivals<'a> {
     pub(crate) fn is_retry(&self, now: Wall) -> bool {
         let last = self.times(Purpose::Activity).pop();
         last.is_some_and(|last| is_within_window(calendar::load(self.rows).date(last), now))
+    }
+
+    /// Whether an activity whose toggle is off starts it again, however soon it arrives. One that its undo has overtaken
+    /// does not. Nor does one of another Gaggle, which gives each activity its own id.
+    pub(crate) fn may_renew(&self, uri: &str, now: Wall) -> bool {
+        let is_overtaken = self.is_undone(now) && self.times(Purpose::Activity).pop() > self.last_undo();
+        !is_overtaken && !uri.contains("/@~")
     }
 
     /// Whether a further undo is stored. It may be meant for an activity that only another host knows so far.

@@ -11,6 +11,7 @@
 //! | [`reads`] | what gateways need to send, verify and serve |
 //! | [`arrivals`] | distinguishes a retried activity from a new one with the same id |
 //! | [`settle`] | makes likes, boosts, follows, blocks and votes agree with activities that arrive in any order |
+//! | [`orphans`], [`missing`] | joins replies to parents that arrive later; hides posts that their server does not find |
 //! | [`expiry`] | finds the remote posts and activities that nobody here needs any more |
 //! | [`accounts`], `history` | which remote accounts, and which old writes of their toggles, are still needed |
 //! | [`size`] | keeps responses with long remote posts and profiles within a frame |
@@ -21,7 +22,9 @@ pub(crate) mod arrivals;
 pub(crate) mod collections;
 pub(crate) mod expiry;
 mod history;
+pub(crate) mod missing;
 mod moves;
+pub(crate) mod orphans;
 pub(crate) mod outbox;
 pub(crate) mod reach;
 pub(crate) mod reads;

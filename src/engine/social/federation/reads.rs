@@ -1,6 +1,6 @@
 //! The reads with which gateways send, verify and serve ActivityPub documents.
 
-use super::{moves, reach};
+use super::{missing, moves, reach};
 use crate::replica::meta;
 use crate::replica::rows::{self, Walk};
 use crate::social::accounts::profile;
@@ -45,6 +45,8 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
         FederationQuery::Uris(all) => Value::of(&Vec::from_iter(all.iter().take(max).map(|one| uri(view, &base, one)))),
         FederationQuery::Account(user) => Value::of(&account(view, *user)),
         FederationQuery::RemoteAccounts(after) => Value::of(&remote_accounts(view, *after)),
+        FederationQuery::RemoteAccount(user) => Value::of(&remote_account(view, *user)),
+        FederationQuery::MissingPosts(from, to) => Value::of(&missing::due(view, *from..*to)),
         FederationQuery::Outbox(after) => Value::of(&outbox(view, Collection::Outbox, *after)),
         FederationQuery::Delayed(after) => Value::of(&outbox(view, Collection::Delayed, *after)),
         FederationQuery::Inboxes(outgoing, after) => Value::of(&reach::inboxes(view, outgoing, *after)),
@@ -66,7 +68,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
 }
 
 /// A local post that stays on the site does not exist for other servers.
-fn lookup(view: View<'_>, base: &str, uri: &str) -> Option<Object> {
+pub(super) fn lookup(view: View<'_>, base: &str, uri: &str) -> Option<Object> {
     let rows = view.rows;
     match Object::of_local_uri(base, uri) {
         Some(Object::Account(user) | Object::Post(PostId { author: user, .. })) if names::is_remote(rows, user) => None,
@@ -114,6 +116,11 @@ fn some_of(ids: Ids<'_>, after: Option<UserId>) -> (Vec<UserId>, Option<UserId>)
 }
 
 fn remote_accounts(view: View<'_>, after: Option<UserId>) -> Page<RemoteAccount> {
+    let (users, next) = some_of(Ids::accounts(view.rows), after);
+    Page { items: users.into_iter().filter_map(|user| remote_account(view, user)).collect(), next }
+}
+
+fn remote_account(view: View<'_>, user: UserId) -> Option<RemoteAccount> {
     let sanction =
         |collection, user| match records::last(view.rows, operator_id(), collection, &RecordKey::Account(user)) {
             Some((_, row)) if row.is_on() && row.cause.request.as_str().starts_with(DOMAIN_SANCTION) => {
@@ -122,13 +129,10 @@ fn remote_accounts(view: View<'_>, after: Option<UserId>) -> Page<RemoteAccount>
             Some((_, row)) if row.is_on() => SanctionState::ByModerator,
             Some(_) | None => SanctionState::Off,
         };
-    let (users, next) = some_of(Ids::accounts(view.rows), after);
-    let items = users.into_iter().filter_map(|user| {
-        let actor = remote::actor(view.rows, user)?;
-        let (suspension, silence) = (sanction(Collection::Suspend, user), sanction(Collection::Silence, user));
-        Some(RemoteAccount { user, uri: actor.uri, handle: actor.handle, suspension, silence })
-    });
-    Page { items: items.collect(), next }
+    let actor = remote::actor(view.rows, user)?;
+    let (suspension, silence) = (sanction(Collection::Suspend, user), sanction(Collection::Silence, user));
+    let suspended_at_origin = remote::profile(view.rows, user)?.suspended;
+    Some(RemoteAccount { user, uri: actor.uri, handle: actor.handle, suspension, silence, suspended_at_origin })
 }
 
 fn outbox(view: View<'_>, collection: Collection, after: Option<UserId>) -> Page<(UserId, Outgoing)> {

@@ -141,6 +141,7 @@ fn is_announced(viewer: &Viewer<'_>, post: &PostView) -> bool {
     let author = post.details.user;
     post.visibility() != Visibility::Direct
         && viewer.view.post(&post.post_id()).is_some_and(|item| !item.is_imported(viewer.view.rows))
+        && !post.details.has_unknown_parent()
         && post.details.reply_to.as_ref().is_none_or(|parent| parent.author == author)
         && Follows::new(viewer.view).is_following(viewer.user, author)
         && viewer.preferences.follow_admits(author, &post.details)

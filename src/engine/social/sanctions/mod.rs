@@ -7,6 +7,7 @@ use crate::social::bulk::state::Pass;
 use crate::social::declaration::prelude::*;
 use crate::social::moderation;
 use crate::social::posts::publish;
+use crate::social::tables::policy::marks_missing_post;
 use gaggle_base::id::RequestId;
 use gaggle_protocol::model::users::admin::Warning;
 
@@ -53,6 +54,9 @@ fn admit_deletion_order(cx: Context<'_>, record: &Record) -> Result<(), Refusal>
 }
 
 fn removal_topics(owner: UserId, record: &Record) -> Vec<Topic> {
+    if record.value == Value::On && marks_missing_post(record, owner) {
+        return vec![Topic::Revisions, Topic::Missing];
+    }
     marked(owner, record).into_iter().chain((record.value == Value::On).then_some(Topic::Revisions)).collect()
 }
 

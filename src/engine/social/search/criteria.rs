@@ -123,7 +123,10 @@ impl Candidate<'_> {
                 .and_then(|link| embeds::link_preview(viewer.view.rows, &self.id(), &link))
                 .is_some(),
             Property::Quote => extension.quote.is_some(),
-            Property::Reply => reply_to.as_ref().is_some_and(|parent| viewer.may_know_parent(parent, extension)),
+            Property::Reply => {
+                self.post.is_orphan()
+                    || reply_to.as_ref().is_some_and(|parent| viewer.may_know_parent(parent, extension))
+            }
             Property::Sensitive => options.is_some_and(|options| options.sensitive || options.warning.is_some()),
             Property::Language(wanted) => options.and_then(|options| options.language.as_ref()).is_some_and(|code| {
                 let code = code.as_str().to_ascii_lowercase();

@@ -164,7 +164,16 @@ pub trait Declared: Copy {
 
 /// Whether only operators may write a record, and `owner` is not an operator.
 pub(crate) fn is_forbidden_to(record: &Record, owner: UserId) -> bool {
-    record.collection.is_for_operators() && owner != operator_id() && !record.deletes_account_of(owner)
+    record.collection.is_for_operators()
+        && owner != operator_id()
+        && !record.deletes_account_of(owner)
+        && !marks_missing_post(record, owner)
+}
+
+/// Whether a removal is in the name of a remote post's own author, because that server does not find it.
+pub(crate) fn marks_missing_post(record: &Record, owner: UserId) -> bool {
+    let (Collection::Remove, RecordKey::Post(post)) = (record.collection, &record.key) else { return false };
+    post.author == owner && gaggle_protocol::model::activity_id::parse(&post.request).is_some()
 }
 
 /// Rejects a record that does not match the declaration of its collection.

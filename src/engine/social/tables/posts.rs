@@ -52,6 +52,11 @@ impl<'a> PostRow<'a> {
         Some([text, warning.flatten().unwrap_or_default()])
     }
 
+    /// Whether it is a remote reply that still waits for its parent.
+    pub(crate) fn is_orphan(&self) -> bool {
+        self.reply_to.is_none() && self.extension.federated.as_ref().is_some_and(|one| one.missing_parent().is_some())
+    }
+
     pub(crate) fn into_post(self) -> Option<Post> {
         let Self { text, reply_to, presentation, extension, .. } = self;
         Some(build!(Post {
@@ -132,6 +137,7 @@ pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     }
     if let Some(Federated { mentions, remote: Some(remote), .. }) = post.extension.federated.as_deref() {
         topics.extend([Topic::Remote, Topic::Uri(remote.key)]);
+        topics.extend(remote.missing_parent.filter(|_| post.reply_to.is_none()).map(Topic::Orphans));
         topics.extend(mentions.iter().copied().filter(|_| post.extension.audience.is_none()).map(Topic::Inbox));
     }
     if let Some(parent) = &post.reply_to {
@@ -145,6 +151,12 @@ pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     topics.sort_unstable();
     topics.dedup();
     topics
+}
+
+/// The timestamp of a post's latest edit.
+pub(crate) fn last_edit(rows: &dyn Rows, post: &PostId) -> Option<Hlc> {
+    let edits = request(rows, post)?.revisions.into_iter().filter(|known| !known.change.is_late_parent());
+    edits.map(|known| known.entry.hlc).max()
 }
 
 /// What a deleted post replied to, if its delete recorded that.
@@ -162,7 +174,8 @@ pub(crate) fn notifying_edit(rows: &dyn Rows, post: &PostId, user: UserId) -> Op
 /// The keys of an edit or a delete in all lists that have it.
 fn revision_keys(author: UserId, known: &KnownRevision<Change>) -> Vec<Vec<u8>> {
     let notified = known.change.notifies.iter().flatten().copied().map(Topic::Inbox);
-    let topics = notified.chain(known.change.parent.clone().map(Topic::DeletedReplies)).chain([Topic::Revisions]);
+    let parent = known.change.parent.clone().filter(|_| known.change.is_delete());
+    let topics = notified.chain(parent.map(Topic::DeletedReplies)).chain([Topic::Revisions]);
     topics.map(|topic| keys::listed(&topic.key(), known.entry.timestamp(), author)).collect()
 }
 

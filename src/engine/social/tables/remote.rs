@@ -74,7 +74,12 @@ pub(crate) fn federated(rows: &dyn Rows, post: &PostId) -> Option<Box<Federated>
 
 /// The remote post with this URI. If several accounts of its server claim that, the first one has it.
 pub(crate) fn post_by_uri(rows: &dyn Rows, uri: &str) -> Option<PostId> {
-    let (prefix, mut item) = (Topic::Uri(key_of(uri)).key(), None);
+    post_by_key(rows, key_of(uri))
+}
+
+/// [`post_by_uri`] by the hash of the URI.
+pub(crate) fn post_by_key(rows: &dyn Rows, key: UserId) -> Option<PostId> {
+    let (prefix, mut item) = (Topic::Uri(key).key(), None);
     rows.ascend(Table::Topics, &prefix, &keys::end(&prefix), &mut |key, value| {
         item = Item::parse(Table::Topics, key, value);
         Walk::Stop

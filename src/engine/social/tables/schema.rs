@@ -85,7 +85,9 @@ impl payload::Payload for Payload {
     }
 
     fn may_conflict(&self, id: &RequestId) -> bool {
-        matches!(self, Self::Record(_)) && activity_id::parse(id).is_some()
+        // A reply and its parent may have reached different hosts.
+        matches!(self, Self::Post(post) if post.extension.federated.is_some())
+            || (matches!(self, Self::Record(_)) && activity_id::parse(id).is_some())
     }
 
     fn is_erasable(id: &RequestId, kind: Kind, subject: &[u8]) -> bool {

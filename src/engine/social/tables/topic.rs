@@ -51,6 +51,10 @@ pub enum Topic {
     Remote,
     /// The remote post whose URI has this hash.
     Uri(UserId),
+    /// The remote replies that wait for the post whose URI has this hash.
+    Orphans(UserId),
+    /// Each time a remote post was hidden because its server did not find it.
+    Missing,
 }
 
 impl Topic {
@@ -78,6 +82,8 @@ impl Topic {
             Self::DeletedReplies(post) => keys::join([&[11], &post.key()]),
             Self::Remote => vec![100],
             Self::Uri(hash) => keys::join([&[101], &hash.0]),
+            Self::Orphans(hash) => keys::join([&[108], &hash.0]),
+            Self::Missing => vec![109],
         }
     }
 }

@@ -197,7 +197,7 @@ impl<'a> Renderer<'a> {
         let PostRow { cause, text, reply_to, presentation, extension } = row;
         let id = PostId { author, request: cause.request };
         // An edit takes effect as soon as the host has it, so its timestamp does too.
-        let edited = || posts::request(self.view.rows, &id)?.revisions.iter().map(|known| known.entry.hlc).max();
+        let edited = || posts::last_edit(self.view.rows, &id);
         let given = (!cause.entries.also.is_empty()).then(|| given_id::of(self.view.rows, &id)).flatten();
         let mut details = build!(PostDetails {
             user: author,

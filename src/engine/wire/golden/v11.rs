@@ -42,7 +42,7 @@ fn body() -> Body {
 }
 
 fn remote_post() -> RemotePost {
-    RemotePost { key: user(), updated: Some(Wall(5)), body: body() }
+    RemotePost { key: user(), updated: Some(Wall(5)), body: body(), missing_parent: None }
 }
 
 fn emojis() -> Vec<RemoteEmoji> {
@@ -76,6 +76,7 @@ fn profile() -> Profile {
         featured: Some("f".into()),
         username: None,
         details: None,
+        suspended: None,
         migration: migration(),
     };
     build!(Profile { remote: Some(Box::new(remote)), ..Profile::default() })
@@ -232,7 +233,14 @@ fn responses() -> Vec<Sample> {
         migration: migration(),
     };
     let (suspension, silence) = (SanctionState::ByDomain, SanctionState::ByModerator);
-    let account = RemoteAccount { user: user(), uri: "u".into(), handle: "h".into(), suspension, silence };
+    let account = RemoteAccount {
+        user: user(),
+        uri: "u".into(),
+        handle: "h".into(),
+        suspension,
+        silence,
+        suspended_at_origin: None,
+    };
     vec![
         value("AccountState", state),
         value("Page.accounts", Page { items: vec![account], next: Some(user()) }),

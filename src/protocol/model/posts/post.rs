@@ -232,8 +232,8 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        if self.federated.is_some() {
-            return limits::VERSION_11;
+        if let Some(federated) = &self.federated {
+            return federated.since();
         }
         if self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some()) {
             return limits::VERSION_10;
@@ -309,6 +309,13 @@ impl Post {
     #[must_use]
     #[doc(hidden)]
     pub fn revised(mut self, change: &Change) -> Self {
+        if change.is_late_parent() {
+            if self.reply_to.is_none() {
+                // The change does not say who may read the parent. When in doubt, hide.
+                (self.reply_to, self.extension.has_restricted_parent) = (change.parent.clone(), Some(true));
+            }
+            return self;
+        }
         // Two hosts may have stored the edits of a remote post in the wrong order.
         let versions = change.federated.as_deref().zip(self.extension.federated.as_deref());
         if versions.is_some_and(|(new, current)| new.is_outdated_by(current)) {
@@ -393,7 +400,7 @@ pub struct Change {
     #[n(21)]
     #[doc(hidden)]
     pub notifies: Option<Vec<UserId>>,
-    /// What a deleted post replied to, which keeps its thread connected.
+    /// What a deleted post replied to, which keeps its thread connected. With a text, see [`Self::is_late_parent`].
     #[n(22)]
     #[doc(hidden)]
     pub parent: Option<PostId>,
@@ -415,6 +422,12 @@ impl Change {
     /// Whether it deletes the post.
     pub fn is_delete(&self) -> bool {
         self.text.is_none()
+    }
+
+    /// Whether it is no edit, and only gives a remote reply the parent that arrived after it. Its text is ignored.
+    #[doc(hidden)]
+    pub fn is_late_parent(&self) -> bool {
+        !self.is_delete() && self.parent.is_some()
     }
 
     /// The change as a client requested it, without what admission adds or consumes.
@@ -446,8 +459,11 @@ impl Change {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        if self.federated.is_some() {
-            return limits::VERSION_11;
+        if self.is_late_parent() {
+            return limits::VERSION_14;
+        }
+        if let Some(federated) = &self.federated {
+            return federated.since();
         }
         if self.audience.is_some() || self.exclusions.is_some() {
             return limits::VERSION_10;

@@ -29,8 +29,13 @@ pub(super) fn approve(sender: Sender<'_>, plan: &mut Plan, post: &PostId, intera
 }
 
 pub(super) fn revoke(sender: Sender<'_>, plan: &mut Plan, quote: &PostId) {
+    update(sender, plan, Collection::QuoteRevocation, RecordKey::Post(quote.clone()), Value::On);
+    remove_stamp(sender, plan, quote);
+}
+
+/// Without a revocation, this makes a quote pending again.
+pub(super) fn remove_stamp(sender: Sender<'_>, plan: &mut Plan, quote: &PostId) {
     let key = RecordKey::Post(quote.clone());
-    update(sender, plan, Collection::QuoteRevocation, key.clone(), Value::On);
     if let all @ Stamps { quote: Some(_), .. } = stamps(sender, &key) {
         update(sender, plan, Collection::Stamps, key, Value::of(&Stamps { quote: None, ..all }));
     }

@@ -48,6 +48,9 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
         if arrival == Arrival::Update && is_same_second && !is_known_version(sender, &id, &draft) {
             draft.post.updated = latest.map(|latest| Wall(latest.0 + 1));
         }
+        if arrival != Arrival::Create || stored.is_none() {
+            update(sender, plan, Collection::Remove, RecordKey::Post(id.clone()), Value::Off);
+        }
         // A `Create` of a stored post is a retry, with the counts and the policy of its first attempt.
         if stored.is_none() || (arrival != Arrival::Create && (is_same_second || draft.post.updated >= latest)) {
             store_state(sender, plan, &id, state);
@@ -157,6 +160,14 @@ fn poll(draft: &RemoteDraft, created: Wall) -> Option<Box<Poll>> {
 
 pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: UserId) {
     plan.push_as(derived_id("delete", key), Operation::delete(post_id(sender, key)), Condition::Always);
+}
+
+/// Hides a post that its server does not find. For a restricted post, that is the normal response.
+pub(super) fn hide(sender: Sender<'_>, plan: &mut Plan, key: UserId) {
+    let id = post_id(sender, key);
+    if posts::audience(sender.view.rows, &id).is_none() {
+        update(sender, plan, Collection::Remove, RecordKey::Post(id), Value::On);
+    }
 }
 
 /// Other servers send each choice as an activity of its own.

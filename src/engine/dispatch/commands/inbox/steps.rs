@@ -21,6 +21,10 @@ pub(crate) struct Sender<'a> {
 }
 
 impl Sender<'_> {
+    pub(super) fn has_recovery(&self) -> bool {
+        meta::version(self.view.rows) >= capability::INBOX_RECOVERY
+    }
+
     pub(super) fn has_full_federation(&self) -> bool {
         meta::version(self.view.rows) >= capability::FULL_FEDERATION
     }

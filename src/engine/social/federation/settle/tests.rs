@@ -1,7 +1,9 @@
 //! Undos and votes that arrive in any order, and on different sides of a partition.
 
 use crate::service::testing::club::{ANN, lock, merge, text};
-use crate::service::testing::federation::{FAY, HOUR, arrive, connected, current, is_on, snapshot_parts, toggles};
+use crate::service::testing::federation::{
+    FAY, HOUR, arrive, connected, current, is_on, snapshot_parts, toggles, upgraded,
+};
 use crate::service::testing::host::{Host, user};
 use crate::social::federation::arrivals::Arrivals;
 use crate::social::tables::follows::Follows;
@@ -173,6 +175,19 @@ fn an_id_counts_again_once_it_cannot_be_a_retry() {
             arrive(&mut host, &one.0, order);
             assert_eq!(is_on(&host, &one), expected, "{:?} {order}", one.1);
             assert_eq!(current("c", Some(&host)).store_state().digest, host.store_state().digest);
+        }
+    }
+}
+
+#[test]
+fn an_id_counts_again_right_after_its_undo() {
+    let mut first = connected();
+    for one in toggles(&mut first) {
+        let [on, off] = [["aAa", "a1a", "aAaAa", "AaAa"], ["Aa", "Aaa", "aAaA", "aAaa1"]];
+        for order in on.into_iter().chain(off) {
+            let mut host = upgraded(current("b", Some(&first)));
+            arrive(&mut host, &one.0, order);
+            assert_eq!(is_on(&host, &one), on.contains(&order), "{:?} {order}", one.1);
         }
     }
 }

@@ -50,7 +50,7 @@ pub(super) struct RankedPost {
 impl RankedPost {
     pub(super) fn of(author: UserId, at: Timestamp, post: &PostRow<'_>) -> Option<Self> {
         let id = || PostId { author, request: post.cause.request.clone() };
-        (post.reply_to.is_none() && may_trend(post)).then(|| Self { id: id(), at })
+        (post.reply_to.is_none() && !post.is_orphan() && may_trend(post)).then(|| Self { id: id(), at })
     }
 
     pub(super) fn add(&self, rows: &mut dyn RowsMut) {

@@ -1,0 +1,57 @@
+//! Replies that arrive before their parents.
+
+use crate::service::testing::club::{ANN, merge, text};
+use crate::service::testing::federation::{BASE, EVE, FAY, Remote, connected, current, upgraded};
+use crate::service::testing::host::{Host, user};
+use crate::social::counts;
+use gaggle_base::build;
+use gaggle_protocol::model::federation::post_uri;
+use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
+use gaggle_protocol::model::record::key_of;
+use gaggle_protocol::model::remote::RemoteContent;
+
+fn orphan(host: &mut Host, author: Remote<'_>, path: &str, parent: &str) -> PostId {
+    let mut draft = author.note(path, path);
+    (draft.post.missing_parent, draft.mentions) = (Some(key_of(parent)), vec![user(ANN)]);
+    host.store_with(author, draft, &RemoteContent { parent: Some(parent.to_owned()), ..author.content(path, path) })
+}
+
+fn parent(host: &Host, reply: &PostId) -> Option<PostId> {
+    host.view(ANN, reply).unwrap().details.reply_to
+}
+
+fn two_hosts() -> [Host; 2] {
+    let first = connected();
+    [current("b", Some(&first)), first].map(upgraded)
+}
+
+#[test]
+fn a_reply_joins_its_parent_from_the_other_side_of_a_partition() {
+    let [mut one, mut other] = two_hosts();
+    let reply = orphan(&mut one, FAY, "reply", &EVE.url("root"));
+    let root = other.store(EVE, "root", |_| {});
+    other.pull(&one);
+    merge(&mut one, &mut other);
+    for host in &[one, other].map(upgraded) {
+        let details = host.view(ANN, &reply).unwrap().details;
+        assert_eq!((details.reply_to, details.edited), (Some(root.clone()), None));
+        assert_eq!(host.view(ANN, &root).unwrap().details.replies, 1);
+        assert_eq!(counts::verify(&host.rows), Some(Vec::new()));
+    }
+}
+
+#[test]
+fn only_its_audience_joins_a_local_post() {
+    let [mut one, mut other] = two_hosts();
+    let root = one.publish(ANN, build!(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("hi")) }));
+    let replies = [EVE, FAY].map(|author| orphan(&mut other, author, "reply", &post_uri(BASE, &root)));
+    other.pull(&one);
+    assert_eq!(replies.map(|reply| parent(&other, &reply)), [Some(root), None]);
+}
+
+#[test]
+fn replies_form_no_cycle() {
+    let mut host = upgraded(connected());
+    let [a, b, c] = [("a", "b"), ("b", "a"), ("c", "c")].map(|(own, to)| orphan(&mut host, FAY, own, &FAY.url(to)));
+    assert_eq!([&a, &b, &c].map(|post| parent(&host, post)), [None, Some(a.clone()), None]);
+}
