@@ -72,3 +72,5 @@ pub const ENTRANCE: u16 = limits::VERSION_14;
 pub const STANDING: u16 = limits::VERSION_14;
 /// Remote replies join their parents later, a missing remote post is only hidden, and an undone activity's id counts again.
 pub const INBOX_RECOVERY: u16 = limits::VERSION_14;
+/// Public posts go to relays, and changes to the servers that have fetched a post.
+pub const WIDER_REACH: u16 = limits::VERSION_14;

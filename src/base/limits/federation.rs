@@ -46,3 +46,7 @@ pub const LATE_REPLIES_MAX: usize = 500;
 pub const MISSING_POST_PAUSE: Duration = Duration::from_secs(60);
 /// The number of those fetches. The last is after almost six days.
 pub const MISSING_POST_FETCHES: u32 = 14;
+/// Remote accounts whose signed fetch of one post is remembered, so that they get its changes. Each costs a record.
+pub const POST_FETCHERS_MAX: usize = 500;
+/// The ids that are undone when a toggle ends. It has several after a repeated follow, or after a partition.
+pub const UNDONE_IDS_MAX: usize = 8;

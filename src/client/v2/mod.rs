@@ -121,7 +121,9 @@ pub use gaggle_protocol::model::users::preferences::Preferences;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::{notification_filter, site_notice};
 #[doc(hidden)]
-pub use gaggle_protocol::model::{consent, federation as federation_model, relay, remote, tagged};
+pub use gaggle_protocol::model::{
+    consent, delivery as delivery_model, federation as federation_model, relay, remote, tagged,
+};
 #[doc(hidden)]
 pub use gaggle_protocol::reads;
 

@@ -14,13 +14,18 @@
 //! | 2xx | the next activity |
 //! | no response, 408, 429, most 5xx | retry after 2 seconds, doubling up to an hour, or as `Retry-After` says |
 //! | 401, 500 | the same for this sender alone; after eight in a row, its later activities may pass |
+//! | 404; 403 unless the activity is news | the same, but they pass at once: a proxy may be repaired, or a block end |
 //! | any other | this activity is dropped |
+//!
+//! The queue of a server that this site blocks waits until the block ends, however long that takes.
 //!
 //! The gateway keeps a million queue entries in memory, and each server's first 100 beyond that. The rest waits in the
 //! store.
 
 #[cfg(test)]
 mod simulation;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -71,8 +76,12 @@ pub enum Attempt {
     Rejected(String),
     /// The server is unreachable or overloaded. It may have asked for a pause of so many seconds.
     Failed(String, Option<u64>),
-    /// The cluster could not be read. That says nothing about the server.
+    /// The cluster could not be read, or is not ready. That says nothing about the server.
     Postponed,
+    /// The server does not want this activity at present, but may take the sender's others.
+    Declined(String),
+    /// Nothing was sent, because this site blocks the server. Call [`Deliveries::retry`] when that ends.
+    Withheld,
 }
 
 /// A write that records progress.
@@ -163,7 +172,7 @@ impl Server {
     }
 
     /// Pauses a sender whose activity was rejected. Returns since when all its activities have been.
-    fn reject(&mut self, now: Wall, sent: Place, sender: UserId) -> Wall {
+    fn reject(&mut self, now: Wall, sent: Place, sender: UserId, attempt: &Attempt) -> Wall {
         let new = || Rejected { since: now, rejections: 0, not_before: now, may_be_passed: false };
         let rejected = self.rejected.entry(sender).or_insert_with(new);
         if now > after(rejected.not_before, PAUSE_LIMIT) {
@@ -171,13 +180,28 @@ impl Server {
         }
         rejected.not_before = after(now, Duration::from_secs(BACKOFF.pause(rejected.rejections)));
         rejected.rejections = rejected.rejections.saturating_add(1);
-        let gives_way = rejected.rejections.is_multiple_of(REJECTIONS_MAX);
+        let gives_way = rejected.rejections.is_multiple_of(REJECTIONS_MAX)
+            || (sent.0 == 0 && matches!(attempt, Attempt::Declined(_)));
         rejected.may_be_passed = gives_way || sent.0 > 0;
         if gives_way {
             self.queue.remove(&sent);
             self.queue.insert((sent.0 + 1, sent.1), sender);
         }
         rejected.since
+    }
+
+    /// The activities that are queued again later, such as all but the last edit of a post.
+    fn repeats(&self, items: &BTreeMap<UserId, Item>) -> Vec<Place> {
+        let mut seen = BTreeSet::new();
+        let mut is_repeat = |Item { outgoing, .. }: &Item| {
+            !seen.insert((
+                outgoing.actor,
+                tagged::encode(&outgoing.activity),
+                outgoing.to.clone(),
+                outgoing.to_followers,
+            ))
+        };
+        self.queue.keys().rev().filter(|(_, key)| items.get(key).is_some_and(&mut is_repeat)).copied().collect()
     }
 
     /// Whether an activity is among the first of its queue.
@@ -280,6 +304,15 @@ impl Deliveries {
         self.items.insert(key, Item { outgoing, waiting, write_at: None });
     }
 
+    /// Ends the pauses of a server's queue. If it fails again, they start short.
+    pub fn retry(&mut self, now: Wall, id: ServerId) {
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        (server.failures, server.not_before) = (server.failures.min(1), now);
+        server.rejected.clear();
+        let next = server.next(now).map(|(at, _)| at);
+        self.schedule(id, next);
+    }
+
     /// Starts an attempt, if one is due. Each must be ended with [`Self::finish`].
     pub fn poll_send(&mut self, now: Wall) -> Option<(ServerId, UserId)> {
         // A time beyond the longest pause was set while the clock was ahead.
@@ -301,7 +334,11 @@ impl Deliveries {
         let Some(sent) = server.sending.take() else { return };
         self.sending[server.class()] -= 1;
         server.status.origin = origin.unwrap_or_else(|| std::mem::take(&mut server.status.origin));
-        if let Attempt::Refused(error) | Attempt::Rejected(error) | Attempt::Failed(error, _) = &attempt {
+        if let Attempt::Refused(error)
+        | Attempt::Rejected(error)
+        | Attempt::Declined(error)
+        | Attempt::Failed(error, _) = &attempt
+        {
             // Nothing is known of a time without attempts, so an earlier failure does not count towards giving up.
             if server.status.last_error.as_ref().is_some_and(|(at, _)| now > after(*at, PAUSE_LIMIT)) {
                 (server.failures, server.status.failing_since) = (0, None);
@@ -320,7 +357,13 @@ impl Deliveries {
                 server.status.last_success =
                     server.status.last_success.max((attempt == Attempt::Delivered).then_some(now));
             }
-            Attempt::Rejected(_) | Attempt::Failed(..) => {
+            Attempt::Withheld => {
+                (server.failures, server.status.failing_since) = (0, None);
+                server.rejected.clear();
+                (ended, server.not_before) =
+                    (server.repeats(&self.items), after(now, Duration::from_secs(BACKOFF.max)));
+            }
+            Attempt::Rejected(_) | Attempt::Declined(_) | Attempt::Failed(..) => {
                 ended = Self::fail(now, server, (sent, sender), &attempt, &self.items)
             }
         }
@@ -352,18 +395,24 @@ impl Deliveries {
         let asked = if let Attempt::Failed(_, Some(seconds)) = attempt { *seconds } else { 0 };
         let pause = Duration::from_secs(BACKOFF.pause(server.failures).max(asked)).min(limits::DAY);
         server.failures = server.failures.saturating_add(1);
-        let rejected_since = matches!(attempt, Attempt::Rejected(_)).then(|| server.reject(now, sent, sender));
+        let rejected_since =
+            (!matches!(attempt, Attempt::Failed(..))).then(|| server.reject(now, sent, sender, attempt));
         // The age of an activity alone is no reason, because federation may have been off. A server that is gone gets
         // one attempt an hour, and collects no queue.
         let is_old = |time: Wall| now >= after(time, limits::DELIVERY_AGE_MAX);
-        let is_gone = is_old(*server.status.failing_since.get_or_insert(now));
+        // A server that blocks this site may still take an undo, so each activity gets its attempt there.
+        let is_broken = !matches!(attempt, Attempt::Declined(_));
+        let has_failed_long = is_old(*server.status.failing_since.get_or_insert(now));
+        let is_gone = has_failed_long && is_broken;
         if is_gone || rejected_since.is_none() {
             server.not_before = after(now, pause);
         }
         let is_hopeless = |((passes, key), by): &(&Place, &UserId)| {
             is_gone
-                || (**by == sender && rejected_since.is_some_and(is_old))
-                || (*passes > 0 && items.get(key).is_none_or(|item| is_old(item.outgoing.written)))
+                || (is_broken && **by == sender && rejected_since.is_some_and(is_old))
+                || (*passes > 0 && has_failed_long)
+                // A declined activity passes at its first attempt, and may be old because it was withheld.
+                || (*passes > u32::from(!is_broken) && items.get(key).is_none_or(|item| is_old(item.outgoing.written)))
         };
         server.queue.iter().filter(is_hopeless).map(|(place, _)| *place).collect()
     }

@@ -355,6 +355,12 @@ collections! {
         /// The reports by and about a deleted account stay. Only the primary writes it.
         KeptReports = 176,
     }
+    since limits::VERSION_14 => {
+        /// An admin's latest request to retry the queue of a server at once.
+        DeliveryRetry = 180,
+        /// The owner, a remote account, has fetched this local post with a signature.
+        Fetched = 181,
+    }
 }
 
 impl Serialize for Collection {

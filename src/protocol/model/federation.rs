@@ -457,11 +457,20 @@ pub enum FederationQuery {
     #[n(11)]
     Stamped(#[n(0)] UserId, #[n(1)] String),
     /// `Option<RemoteAccount>`. This query and the next are new in version 14.
-    #[n(20)]
+    #[n(12)]
     RemoteAccount(#[n(0)] UserId),
     /// The missing remote posts whose next fetch is due between two times: `Vec<PostId>`.
-    #[n(21)]
+    #[n(13)]
     MissingPosts(#[n(0)] Wall, #[n(1)] Wall),
+    /// Like `Inboxes`, with those that wait for the end of a block: `Page<Recipient>`. Version 14, as are the next two.
+    #[n(20)]
+    Recipients(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),
+    /// What must be sent now in place of a queued activity: `Vec<Activity>`.
+    #[n(21)]
+    Current(#[n(0)] Box<Outgoing>),
+    /// An account's followers on other servers than its own, after an id: `Page<Follower>`.
+    #[n(22)]
+    Followers(#[n(0)] UserId, #[n(1)] Option<UserId>),
 }
 
 /// Part of a list.

@@ -7,6 +7,7 @@ pub mod activity_id;
 pub mod cluster;
 pub mod collection;
 pub mod consent;
+pub mod delivery;
 pub mod federation;
 pub mod job;
 mod key;

@@ -5,6 +5,7 @@ use minicbor::{Decode, Encode};
 use super::cluster::alert::Incident;
 use super::cluster::{acme, host};
 use super::collection::Collection;
+use super::delivery::DeliveryRetry;
 use super::federation::{DomainRule, FederationSite, ServerStatus};
 use super::job;
 use super::relay::Relay;
@@ -80,6 +81,10 @@ impl OperatorRecord for DomainRule {
 
 impl OperatorRecord for ServerStatus {
     const COLLECTION: Collection = Collection::ServerStatus;
+}
+
+impl OperatorRecord for DeliveryRetry {
+    const COLLECTION: Collection = Collection::DeliveryRetry;
 }
 
 impl OperatorRecord for Relay {

@@ -24,9 +24,17 @@ pub struct Relay {
     /// Why the last attempt to subscribe has failed.
     #[n(4)]
     pub error: Option<String>,
+    /// Set if it gets the site's public posts. Once it has accepted, this is its inbox. Since cluster version 14.
+    #[n(5)]
+    pub publish_to: Option<String>,
 }
 
 impl Relay {
+    /// Whether its URL is that of an inbox, not of an actor.
+    pub fn names_inbox(&self) -> bool {
+        self.url.split(['?', '#']).next().is_some_and(|url| url.trim_end_matches('/').ends_with("/inbox"))
+    }
+
     /// The key of its record.
     pub fn key(&self) -> UserId {
         key_of(&self.url)

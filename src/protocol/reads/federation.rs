@@ -1,7 +1,8 @@
 //! What gateways and operators read in order to federate.
 
 use super::read::{Read, decoder};
-use crate::model::federation::{AccountState, FederationQuery, Object, Outgoing, Page, RemoteAccount};
+use crate::model::delivery::{Follower, Recipient};
+use crate::model::federation::{AccountState, Activity, FederationQuery, Object, Outgoing, Page, RemoteAccount};
 use crate::model::posts::post::PostId;
 use crate::model::requests::operation::Operation;
 use crate::model::requests::query::Query;
@@ -41,6 +42,21 @@ pub fn delayed(after: Option<UserId>) -> Read<Queue> {
 /// The inboxes that may get an activity now, for the accounts after an id.
 pub fn inboxes(outgoing: Box<Outgoing>, after: Option<UserId>) -> Read<Page<String>> {
     Read::tagged(Query::Federation(FederationQuery::Inboxes(outgoing, after)))
+}
+
+/// [`inboxes`], with those that wait for the end of a block.
+pub fn recipients(outgoing: Box<Outgoing>, after: Option<UserId>) -> Read<Page<Recipient>> {
+    Read::tagged(Query::Federation(FederationQuery::Recipients(outgoing, after)))
+}
+
+/// What must be sent now in place of a queued activity.
+pub fn current(outgoing: Box<Outgoing>) -> Read<Vec<Activity>> {
+    Read::tagged(Query::Federation(FederationQuery::Current(outgoing)))
+}
+
+/// An account's followers on other servers than its own, after an id.
+pub fn followers(user: UserId, after: Option<UserId>) -> Read<Page<Follower>> {
+    Read::tagged(Query::Federation(FederationQuery::Followers(user, after)))
 }
 
 /// A federated post, if `reader` may read it.

@@ -67,7 +67,7 @@ pub(super) async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
 async fn send(site: &Site, relay: &Relay) -> ApiResult<()> {
     let (url, actor, id) =
         (relay.url.parse::<Url>().map_err(ApiError::invalid)?, site.server_actor(), follow_id(site, relay));
-    let (inbox, object) = if url.path().trim_end_matches('/').ends_with("/inbox") {
+    let (inbox, object) = if relay.names_inbox() {
         (url, PUBLIC.to_owned())
     } else {
         (accounts::fetch(&mut Fetcher::within(site, Bounds::SINGLE), &url).await?.inbox, relay.url.clone())
@@ -79,8 +79,12 @@ async fn send(site: &Site, relay: &Relay) -> ApiResult<()> {
     }
     match delivery::send(site, &actor, &inbox, outgoing::with_context(activity).to_string().as_bytes()).await {
         Attempt::Delivered => Ok(()),
-        Attempt::Refused(error) | Attempt::Rejected(error) | Attempt::Failed(error, _) => Err(unavailable(error)),
-        Attempt::Skipped | Attempt::Postponed => Err(unavailable("the request could not be signed")),
+        Attempt::Refused(error) | Attempt::Rejected(error) | Attempt::Declined(error) | Attempt::Failed(error, _) => {
+            Err(unavailable(error))
+        }
+        Attempt::Skipped | Attempt::Postponed | Attempt::Withheld => {
+            Err(unavailable("the request could not be signed"))
+        }
     }
 }
 
@@ -123,8 +127,14 @@ async fn store_response(site: &Site, sender: &Remote, kind: &Kind, follow: &Url)
         let is_its_own =
             follow_id(site, &relay) == follow.as_str() && relay.url.parse().is_ok_and(|url| same_origin(&url, &actor));
         if is_its_own && ![RelayState::Removed, state].contains(&relay.state) {
-            replace(site, &relay, Some(Relay { state, actor: Some(actor.to_string()), error: None, ..relay.clone() }))
-                .await?;
+            let inbox = if relay.names_inbox() { &relay.url } else { &sender.actor.inbox };
+            let publish_to = relay.publish_to.as_ref().map(|_| inbox.clone());
+            replace(
+                site,
+                &relay,
+                Some(Relay { state, publish_to, actor: Some(actor.to_string()), error: None, ..relay.clone() }),
+            )
+            .await?;
         }
     }
     Ok(())

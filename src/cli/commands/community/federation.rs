@@ -15,7 +15,7 @@ use crate::table::table_within;
 use gaggle_base::convert::{self, text};
 use gaggle_base::error::ErrorCode;
 use gaggle_client::v2::federation_model::{DomainRule, ServerStatus, Severity};
-use gaggle_client::v2::relay::Relay;
+use gaggle_client::v2::relay::{Relay, RelayState};
 use gaggle_federation::discovery::parse_domain;
 use gaggle_ops::federation::{COMMENT_CHARS_MAX, Imported, Rules, State, Status};
 use gaggle_ops::{relays, settings};
@@ -60,16 +60,27 @@ enum Action {
     /// Subscribe to relays, which pass on the public posts of many servers
     #[command(subcommand, after_help = "Example:\n  gaggle federation relay add https://relay.example/inbox")]
     Relay(RelayAction),
+    /// Retry the queue of a server now, instead of after its pause
+    #[command(after_help = "Examples:\n  gaggle federation retry example.org\n  gaggle federation retry")]
+    Retry {
+        /// A domain or origin that `gaggle federation status` lists; without one, every server that fails
+        server: Option<String>,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 enum RelayAction {
-    /// Subscribe to a relay; this site's own posts are not sent to it
-    #[command(after_help = "Example:\n  gaggle federation relay add https://relay.example/inbox")]
+    /// Subscribe to a relay, and perhaps publish to it
+    #[command(
+        after_help = "Examples:\n  gaggle federation relay add https://relay.example/inbox\n  gaggle federation relay add https://relay.example/inbox --publish"
+    )]
     Add {
         /// The URL of the relay's inbox or actor
         #[arg(value_parser = relay_url)]
         url: String,
+        /// Also send it this site's public posts from now on; adding it again without this flag stops that
+        #[arg(long)]
+        publish: bool,
     },
     /// End a subscription; its posts expire like other remote posts
     #[command(after_help = "Example:\n  gaggle federation relay remove https://relay.example/inbox")]
@@ -115,6 +126,7 @@ impl CliCommand for Federation {
             let rules = Rules::read(&layers, session.client());
             match self.action {
                 Action::Status => print_status(session.output(), &Status::read(&layers, session.client()).await?),
+                Action::Retry { server } => retry(session, server.as_deref()).await,
                 Action::Relay(action) => action.run(session).await,
                 Action::Block(block) => block.run(session, &rules.await?).await,
                 Action::Allow { domain } => {
@@ -127,6 +139,20 @@ impl CliCommand for Federation {
     }
 }
 
+async fn retry(session: &Session, server: Option<&str>) -> Result<(), Failure> {
+    let origins = session.client().retry_servers(server).await?;
+    let text = match server {
+        _ if !origins.is_empty() => {
+            format!("retrying {}; `gaggle federation status` shows the result", origins.join(", "))
+        }
+        Some(server) => {
+            return Err(Failure::usage(format!("nothing was sent to {server}: see `gaggle federation status`")));
+        }
+        None => "no server is failing".to_owned(),
+    };
+    session.output().print(json!({"servers": origins}), &escape(&text))
+}
+
 fn relay_url(text: &str) -> Result<String, &'static str> {
     let url = gaggle_federation::http_url(text.trim());
     url.map(String::from).ok_or("expected a URL such as https://relay.example/inbox")
@@ -134,12 +160,19 @@ fn relay_url(text: &str) -> Result<String, &'static str> {
 
 impl RelayAction {
     async fn run(self, session: &Session) -> Result<(), Failure> {
-        let row = |relay: &Relay| json!({"url": relay.url, "state": relay.state, "error": relay.error.as_deref().map(escape)});
+        let row = |relay: &Relay| json!({"url": relay.url, "state": relay.state, "publish": relay.publish_to.is_some(), "error": relay.error.as_deref().map(escape)});
         let (relay, text) = match self {
-            Self::Add { url } => (
-                relays::add(session.client(), &url).await?,
-                format!("subscribing to {url}; `gaggle federation relay list` shows when it has accepted"),
-            ),
+            Self::Add { url, publish } => {
+                let exchange = if publish { relays::Exchange::Publish } else { relays::Exchange::Subscribe };
+                let relay = relays::add(session.client(), &url, exchange).await?;
+                let verb = if publish { "subscribing and publishing" } else { "subscribing" };
+                let next = match relay.state == RelayState::Accepted {
+                    true if publish => "it has accepted",
+                    true => "it has accepted, and gets no posts of this site",
+                    false => "`gaggle federation relay list` shows when it has accepted",
+                };
+                (relay, format!("{verb} to {url}; {next}"))
+            }
             Self::Remove { url } => (relays::remove(session.client(), &url).await?, format!("unsubscribed from {url}")),
             Self::List => {
                 let rows = Vec::from_iter(relays::list(session.client()).await?.iter().map(row));

@@ -2,9 +2,11 @@
 
 use crate::social::declaration::prelude::*;
 use crate::social::tables::records;
-use gaggle_base::error::ErrorCode;
+use gaggle_base::capability;
+use gaggle_base::error::{ErrorCode, Reason};
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::consent::Stamps;
+use gaggle_protocol::model::delivery::DeliveryRetry;
 use gaggle_protocol::model::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
 use gaggle_protocol::model::relay::Relay;
 use gaggle_protocol::model::remote::{Migration, RemoteActor, RemoteState, RemoteTally, VerifiedLink};
@@ -43,8 +45,26 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     // Its owner is locked, like every remote account, so follows are checked for approval.
     declare(Collection::ScreenedFollow, Account, Toggle, Owner(ANY), Local).admission(only_remote),
     declare(Collection::VerifiedLinks, Account, large::<Vec<VerifiedLink>>(), Operators, Local),
-    declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster),
+    declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster).admission(check_relay),
+    declare(Collection::DeliveryRetry, Id, typed::<DeliveryRetry>(), Operators, Cluster),
+    declare(Collection::Fetched, Post, Toggle, Owner(ANY), Local)
+        .verb("fetch", "fetched")
+        .flags(&[Incidental])
+        .topics(|_, _| Vec::new())
+        .admission(check_fetcher),
 ];
+
+fn check_relay(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let publishes = record.value.get::<Relay>().is_some_and(|relay| relay.publish_to.is_some());
+    if publishes && cx.version < capability::WIDER_REACH { Err(Reason::OldCluster.into()) } else { Ok(()) }
+}
+
+fn check_fetcher(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if records::owners(cx.rows, &[record.collection], &record.key).len() >= limits::POST_FETCHERS_MAX {
+        return Err(bad_request(format!("only {} fetchers of a post are remembered", limits::POST_FETCHERS_MAX)));
+    }
+    only_remote(cx, record)
+}
 
 fn only_once(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if records::last(cx.rows, cx.user, record.collection, &record.key).is_some() {

@@ -5,6 +5,7 @@
 //! | `commands::inbox` | turns a received activity into ordinary operations |
 //! | `posts::federated` | decides whether a post leaves the site |
 //! | [`outbox`] | adds an activity to the transaction of each write that other servers must learn of |
+//! | [`present`] | compares a queued activity with the present state |
 //! | [`reach`] | decides which servers get an activity |
 //! | `moves` | carries users' choices about an account over to its successor |
 //! | [`restoration`] | restores a deleted remote account that its server serves again |
@@ -26,6 +27,7 @@ pub(crate) mod missing;
 mod moves;
 pub(crate) mod orphans;
 pub(crate) mod outbox;
+pub(crate) mod present;
 pub(crate) mod reach;
 pub(crate) mod reads;
 pub(crate) mod restoration;

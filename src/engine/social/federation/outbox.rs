@@ -9,6 +9,10 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use super::present::{self, History};
+use super::reach;
+use crate::replica::commit::Commit;
+use crate::replica::fork::Conflict;
 use crate::replica::request_age;
 use crate::replica::rows::{self, Rows};
 use crate::social::context::{Context, Intent};
@@ -19,7 +23,7 @@ use crate::social::tables::{names, records, remote};
 use crate::social::viewer::consent;
 use crate::social::withdrawal;
 use gaggle_base::capability;
-use gaggle_base::id::{EntryId, RequestId, UserId};
+use gaggle_base::id::{EntryId, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -106,13 +110,17 @@ fn addressed(outgoing: Outgoing) -> Option<Outgoing> {
     (!outgoing.to.is_empty()).then_some(outgoing)
 }
 
-/// The activity with its whole [reach](super::reach), unless nobody could get it.
+/// The activity with its whole [reach], unless nobody could get it.
 fn broadcast(cx: Context<'_>, outgoing: Outgoing) -> Option<Outgoing> {
-    let has_readers = match matches!(outgoing.activity, Activity::Create(_) | Activity::Toggle(..) | Activity::Pin(_)) {
-        true => records::has_owner(cx.rows, Collection::Follow, &RecordKey::Account(outgoing.actor)),
-        false => records::is_in_use(cx.rows, Collection::RemoteHandle),
+    has_readers(cx.rows, &outgoing).then_some(Outgoing { to_followers: true, ..outgoing })
+}
+
+fn has_readers(rows: &dyn Rows, Outgoing { actor, activity, to, .. }: &Outgoing) -> bool {
+    let has_accounts = match matches!(activity, Activity::Create(_) | Activity::Toggle(..) | Activity::Pin(_)) {
+        true => records::has_owner(rows, Collection::Follow, &RecordKey::Account(*actor)),
+        false => records::is_in_use(rows, Collection::RemoteHandle),
     };
-    (!outgoing.to.is_empty() || has_readers).then_some(Outgoing { to_followers: true, ..outgoing })
+    !to.is_empty() || has_accounts || reach::publishing_relays(rows).next().is_some()
 }
 
 /// An activity for all who may read a local post, if that is federated.
@@ -209,6 +217,8 @@ fn withdrawn(cx: Context<'_>, record: &Record) -> Option<Outgoing> {
     let post = cx.view().value(cx.user, record.collection, &record.key).get::<ScheduledPost>()?.post;
     let others = post.reply_to.iter().chain(&post.quote).map(|other| other.author);
     let outgoing = new(cx, cx.user, Activity::Delete(id), others.chain(federated::mentioned(cx.rows, &post.text)));
+    let visibility = (cx.version >= capability::FULL_FEDERATION).then(|| post.visibility.unwrap_or(Visibility::Direct));
+    let outgoing = Outgoing { visibility, ..outgoing };
     match post.visibility {
         _ if post.local_only == Some(true) => None,
         // Without a visibility, it replies to a restricted post.
@@ -233,7 +243,9 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
     }
     Vec::from_iter(match (collection, key, value) {
         // A removal is written in the follower's name.
-        (Collection::Follow, RecordKey::Account(followee), Value::Off) if owner != cx.user => {
+        (Collection::Follow, RecordKey::Account(followee), Value::Off)
+            if owner != cx.user && names::is_remote(rows, owner) =>
+        {
             addressed(new(cx, *followee, Activity::Reject, [owner]))
         }
         (Collection::FollowActivity, RecordKey::Account(followee), _) => {
@@ -244,12 +256,9 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
         (Collection::Stamps | Collection::QuotePolicy, RecordKey::Post(post), _) => of_post(post, Activity::Update),
         _ if names::is_remote(rows, owner) => None,
         (Collection::QuoteRevocation, RecordKey::Post(quote), Value::On) => revocation(cx, quote),
-        (Collection::Follow, RecordKey::Account(user), _) => to(toggle(cx, record, Toggle::Follow(*user)), *user),
-        (Collection::Block, RecordKey::Account(user), _) => to(toggle(cx, record, Toggle::Block(*user)), *user),
-        (Collection::Like, RecordKey::Post(post), _) => to(toggle(cx, record, Toggle::Like(post.clone())), post.author),
-        (Collection::Boost, RecordKey::Post(post), _) => remote::federated(rows, post).and_then(|_| {
-            broadcast(cx, new(cx, owner, toggle(cx, record, Toggle::Boost(post.clone())), [post.author]))
-        }),
+        (Collection::Follow | Collection::Block | Collection::Like | Collection::Boost, ..) => {
+            return toggle(cx, owner, record);
+        }
         (Collection::FollowApproval, RecordKey::Account(follower), _) => to(Activity::Accept, *follower),
         (Collection::ForwardedReport, RecordKey::Id(id), Value::On) => {
             let report = remote::value(rows, owner, Collection::Report, key).get::<Report>();
@@ -281,13 +290,51 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
 }
 
 /// A toggle or its undoing. Both have the id of the write that turned it on, so that other servers can match them.
-fn toggle(cx: Context<'_>, record: &Record, toggle: Toggle) -> Activity {
-    let first = cx.view().turned_on(cx.user, record.collection, &record.key).map(|(_, row)| row.cause.request);
-    if record.value == Value::On {
-        // A follow that is repeated under its old id would not outlast an undo from the other side of a partition.
-        let first = first.filter(|_| record.collection != Collection::Follow);
-        return Activity::Toggle(key_of(first.as_ref().unwrap_or(cx.id).as_str()), toggle);
+fn toggle(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
+    let id = key_of(cx.id.as_str());
+    of_toggle(cx.rows, owner, record, cx.wall, |history| match record.value == Value::On {
+        true => vec![history.turn_on(id)],
+        // The other server has ended a follow, but a `Follow` that is still under way would begin it again there.
+        false if owner != cx.user => history.undo_all(),
+        false => history.turn_off(id),
+    })
+}
+
+/// The chosen activities of a local account's toggle, if that concerns other servers.
+fn of_toggle(
+    rows: &dyn Rows,
+    owner: UserId,
+    record: &Record,
+    now: Wall,
+    choose: impl FnOnce(History<'_>) -> Vec<Activity>,
+) -> Vec<Outgoing> {
+    let Some((toggle, other)) = present::toggle_of(record) else { return Vec::new() };
+    let to = Vec::from_iter(names::is_remote(rows, other).then_some(other));
+    let to_followers = matches!(toggle, Toggle::Boost(_));
+    let leaves =
+        if let Toggle::Boost(post) = &toggle { remote::federated(rows, post).is_some() } else { !to.is_empty() };
+    let all = if leaves { choose(History::load(rows, owner, &toggle)) } else { Vec::new() };
+    let all = all.into_iter().map(|one| Outgoing { to_followers, ..Outgoing::new(owner, one, to.clone(), now) });
+    all.filter(|outgoing| has_readers(rows, outgoing)).collect()
+}
+
+/// Queues the outcome of the toggles that two hosts have written concurrently. `held` is the vector before the merge.
+pub(crate) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector, conflicts: &[Conflict]) {
+    if conflicts.is_empty() || !commit.is_whole() || !records::is_in_use(&commit.rows, Collection::RemoteHandle) {
+        return;
     }
-    let last = || records::last(cx.rows, cx.user, record.collection, &record.key).map(|(_, row)| row.cause.request);
-    Activity::Undo(key_of(first.or_else(last).as_ref().unwrap_or(cx.id).as_str()), toggle)
+    let local = conflicts.iter().filter(|one| !names::is_remote(&commit.rows, one.user));
+    let toggles = BTreeSet::from_iter(local.map(|one| (one.user, &one.subject)));
+    for (user, subject) in toggles {
+        let writes = records::newest_writes(&commit.rows, user, subject, 2);
+        let [(_, last), _] = &writes[..] else { continue };
+        for outgoing in of_toggle(&commit.rows, user, &last.record, commit.wall, |history| history.corrections(held)) {
+            let key = outgoing.repair_key();
+            let record = Record::from_parts(Collection::Outbox, RecordKey::Id(key), Value::of(&outgoing));
+            let request = request_age::timed(commit.wall, key_of(rows::encode(&commit.next_id())));
+            if let Err(error) = commit.create_own(operator_id(), request, Payload::Record(record)) {
+                tracing::warn!(%error, "cannot queue the outcome of a merge for other servers");
+            }
+        }
+    }
 }

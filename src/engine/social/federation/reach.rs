@@ -7,17 +7,20 @@
 //!
 //! - For a new post: its audience.
 //! - For an edit, a delete, a poll's counts: also everybody whom it has ever mentioned, or who has replied, quoted,
-//!   liked, boosted or voted; and all who have since followed its author, or a local account that boosted, quoted or
-//!   replied.
+//!   liked, boosted or voted, or has fetched it with a signature; and all who have since followed its author, or a local
+//!   account that boosted, quoted or replied.
 //! - For a change, suspension or move of an account: its present and former followers, and the accounts that it has
 //!   interacted with, in either direction.
 //! - For the deletion of an account: all known accounts.
+//!
+//! A public post, its edits and its delete also go to the relays that the site publishes to.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeSet, BinaryHeap};
 
+use super::present::{self, History};
 use crate::replica::rows::Rows;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
@@ -33,10 +36,13 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{Activity, Outgoing, Page, Toggle};
+use gaggle_protocol::model::delivery::Recipient;
+use gaggle_protocol::model::federation::{Activity, DOMAIN_SANCTION, Outgoing, Page, Toggle};
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::posts::post::PostId;
-use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
+use gaggle_protocol::model::relay::{Relay, RelayState};
+use gaggle_protocol::model::remote::remote_id;
 use gaggle_protocol::model::requests::query::Scope;
 
 const SCANNED: usize = limits::FEDERATION_ACCOUNTS_SCANNED;
@@ -48,7 +54,7 @@ enum List {
     FormerFollowers(UserId, Hlc),
     /// Those about whom an account has a record, or about whose posts.
     Named(UserId, Collection),
-    /// Those who have liked or boosted a post, or voted in it.
+    /// Those who have liked, boosted or fetched a post, or voted in it.
     Marking(PostId, Collection),
     Everybody,
 }
@@ -118,9 +124,9 @@ impl<'a> Reach<'a> {
     }
 
     fn add_holders_of_post(&mut self, post: &PostId) {
-        use Collection::{Boost, Like, Vote};
+        use Collection::{Boost, Fetched, Like, Vote};
         let (rows, key, since) = (self.view.rows, RecordKey::Post(post.clone()), created(self.view.rows, post));
-        self.lists.extend([Boost, Like, Vote].map(|collection| List::Marking(post.clone(), collection)));
+        self.lists.extend([Boost, Like, Vote, Fetched].map(|collection| List::Marking(post.clone(), collection)));
         // The server of a follower gets a post with its boost, and fetches it for a reply or a quote.
         let responses =
             [Topic::RepliesTo, Topic::DeletedReplies, Topic::QuotesOf].map(|of| self.newest(of(post.clone())));
@@ -187,15 +193,86 @@ impl<'a> Reach<'a> {
 
 /// The inboxes that get an activity now, for the accounts after an id.
 pub(super) fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<String> {
+    let Page { items, next } = recipients(view, outgoing, after);
+    Page { items: items.into_iter().filter(|one| one.blocked.is_none()).map(|one| one.inbox).collect(), next }
+}
+
+/// The inboxes that get an activity now or when the block of their domain ends, for the accounts after an id.
+pub(super) fn recipients(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<Recipient> {
+    let rows = view.rows;
+    if present::current(rows, outgoing).is_empty() {
+        return Page { items: Vec::new(), next: None };
+    }
     let (accounts, next) = Reach::of(view.unbounded(), outgoing).page(after);
-    let inbox = |user| Some(remote::actor(view.rows, user).filter(|_| may_get(view, outgoing, user))?.inbox);
-    Page { items: BTreeSet::from_iter(accounts.into_iter().filter_map(inbox)).into_iter().collect(), next }
+    let recipient = |user| {
+        let (actor, is_suspended) = (remote::actor(rows, user)?, moderation::is_suspended(rows, user));
+        let blocked_at = is_suspended.then(|| domain_blocked_at(rows, user)).flatten();
+        if blocked_at.is_some_and(|at| corrects_later_object(rows, outgoing, at)) {
+            return None;
+        }
+        if may_get(view, outgoing, user, || !is_suspended) {
+            return Some(Recipient { inbox: actor.inbox, blocked: None });
+        }
+        let waits = blocked_at.is_some() && may_get(view, outgoing, user, || true);
+        waits.then_some(Recipient { inbox: actor.inbox, blocked: Some((actor.uri, actor.handle)) })
+    };
+    let mut all = BTreeSet::from_iter(accounts.into_iter().filter_map(recipient));
+    for (relay, inbox) in publishing_relays(rows).filter(|_| after.is_none() && is_for_relays(rows, outgoing)) {
+        let is_allowed = may_get(view, outgoing, relay, || !moderation::is_suspended(rows, relay));
+        all.extend(is_allowed.then_some(Recipient { inbox, blocked: None }));
+    }
+    Page { items: all.into_iter().collect(), next }
+}
+
+/// The actor and the inbox of each relay that gets the site's public posts.
+pub(super) fn publishing_relays(rows: &dyn Rows) -> impl Iterator<Item = (UserId, String)> {
+    Ids::keys_of(rows, operator_id(), Collection::Relay).descending(None).filter_map(move |key| {
+        let relay = remote::value(rows, operator_id(), Collection::Relay, &RecordKey::Id(key)).get::<Relay>()?;
+        let inbox = relay.publish_to.filter(|_| relay.state == RelayState::Accepted)?;
+        Some((remote_id(&relay.actor?), inbox))
+    })
+}
+
+/// Relays get what the public timeline may show, and what takes that back.
+fn is_for_relays(rows: &dyn Rows, Outgoing { actor, activity, visibility, to_followers, .. }: &Outgoing) -> bool {
+    let is_public = if let Activity::Create(post) | Activity::Update(post) = activity {
+        let post = posts::find(rows, post).and_then(|(_, row)| PostRow::decode(&row)?.into_post());
+        post.is_some_and(|post| post.visibility() == Visibility::Public) && !moderation::is_silenced(rows, *actor)
+    } else {
+        *visibility == Some(Visibility::Public) || *activity == Activity::DeleteAccount
+    };
+    is_public && *to_followers
+}
+
+/// When an account was suspended, if the rule for its domain did that.
+fn domain_blocked_at(rows: &dyn Rows, user: UserId) -> Option<Hlc> {
+    let (at, row) = records::last(rows, operator_id(), Collection::Suspend, &RecordKey::Account(user))?;
+    (row.is_on() && row.cause.request.as_str().starts_with(DOMAIN_SANCTION)).then_some(at.hlc)
+}
+
+/// Whether an activity corrects something that a server which was blocked at this timestamp never got. Leaving those out
+/// bounds what waits for the end of a block by what existed at its start.
+fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Outgoing, at: Hlc) -> bool {
+    if let Activity::Update(post) | Activity::Delete(post) | Activity::Unpin(post) | Activity::RevokeQuote(post) =
+        activity
+    {
+        created(rows, post) > at
+    } else if let Activity::Undo(id, toggle @ Toggle::Boost(_)) = activity {
+        History::load(rows, *actor, toggle).start_of_undone(*id) > Some(at)
+    } else {
+        matches!(activity, Activity::UpdateProfile | Activity::Move | Activity::DeleteAccount)
+            && View::of_all(rows).registration(*actor).is_some_and(|(registered, _)| registered.hlc > at)
+    }
 }
 
 /// A blocked or suspended account gets nothing new, but its server must still remove what it has.
-fn may_get(view: View<'_>, Outgoing { actor, activity, .. }: &Outgoing, user: UserId) -> bool {
+fn may_get(
+    view: View<'_>,
+    Outgoing { actor, activity, .. }: &Outgoing,
+    user: UserId,
+    is_active: impl Fn() -> bool,
+) -> bool {
     let (rows, viewer) = (view.rows, Viewer::new(view, user, Scope::All));
-    let is_active = || !moderation::is_suspended(rows, user);
     match activity {
         Activity::Create(post)
         | Activity::Update(post)
@@ -210,9 +287,7 @@ fn may_get(view: View<'_>, Outgoing { actor, activity, .. }: &Outgoing, user: Us
         Activity::Delete(post) | Activity::RevokeQuote(post) | Activity::Undo(_, Toggle::Boost(post)) => {
             viewer.may_know_post(post) || has_left_since(rows, user, post.author, created(rows, post))
         }
-        // A decision names the latest request, and a waiting `Reject` is older than that.
-        Activity::Reject => Follows::new(view.unbounded()).requested_at(user, *actor).is_none(),
-        Activity::Undo(..) | Activity::Unpin(_) | Activity::DeleteAccount => true,
+        Activity::Reject | Activity::Undo(..) | Activity::Unpin(_) | Activity::DeleteAccount => true,
         Activity::Toggle(..)
         | Activity::Accept
         | Activity::Vote(_)

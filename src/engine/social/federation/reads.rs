@@ -1,11 +1,12 @@
 //! The reads with which gateways send, verify and serve ActivityPub documents.
 
-use super::{missing, moves, reach};
+use super::{missing, moves, present, reach};
 use crate::replica::meta;
 use crate::replica::rows::{self, Walk};
 use crate::social::accounts::profile;
 use crate::social::blocks;
 use crate::social::moderation::{self, Hidden};
+use crate::social::tables::follows::Follows;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::scan::Ids;
@@ -18,6 +19,7 @@ use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{EntryId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::delivery::Follower;
 use gaggle_protocol::model::federation::{
     AccountState, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState,
     account_uri,
@@ -50,6 +52,9 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
         FederationQuery::Outbox(after) => Value::of(&outbox(view, Collection::Outbox, *after)),
         FederationQuery::Delayed(after) => Value::of(&outbox(view, Collection::Delayed, *after)),
         FederationQuery::Inboxes(outgoing, after) => Value::of(&reach::inboxes(view, outgoing, *after)),
+        FederationQuery::Recipients(outgoing, after) => Value::of(&reach::recipients(view, outgoing, *after)),
+        FederationQuery::Current(outgoing) => Value::of(&present::current(view.rows, outgoing)),
+        FederationQuery::Followers(user, after) => Value::of(&followers(view.unbounded(), &base, *user, *after)),
         FederationQuery::Stamped(user, uri) => Value::of(&consent::quote_with_stamp(view, *user, uri)),
         FederationQuery::Move(old, new, after) => Value::of(&moves::writes(view, *old, *new, *after)),
         FederationQuery::Retraction { user, author, id } => Value::of(&retraction(view, *user, *author, *id)),
@@ -115,6 +120,17 @@ fn some_of(ids: Ids<'_>, after: Option<UserId>) -> (Vec<UserId>, Option<UserId>)
     (found, next)
 }
 
+/// Suspended followers are included, because their follows return with them.
+fn followers(view: View<'_>, base: &str, followee: UserId, after: Option<UserId>) -> Page<Follower> {
+    let (users, next) = some_of(Ids::owners_of(view.rows, Collection::Follow, &RecordKey::Account(followee)), after);
+    let (follows, is_remote) = (Follows::new(view), names::is_remote(view.rows, followee));
+    let items = users.into_iter().filter(|user| names::is_remote(view.rows, *user) != is_remote).filter_map(|user| {
+        let (uri, requested_at) = (uri(view, base, &Object::Account(user))?, follows.requested_at(user, followee)?.hlc);
+        Some(Follower { user, uri, requested_at, is_pending: !follows.is_following(user, followee) })
+    });
+    Page { items: items.collect(), next }
+}
+
 fn remote_accounts(view: View<'_>, after: Option<UserId>) -> Page<RemoteAccount> {
     let (users, next) = some_of(Ids::accounts(view.rows), after);
     Page { items: users.into_iter().filter_map(|user| remote_account(view, user)).collect(), next }
@@ -145,7 +161,13 @@ fn outbox(view: View<'_>, collection: Collection, after: Option<UserId>) -> Page
         let (at, row) = view.record(operator_id(), collection, &RecordKey::Id(*key))?;
         // The write that has caused a new activity follows it in the log, and must be visible before it is read.
         let is_ready = collection == Collection::Delayed || view.upto.get(at.origin) > row.cause.entries.seq;
-        Some((*key, row.record.value.get().filter(|one: &Outgoing| is_ready || one.own_key().is_some())?))
+        Some((
+            *key,
+            row.record
+                .value
+                .get()
+                .filter(|one: &Outgoing| is_ready || one.own_key().is_some() || one.repair_key() == *key)?,
+        ))
     };
     Page { items: keys.iter().filter_map(item).collect(), next: keys.get(limits::OUTBOX_PAGE_MAX - 1).copied() }
 }

@@ -60,7 +60,10 @@ enum Correction {
 /// Corrects the records that these requests affect.
 pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
     let mut records = BTreeSet::new();
-    for Conflict { user, request, subject } in conflicts.iter().filter(|one| names::is_remote(&commit.rows, one.user)) {
+    for Conflict { user, request, subject } in conflicts
+        .iter()
+        .filter(|one| activity_id::parse(&one.request).is_some() && names::is_remote(&commit.rows, one.user))
+    {
         let arrivals = activity_id::parse(request).map(|(_, key)| Arrivals::load(&commit.rows, *user, key));
         let related = arrivals.iter().flat_map(Arrivals::subjects);
         records.extend(related.chain([&subject[..]]).map(|subject| (*user, settled_subject(subject))));

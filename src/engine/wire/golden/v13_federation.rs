@@ -114,7 +114,8 @@ fn federation_in_version_13_has_its_golden_bytes() {
         FederationQuery::Retraction { user: USER, author: UserId([8; 16]), id: UserId([9; 16]) },
         FederationQuery::Stamped(USER, "s".into()),
     ];
-    let relay = |state| Relay { url: "u".into(), follow: USER, state, actor: some("a"), error: some("e") };
+    let relay =
+        |state| Relay { url: "u".into(), follow: USER, state, actor: some("a"), error: some("e"), publish_to: None };
     let mut samples = vec![
         sample("Received", Value::of(&received())),
         sample("Arrivals", Value::of(&[Arrival::Create, Arrival::Update, Arrival::Fetch])),

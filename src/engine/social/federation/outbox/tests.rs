@@ -109,12 +109,14 @@ fn a_request_to_follow_a_locked_account_gets_nothing_until_it_is_approved() {
 fn an_undo_has_the_id_of_its_toggle_and_a_retry_adds_nothing() {
     let mut host = connected();
     let post = host.store(FAY, "1", |_| {});
+    let mut sent = Vec::new();
     for (id, value) in [("on", Value::On), ("on", Value::On), ("off", Value::Off)] {
         host.request(ANN, id, Operation::set_post(Collection::Like, post.clone(), value)).unwrap();
+        sent.extend(host.drain());
     }
     let id = gaggle_protocol::model::record::key_of("on");
     let expected = [Activity::Toggle, Activity::Undo].map(|of| (of(id, Toggle::Like(post.clone())), inboxes(&[FAY])));
-    assert_eq!(host.drain(), expected);
+    assert_eq!(sent, expected);
 }
 
 #[test]

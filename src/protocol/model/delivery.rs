@@ -1,0 +1,62 @@
+//! What the gateway that delivers reads beside the outbox. All of it is new in version 14.
+
+use minicbor::{Decode, Encode};
+
+use super::federation::{Activity, Outgoing, ServerId, Toggle};
+use super::key::key_of;
+use super::tagged;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+
+/// An inbox that an activity is meant for.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(map)]
+pub struct Recipient {
+    #[n(0)]
+    pub inbox: String,
+    /// The URI and the handle of its account, if the activity must wait until the block of that account's domain ends.
+    #[n(1)]
+    pub blocked: Option<(String, String)>,
+}
+
+/// A remote follower of a local account, or a local follower of a remote one.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Follower {
+    #[n(0)]
+    pub user: UserId,
+    #[n(1)]
+    pub uri: String,
+    #[n(2)]
+    pub requested_at: Hlc,
+    #[n(3)]
+    pub is_pending: bool,
+}
+
+/// A request to retry the queue of a server. Its record has the [key of that server](ServerId::key).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct DeliveryRetry {
+    #[n(0)]
+    pub server: ServerId,
+    /// Distinguishes it from the previous request.
+    #[n(1)]
+    pub id: UserId,
+}
+
+impl Activity {
+    /// Whether it only adds something, so that a server which never gets it holds nothing wrong.
+    pub fn is_news(&self) -> bool {
+        matches!(self, Self::Create(_) | Self::Toggle(_, Toggle::Boost(_)) | Self::Pin(_) | Self::PollCounts(_))
+            || matches!(self, Self::QuoteRequest(_) | Self::Vote(_) | Self::Report(_))
+    }
+}
+
+impl Outgoing {
+    /// The key under which a gateway queues it as a repair. It waits for no other write.
+    pub fn repair_key(&self) -> UserId {
+        let mut key = key_of(tagged::encode(self));
+        key.0[..8].copy_from_slice(&Hlc::at(self.written).0.to_be_bytes());
+        key
+    }
+}
