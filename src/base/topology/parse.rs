@@ -57,6 +57,8 @@ struct RawTopology {
     #[serde(default)]
     store: RawStore,
     #[serde(default)]
+    moderation: RawModeration,
+    #[serde(default)]
     outbound: RawOutbound,
     #[serde(default)]
     alerts: RawAlerts,
@@ -106,6 +108,12 @@ impl RawPeople {
             registrations_per_hour: self.registrations_per_hour.map_or(usual.registrations_per_hour, NonZeroU64::get),
         }
     }
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, deny_unknown_fields)]
+struct RawModeration {
+    hold_waves: bool,
 }
 
 #[derive(Deserialize, Default)]
@@ -334,6 +342,7 @@ impl Checker<'_> {
             store_limit: raw.store.limit(source)?,
             allows_private_outbound: raw.outbound.allow_private,
             has_link_previews: raw.outbound.link_previews.unwrap_or(web.url.is_some()),
+            holds_waves: raw.moderation.hold_waves,
             bucket: raw.media.bucket(source)?,
             confirms_email: raw.people.confirm_email,
             ..Settings::default()

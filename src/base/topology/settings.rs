@@ -57,6 +57,8 @@ pub struct Settings {
     pub allows_private_outbound: bool,
     /// Whether gateways fetch the pages that posts link to.
     pub has_link_previews: bool,
+    /// Whether the posts of a spam wave are filtered until staff decide.
+    pub holds_waves: bool,
     /// The stamp of the bucket's credentials, if they are the cluster's. Their path stays the same when they change.
     pub(super) credentials_stamp: u64,
     /// The `public` address of each host that has one.
@@ -78,6 +80,7 @@ impl Settings {
             alerts: Alerts::default(),
             allows_private_outbound: false,
             has_link_previews: false,
+            holds_waves: false,
             ..settings.clone()
         };
         self == other || (process.http.is_none() && without_gateway(self) == without_gateway(other))

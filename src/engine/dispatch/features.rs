@@ -33,7 +33,9 @@ const FEATURES: &[&[Declaration]] = &[
     crate::social::site::COLLECTIONS,
     crate::social::standing::COLLECTIONS,
     crate::social::timelines::COLLECTIONS,
+    crate::social::trends::COLLECTIONS,
     crate::social::uploads::COLLECTIONS,
+    crate::social::waves::COLLECTIONS,
 ];
 
 /// The declarations, arranged for lookups.

@@ -18,6 +18,7 @@ mod scheduler;
 #[cfg(test)]
 mod simulation;
 mod turns;
+mod waves;
 
 pub use delivery::{Attempt, Deliveries, Progress};
 pub use gaggle_protocol::model::cluster::alert::{ActiveAlarm, Channel, Incident, StaffTopic, Stage};
@@ -25,3 +26,4 @@ pub use gaggle_protocol::model::job::{Job, PushKey, PushPolicy, PushSubscription
 pub use incidents::{IncidentTracker, NOTICE_EVENTS_MAX, Observation};
 pub use scheduler::{Batch, RUN_MAX, Reach, Scheduler, begin, fail};
 pub use turns::{Backoff, Turns};
+pub use waves::WaveDetector;

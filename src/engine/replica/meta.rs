@@ -166,6 +166,11 @@ pub(crate) fn cut(rows: &dyn Rows) -> VersionVector {
     vector(rows, CUT)
 }
 
+/// The highest timestamp of any entry.
+pub(crate) fn newest_timestamp(rows: &dyn Rows) -> Hlc {
+    single(rows, HLC).unwrap_or_default()
+}
+
 /// The replica's version vector.
 pub(crate) fn held(rows: &dyn Rows) -> VersionVector {
     vector(rows, VECTOR)

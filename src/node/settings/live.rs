@@ -21,6 +21,7 @@ pub(crate) fn update((topology, settings): (&mut Topology, &mut Settings), new: 
     (settings.backup, settings.is_drill) = (new.backup, new.is_drill);
     settings.backup_credentials_hash = new.backup_credentials_hash;
     settings.allows_private_outbound = new.allows_private_outbound;
+    settings.holds_waves = new.holds_waves;
     settings.has_link_previews = new.has_link_previews;
 }
 

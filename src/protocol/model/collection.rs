@@ -361,6 +361,18 @@ collections! {
         /// The owner, a remote account, has fetched this local post with a signature.
         Fetched = 181,
     }
+    since limits::VERSION_14 => {
+        /// What the posts of a spam wave have in common.
+        Wave = 152,
+        /// Some of the posts of a wave.
+        WavePart = 153,
+        /// The decision that a wave is not spam.
+        WaveDismissal = 154,
+        /// While it is on, the posts of waves are filtered. A gateway makes it follow the setting.
+        HoldingWaves = 155,
+        /// A hashtag, link or post that staff have removed from trends, by its hash.
+        TrendRejection = 156,
+    }
 }
 
 impl Serialize for Collection {

@@ -13,5 +13,6 @@ pub mod site;
 pub mod standing;
 pub mod tags;
 pub mod trends;
+pub mod waves;
 
 pub use read::Read;

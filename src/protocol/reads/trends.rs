@@ -1,9 +1,10 @@
 //! What is popular at a time.
 
 use super::read::{Read, decoder};
-use crate::model::requests::query::Query;
+use crate::model::requests::query::{AdminQuery, Query};
 use crate::model::requests::response::PostView;
 use crate::model::requests::trend::{Activity, Trend, TrendKind};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 
 /// Hashtags, the most popular first.
@@ -25,4 +26,20 @@ pub fn posts(now: Wall, offset: u32, limit: u32) -> Read<Vec<PostView>> {
 /// The activity of twelve weeks, the current one first.
 pub fn activity(now: Wall) -> Read<Vec<Activity>> {
     Read::new(Query::Activity(now), decoder!(Activity(weeks) => weeks)).or_empty()
+}
+
+/// For staff: hashtags or links, including rejected ones.
+pub fn all_names(kind: TrendKind, now: Wall, offset: u32, limit: u32) -> Read<Vec<Trend>> {
+    Read::new(Query::Admin(AdminQuery::Trends(kind, now, offset, limit)), decoder!(Trends(found) => found)).or_empty()
+}
+
+/// For staff: posts, including rejected ones.
+pub fn all_posts(now: Wall, offset: u32, limit: u32) -> Read<Vec<PostView>> {
+    let query = Query::Admin(AdminQuery::Trends(TrendKind::Posts, now, offset, limit));
+    Read::new(query, decoder!(Posts { posts, .. } => posts)).or_empty()
+}
+
+/// For staff: the hashes among these whose trends are rejected.
+pub fn rejected(hashes: Vec<UserId>) -> Read<Vec<UserId>> {
+    Read::tagged(Query::Admin(AdminQuery::RejectedTrends(hashes))).or_empty()
 }

@@ -56,6 +56,7 @@ pub const KEYS: &[Key] = &[
     key("people.confirm_email", Kind::Flag, Scope::Site, Some("false")),
     key("people.megabytes_per_day", Kind::Number, Scope::Site, Some("64")),
     key("people.registrations_per_hour", Kind::Number, Scope::Site, Some("300")),
+    key("moderation.hold_waves", Kind::Flag, Scope::Site, Some("false")),
     key("web.url", Kind::Text, Scope::Network, None),
     key("web.behind_proxy", Kind::Flag, Scope::Network, Some("false")),
     key("web.contact", Kind::Text, Scope::Site, None),

@@ -7,12 +7,14 @@ use super::profile;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::moderation;
+use crate::social::newcomers::Newcomers;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::Viewer;
+use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -24,6 +26,16 @@ use gaggle_protocol::unknown_variant;
 
 /// About how many rows it takes to rank one account.
 const ROWS_PER_ACCOUNT: usize = 8;
+
+/// A site is established once so many of its accounts are no longer new. Its founder alone could start no trend.
+const ESTABLISHED_ACCOUNTS: usize = 2;
+
+/// The accounts that do not count for trends and suggestions. A new site has only newcomers, so there everybody counts.
+pub(crate) fn unranked<'a>(rows: &dyn Rows, newcomers: Newcomers<'a>) -> Option<Newcomers<'a>> {
+    let (_, early) = registered(rows, "", build!(TimeRange { from_oldest: true, ..TimeRange::ALL }))
+        .nth(ESTABLISHED_ACCOUNTS - 1)?;
+    (!newcomers.is_new(early)).then_some(newcomers)
+}
 
 /// One page of the directory. Accounts that have never posted come last among the active ones, the newest first.
 pub(crate) fn read(viewer: &Viewer<'_>, order: DirectoryOrder, offset: u32, limit: u32) -> QueryResponse {

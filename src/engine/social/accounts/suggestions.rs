@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{profile, ranking};
 use crate::social::counts::Counter;
 use crate::social::moderation::Hidden;
+use crate::social::newcomers::Newcomers;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
 use crate::social::viewer::{Follows, Viewer};
@@ -23,14 +24,18 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 const UNINDEXED_FOLLOWS_MAX: usize = 200;
 
 /// Discoverable accounts that the viewer has no relation with: first those that the viewer's followees follow, then those with
-/// the most followers, then the newest.
+/// the most followers, then the newest. An established site neither suggests newcomers nor counts them as followers.
 pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
     let (view, me) = (viewer.view, viewer.user);
     let (derived, limit) = (Derived::open(view.rows), to_usize(limit).min(limits::ANSWER_PEOPLE_MAX));
     let friends = followed_by_followees(viewer, derived);
     let friends_of =
         |user: &UserId| friends.get(user).copied().filter(|_| viewer.may_know_follow([*user; 2])).unwrap_or(0);
+    let newcomers = ranking::unranked(view.rows, Newcomers::at_last_entry(view));
     let is_stranger = |user: &UserId| {
+        if newcomers.as_ref().is_some_and(|newcomers| newcomers.has(*user)) {
+            return false;
+        }
         let relations = [Collection::Follow, Collection::Mute, Collection::Block, Collection::SuggestionDismissal];
         let is_related = relations.into_iter().any(|relation| view.is_on(me, relation, &RecordKey::Account(*user)));
         *user != me && !is_related && !viewer.is_blocked_by(*user) && ranking::is_discoverable(viewer, *user)
@@ -49,7 +54,10 @@ pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
     }
     let (mut ranked, counter) = (Vec::from_iter(candidates), Counter::new(view.rows));
     ranked.sort_by_cached_key(|user| {
-        Reverse((friends_of(user), counter.followers(*user), names::registration(view.rows, *user).map(|(at, _)| at)))
+        let (all, key) = (counter.followers(*user), RecordKey::Account(*user));
+        let followers =
+            newcomers.as_ref().map_or(all, |newcomers| newcomers.discount_owners(all, Collection::Follow, &key));
+        Reverse((friends_of(user), followers, names::registration(view.rows, *user).map(|(at, _)| at)))
     });
     let page = ranked.into_iter().filter(is_stranger);
     let page = page.filter_map(|user| Some((friends_of(&user), profile::read(viewer, user)?)));

@@ -4,6 +4,7 @@ mod accounts;
 mod posts;
 mod reports;
 mod site;
+mod waves;
 
 use crate::social::bulk;
 use crate::social::dates::annotate;
@@ -12,6 +13,7 @@ use crate::social::roles;
 use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
+use crate::social::trends;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
@@ -47,6 +49,11 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         AdminQuery::Post(moderator, at) => Value::of(&annotate(view.rows, posts::at(view, *moderator, *at)?)),
         AdminQuery::BulkAction(id) => Value::of(&bulk::read(view, *id)?),
         AdminQuery::BulkActions(subject, range) => Value::of(&bulk::list(view, *subject, *range)),
+        AdminQuery::Waves(query) => waves::read(view, user, query)?,
+        AdminQuery::Trends(kind, now, offset, limit) => {
+            return Ok(trends::read_for_staff(view, *kind, *now, *offset, *limit));
+        }
+        AdminQuery::RejectedTrends(hashes) => Value::of(&trends::rejected(view, hashes)),
         _ => unknown_variant(),
     }))
 }

@@ -60,17 +60,17 @@ fn moderated(view: View<'_>, mut post: PostView) -> ModeratedPost {
 }
 
 /// What one moderator may see.
-struct Moderator<'a> {
+pub(super) struct Moderator<'a> {
     viewer: Viewer<'a>,
     reported: OnceCell<BTreeSet<PostId>>,
 }
 
 impl<'a> Moderator<'a> {
-    fn new(view: View<'a>, user: UserId) -> Self {
+    pub(super) fn new(view: View<'a>, user: UserId) -> Self {
         Self { viewer: Viewer::new(view, user, Scope::All), reported: OnceCell::new() }
     }
 
-    fn read(&self, id: &PostId) -> Option<ModeratedPost> {
+    pub(super) fn read(&self, id: &PostId) -> Option<ModeratedPost> {
         let view = self.viewer.view;
         let may_see = self.viewer.may_know_post(id) || self.reported.get_or_init(|| reported(view)).contains(id);
         may_see.then(|| reveal(view, id)).flatten()

@@ -1,6 +1,7 @@
 //! Trends: the posts, hashtags and links of the last week, read from the top of each day's ranking.
 //!
-//! A read walks down the last seven rankings until no unread item can reach its page.
+//! A read walks down the last seven rankings until no unread item can reach its page. The rankings count every
+//! account, so they are an upper bound of the scores, which on an established site leave newcomers out.
 
 mod activity;
 mod best_first;
@@ -15,11 +16,15 @@ use std::collections::BTreeSet;
 use crate::replica::rows::Table;
 use crate::social::accounts::ranking;
 use crate::social::counts::Counter;
+use crate::social::declaration::{Declaration, declare, keeps_out};
 use crate::social::moderation::Hidden;
+use crate::social::newcomers::Newcomers;
 use crate::social::tables::derived::{self, Count, Derived, Index, day_of};
 use crate::social::tables::item::Item;
+use crate::social::tables::policy::{Access, Flag, KeyType, ValueType, Writers};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records;
+use crate::social::tables::view::View;
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Filter, Interests, Reader, Viewer, embeds};
 use best_first::best_first;
@@ -29,7 +34,8 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
-use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::{RecordKey, key_of};
+use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
 
@@ -46,8 +52,39 @@ const RANKS_MAX: usize = 1_000;
 /// The newest posts that count until the derived rows are built.
 const UNINDEXED_POSTS_MAX: usize = 5_000;
 
+pub(crate) const COLLECTIONS: &[Declaration] =
+    &[declare(Collection::TrendRejection, KeyType::Id, ValueType::Toggle, Writers::Operators, Access::Private)
+        .verb("reject", "rejected")
+        .flags(&[Flag::ForModerators])
+        .repeats(keeps_out)];
+
+/// What a read does with the trends that staff have rejected.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rejected {
+    Hidden,
+    Included,
+}
+
 /// One page of a trend.
 pub(crate) fn read(viewer: &Viewer<'_>, kind: TrendKind, now: Wall, offset: u32, limit: u32) -> QueryResponse {
+    page(viewer, Rejected::Hidden, kind, now, offset, limit)
+}
+
+/// The same with rejected items. It is read anonymously, so that an author cannot hide from staff by blocking them.
+pub(crate) fn read_for_staff(view: View<'_>, kind: TrendKind, now: Wall, offset: u32, limit: u32) -> QueryResponse {
+    page(&Viewer::new(view, UserId::NOBODY, Scope::All), Rejected::Included, kind, now, offset, limit)
+}
+
+/// The hashes of rejected trends among those of one page.
+pub(crate) fn rejected(view: View<'_>, hashes: &[UserId]) -> Vec<UserId> {
+    hashes.iter().copied().take(to_usize(PAGE_MAX)).filter(|hash| is_rejected(view, *hash)).collect()
+}
+
+fn is_rejected(view: View<'_>, hash: UserId) -> bool {
+    records::has_owner(view.rows, Collection::TrendRejection, &RecordKey::Id(hash))
+}
+
+fn page(viewer: &Viewer<'_>, rejected: Rejected, kind: TrendKind, now: Wall, offset: u32, limit: u32) -> QueryResponse {
     let (rows, today, offset, limit) = (viewer.view.rows, day_of(now), to_usize(offset), limit.min(PAGE_MAX));
     let (first, counter) = (today.saturating_sub(DAYS - 1), Counter::new(rows));
     let marks = |post: &PostId| {
@@ -65,7 +102,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, kind: TrendKind, now: Wall, offset: u32,
     });
     let days = derived.ranked_days(kind).take_while(|day| *day >= first).collect();
     let interests = Interests::new(viewer.view, viewer.user);
-    let week = Week { viewer, derived, kind, today, days, interests, hidden: Hidden::new(rows) };
+    let newcomers = ranking::unranked(rows, Newcomers::new(viewer.view, now));
+    let week = Week { rejected, newcomers, viewer, derived, kind, today, days, interests, hidden: Hidden::new(rows) };
     if kind == TrendKind::Posts {
         let (mut reader, mut capacity) = (Reader::new(viewer, Filter::Public), Capacity::new(limit));
         let page = week.posts().skip(offset).filter_map(|item| reader.read(&item));
@@ -89,6 +127,9 @@ struct Week<'a, 'v> {
     days: Vec<u16>,
     interests: Interests<'v>,
     hidden: Hidden<'v>,
+    rejected: Rejected,
+    /// The accounts that do not count.
+    newcomers: Option<Newcomers<'v>>,
 }
 
 impl Week<'_, '_> {
@@ -103,6 +144,10 @@ impl Week<'_, '_> {
 
     fn sees(&self, author: UserId) -> bool {
         !self.interests.hides(author) && !self.interests.is_limited(author) && !self.viewer.is_blocked_by(author)
+    }
+
+    fn shows(&self, hash: UserId) -> bool {
+        self.rejected == Rejected::Included || !is_rejected(self.viewer.view, hash)
     }
 
     /// The post with this key, if readers see it.
@@ -121,11 +166,14 @@ impl Week<'_, '_> {
         let view = self.viewer.view;
         let score = move |key: &Vec<u8>| {
             let item = self.load(key)?;
-            let id = self.id_of(&item)?;
+            let id = self.id_of(&item).filter(|id| self.shows(key_of(id.key())))?;
             let [likes, boosts] = self.derived.counts(Index::Post(&id), [Count::Likes, Count::Boosts]);
             let key = RecordKey::Post(id);
-            let own = |mark| u32::from(records::is_on(view.rows, item.user, mark, &key));
-            let marks = likes.saturating_add(boosts).saturating_sub(own(Collection::Like) + own(Collection::Boost));
+            let by_others = |mark, total: u32| {
+                let total = total.saturating_sub(u32::from(records::is_on(view.rows, item.user, mark, &key)));
+                self.newcomers.as_ref().map_or(total, |newcomers| newcomers.discount_owners(total, mark, &key))
+            };
+            let marks = by_others(Collection::Like, likes).saturating_add(by_others(Collection::Boost, boosts));
             (marks > 0).then(|| self.weighted(day_of(item.timestamp.hlc.wall()), marks))
         };
         let best = best_first(self.days.iter().map(|day| self.ranking(*day)), u64::max, score);
@@ -136,9 +184,15 @@ impl Week<'_, '_> {
     /// The hashtags or links that several accounts have used, the most popular first. An account counts once a day.
     fn names(&self) -> impl Iterator<Item = Trend> {
         let score = |key: &Vec<u8>| {
-            let usage = self.usage(UserId(*key.first_chunk()?));
+            let hash = UserId(*key.first_chunk()?);
+            let mut usage = self.usage(hash);
+            if let Some(newcomers) = &self.newcomers {
+                for (day, [_, authors]) in usage.iter_mut().filter(|(_, [_, authors])| *authors > 0) {
+                    *authors = newcomers.discount(*authors, self.derived.ids(Index::Uses(self.kind, *day, hash)));
+                }
+            }
             let authors: usize = usage.iter().map(|(_, [_, authors])| to_usize(*authors)).sum();
-            (authors >= AUTHORS_MIN)
+            (authors >= AUTHORS_MIN && self.shows(hash))
                 .then(|| usage.iter().map(|(day, [_, authors])| self.weighted(*day, *authors)).sum())
         };
         let best = best_first(self.days.iter().map(|day| self.ranking(*day)), u64::saturating_add, score);
@@ -155,7 +209,8 @@ impl Week<'_, '_> {
     fn trend(&self, hash: UserId) -> Option<Trend> {
         let authors = |day: u16| self.derived.ids(Index::Uses(self.kind, day, hash)).map(move |author| (day, author));
         let (uses, mut seen) = (self.days.iter().copied().flat_map(authors), BTreeSet::new());
-        let examples = uses.filter(|(_, author)| self.sees(*author));
+        let counts = |author| self.newcomers.as_ref().is_none_or(|newcomers| !newcomers.has(author));
+        let examples = uses.filter(|(_, author)| counts(*author) && self.sees(*author));
         let examples = examples.filter_map(|(day, author)| self.example(hash, day, author));
         let examples: Vec<_> = examples.filter(|(id, _)| seen.insert(id.author)).take(EXAMPLES_MAX).collect();
         let (_, name) = examples.first().filter(|_| examples.len() >= AUTHORS_MIN)?.clone();

@@ -2,7 +2,7 @@
 
 use crate::replica::cache::Cache;
 use crate::service::commit::Write;
-use crate::service::testing::scale::{OPERATOR, Site, mark, private, relate, text};
+use crate::service::testing::scale::{OPERATOR, Site, mark, private, register, relate, text};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -78,4 +78,30 @@ fn a_flood_of_posts_neither_displaces_a_trend_nor_is_read() {
         let (_, cost) = site.measure(&site.request(0, trends(&site, kind)), &mut Cache::default());
         assert!(cost < 250, "{kind:?}: {cost}");
     }
+}
+
+#[test]
+fn newcomers_lift_nothing_once_the_site_is_established() {
+    let mut site = Site::new(limits::VERSION_14, 4);
+    site.host.wall.0 += 6 * micros(DAY);
+    site.run_all((10..20).map(|who| (who, register(who))));
+    let (good, spam) = (site.run(1, say("good #tea")), site.run(10, say("spam")));
+    site.run_all([(2, say("#tea")), (2, mark(Collection::Like, &good)), (2, relate(Collection::Follow, 1))]);
+    for who in 11..20 {
+        let follows = [3, 10].map(|other| relate(Collection::Follow, other));
+        let ops = [say("#spam https://spam.example/"), mark(Collection::Like, &spam)].into_iter().chain(follows);
+        site.run_all(ops.map(|op| (who, op)));
+    }
+    let suggested = |site: &Site| {
+        let QueryResponse::Suggestions(found) = site.read(0, Query::Suggestions(3)) else { panic!("not suggestions") };
+        Vec::from_iter(found.into_iter().map(|(_, profile)| profile.name)).join(" ")
+    };
+    assert_eq!(trending(&site), ["spam good #tea", "spam=9 tea=2", "https://spam.example/=9"]);
+    assert_eq!(suggested(&site), "u00010 u00003 u00001");
+    site.host.wall.0 += 2 * micros(DAY);
+    site.run(1, say("a later entry"));
+    assert_eq!(trending(&site), ["good #tea", "tea=2", ""]);
+    assert_eq!(suggested(&site), "u00001 u00003 u00002");
+    site.run_all([11, 12].map(|who| (1, relate(Collection::Follow, who))));
+    assert_eq!(trending(&site)[0], "spam good #tea");
 }

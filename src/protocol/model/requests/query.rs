@@ -16,6 +16,7 @@ use crate::model::users::admin::{AccountFilter, ReportFilter};
 use crate::model::users::entrance::EntranceQuery;
 use crate::model::users::personal::PersonalQuery;
 use crate::model::users::standing::StandingQuery;
+use crate::model::users::wave::WaveQuery;
 use crate::order::Timestamp;
 use gaggle_base::id::{Hashtag, UserId, VersionVector, spelling};
 use gaggle_base::limits;
@@ -285,6 +286,15 @@ pub enum AdminQuery {
     /// One page of bulk actions, or of those with this subject. Since cluster version 14.
     #[n(145)]
     BulkActions(#[n(0)] Option<UserId>, #[n(1)] TimeRange),
+    /// A query about spam waves. Since cluster version 14, like the next two.
+    #[n(152)]
+    Waves(#[n(0)] WaveQuery),
+    /// The trends at a time, including rejected ones, from an offset and up to a limit.
+    #[n(153)]
+    Trends(#[n(0)] TrendKind, #[n(1)] Wall, #[n(2)] u32, #[n(3)] u32),
+    /// Those of these trends that staff have rejected.
+    #[n(154)]
+    RejectedTrends(#[n(0)] Vec<UserId>),
 }
 
 /// A read request. "As a value" means that the response is a `QueryResponse::Value`, which `Value::get` decodes.

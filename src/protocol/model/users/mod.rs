@@ -13,3 +13,4 @@ pub mod site_notice;
 pub mod standing;
 pub mod strike;
 pub(crate) mod totp;
+pub mod wave;

@@ -1,0 +1,105 @@
+//! The records of waves. They only accumulate, so the two sides of a partition merge into their union.
+
+use std::collections::BTreeSet;
+use std::iter::successors;
+use std::time::Duration;
+
+use super::sketch::agreement;
+use crate::social::tables::records;
+use crate::social::tables::view::View;
+use gaggle_base::time::{DAY, Hlc, Wall, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::numbered;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::wave::{Member, Sketch, Wave, subject};
+
+/// The time within which the first posts of a wave are written.
+pub(crate) const WINDOW: Duration = DAY;
+/// Posts join a wave for so long. After that, the same text makes a new case.
+const LIFETIME: Duration = Duration::from_secs(30 * 86_400);
+/// The bytes in which a post's sketch must agree with its wave's. That allows for two or three other words in fifteen.
+const AGREEMENT_MIN: usize = 26;
+/// The same for two waves of one case. It is lower, because the second is made of posts that have missed the first.
+const VARIANT_AGREEMENT_MIN: usize = 22;
+/// Only so many of the newest waves are listed, and hold posts.
+const WAVES_MAX: usize = 200;
+/// The posts in one record.
+const PART_POSTS: usize = 100;
+/// The posts of a wave that are read.
+const POSTS_MAX: usize = 500_000;
+
+/// Whether a text of this date belongs to a wave.
+pub(crate) fn covers(wave: &Wave, date: Wall, sketch: &Sketch) -> bool {
+    (wave.found.0.saturating_sub(micros(WINDOW))..wave.found.0.saturating_add(micros(LIFETIME))).contains(&date.0)
+        && agreement(&wave.sketch, sketch) >= AGREEMENT_MIN
+}
+
+/// Whether a later wave belongs to the case of an earlier one.
+pub(crate) fn is_variant(earlier: &Wave, later: &Wave) -> bool {
+    later.found.0.abs_diff(earlier.found.0) < micros(LIFETIME)
+        && agreement(&earlier.sketch, &later.sketch) >= VARIANT_AGREEMENT_MIN
+}
+
+/// The write of a wave. Its id is inverted in the key, so that the newest comes first.
+pub(crate) fn write(wave: &Wave) -> Operation {
+    Operation::set(Collection::Wave, numbered::key(!wave.id.0, 0), Value::of(wave))
+}
+
+/// The writes that add posts to a wave.
+pub(crate) fn write_members(wave: Hlc, members: &[Member]) -> impl Iterator<Item = Operation> {
+    members.chunks(PART_POSTS).map(move |part| {
+        let part = part.to_vec();
+        let hash = key_of(tagged::encode(&part)).0.first_chunk().copied().map_or(0, u64::from_be_bytes);
+        Operation::set(Collection::WavePart, numbered::key(wave.0, hash.max(1)), Value::of(&part))
+    })
+}
+
+fn keys(view: View<'_>, of: Collection, after: Option<RecordKey>) -> impl Iterator<Item = RecordKey> {
+    successors(view.next_key(operator_id(), of, after.as_ref()), move |key| view.next_key(operator_id(), of, Some(key)))
+}
+
+/// The waves of one case.
+pub(crate) struct Group {
+    /// The oldest comes first, and each other resembles an earlier one.
+    pub(crate) waves: Vec<Wave>,
+    pub(crate) is_dismissed: bool,
+}
+
+/// All cases, the newest first.
+pub(crate) fn groups(view: View<'_>) -> Vec<Group> {
+    let load = |key: RecordKey| view.unbounded().value(operator_id(), Collection::Wave, &key).get::<Wave>();
+    let waves = Vec::from_iter(keys(view, Collection::Wave, None).take(WAVES_MAX).filter_map(load));
+    let mut groups = Vec::<Group>::new();
+    for wave in waves.into_iter().rev() {
+        let is_dismissed = records::has_owner(view.rows, Collection::WaveDismissal, &RecordKey::Id(subject(wave.id)));
+        match groups.iter_mut().find(|group| group.waves.iter().any(|earlier| is_variant(earlier, &wave))) {
+            Some(group) => {
+                group.waves.push(wave);
+                group.is_dismissed |= is_dismissed;
+            }
+            None => groups.push(Group { waves: vec![wave], is_dismissed }),
+        }
+    }
+    groups.reverse();
+    groups
+}
+
+impl Group {
+    /// Whether a text of this date belongs to it.
+    pub(crate) fn covers(&self, date: Wall, sketch: &Sketch) -> bool {
+        self.waves.iter().any(|wave| covers(wave, date, sketch))
+    }
+
+    /// Its posts, the oldest first.
+    pub(crate) fn members(&self, view: View<'_>) -> BTreeSet<Member> {
+        let parts = self.waves.iter().map(|wave| wave.id.0).flat_map(|id| {
+            let all = keys(view, Collection::WavePart, Some(numbered::key(id, 0)));
+            all.take_while(move |key| numbered::ids_in(key).is_some_and(|(parent, _)| parent == id))
+        });
+        let load =
+            |key: RecordKey| view.unbounded().value(operator_id(), Collection::WavePart, &key).get::<Vec<Member>>();
+        parts.filter_map(load).flatten().take(POSTS_MAX).collect()
+    }
+}

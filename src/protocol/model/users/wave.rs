@@ -1,0 +1,153 @@
+//! Spam waves: nearly identical posts by several new accounts.
+
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+use crate::model::record::key_of;
+use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::time::{Hlc, Wall};
+
+/// The number of hash functions in a sketch.
+pub const SKETCH_BYTES: usize = 64;
+
+/// A MinHash signature of a text, with one byte for each hash function.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(transparent)]
+pub struct Sketch(#[cbor(n(0), with = "minicbor::bytes")] pub [u8; SKETCH_BYTES]);
+
+/// What the posts of a wave have in common. It holds no text, because they may be private.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Wave {
+    /// The timestamp of the post with which it was found.
+    #[n(0)]
+    pub id: Hlc,
+    /// The date of that post.
+    #[n(1)]
+    pub found: Wall,
+    #[n(2)]
+    pub sketch: Sketch,
+}
+
+/// The key by which a notice, a dismissal and bulk actions refer to a wave.
+pub fn subject(wave: Hlc) -> UserId {
+    key_of(format!("wave {}", wave.0))
+}
+
+/// A post of a wave: its timestamp and its author.
+pub type Member = (Hlc, UserId);
+
+/// A post that may belong to a wave.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Candidate {
+    #[n(0)]
+    pub at: Hlc,
+    #[n(1)]
+    pub author: UserId,
+    #[n(2)]
+    pub date: Wall,
+    #[n(3)]
+    pub sketch: Sketch,
+}
+
+/// How far a detector has read the log.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct Cursor {
+    #[n(0)]
+    pub reached: VersionVector,
+    /// Whether it has been at the end. Until then it reads entries that its predecessor may have handled.
+    #[n(1)]
+    pub has_caught_up: bool,
+}
+
+/// What a detector gets from a part of the log.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Scan {
+    #[n(0)]
+    pub candidates: Vec<Candidate>,
+    /// The stored waves, and whether each is dismissed. They are omitted if there are no candidates.
+    #[n(1)]
+    pub waves: Vec<(Wave, bool)>,
+    #[n(2)]
+    pub next: Cursor,
+    #[n(3)]
+    pub has_more: bool,
+    /// Whether the cluster filters the posts of waves.
+    #[n(4)]
+    pub is_holding: bool,
+}
+
+/// What staff have decided about a case.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    /// Nothing yet, or more accounts have joined the wave since its suspension.
+    #[n(0)]
+    Open,
+    #[n(1)]
+    Suspended,
+    #[n(2)]
+    Dismissed,
+}
+
+/// A wave as staff see it, together with those that resemble it, such as one from the other side of a partition.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Case {
+    /// The id of its first wave.
+    #[n(0)]
+    pub id: Hlc,
+    #[n(1)]
+    pub found: Wall,
+    #[n(2)]
+    pub state: State,
+    #[n(3)]
+    pub accounts: u64,
+    #[n(4)]
+    pub posts: u64,
+    /// The names of its first senders.
+    #[n(5)]
+    pub names: Vec<String>,
+    /// The start of one of its posts, if the caller may read any.
+    #[n(6)]
+    pub text: Option<String>,
+    /// The bulk actions that suspend its senders and are not undone.
+    #[n(7)]
+    pub suspensions: Vec<UserId>,
+    /// The accounts that its bulk actions, or their undos, have yet to handle.
+    #[n(8)]
+    pub remaining: u32,
+    /// Whether its posts are filtered.
+    #[n(9)]
+    pub is_held: bool,
+}
+
+/// Which cases are read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum Selection {
+    #[n(0)]
+    Open,
+    #[n(1)]
+    All,
+    /// The one that has this wave.
+    #[n(2)]
+    One(#[n(0)] Hlc),
+}
+
+/// A query about waves. [`crate::reads::waves`] names the results.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub enum WaveQuery {
+    #[n(0)]
+    Cases(#[n(0)] Selection),
+    #[n(1)]
+    Senders(#[n(0)] Hlc),
+    #[n(2)]
+    Scan(#[n(0)] Cursor, #[n(1)] Wall),
+}
