@@ -28,7 +28,7 @@ use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::files::MediaId;
@@ -54,12 +54,15 @@ pub struct QueryRequest {
     pub high_watermark: VersionVector,
     /// No entry with this timestamp or an earlier one can still arrive. Only the queries of an inbox need it.
     pub(crate) stable: Hlc,
+    /// The host's time, by which mutes and filters expire. Whoever evaluates the query sets it.
+    #[doc(hidden)]
+    pub now: Wall,
 }
 
 impl QueryRequest {
     /// A query of a caller that can handle all posts.
     pub(crate) fn new(key: UserId, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
-        Self { key, query, scope: Scope::All, readers, high_watermark, stable: Hlc::ZERO }
+        Self { key, query, scope: Scope::All, readers, high_watermark, stable: Hlc::ZERO, now: Wall(0) }
     }
 
     /// Evaluates the query on one consistent view of the rows.
@@ -101,6 +104,7 @@ impl QueryRequest {
     fn evaluate_with(&self, rows: &dyn Rows, memo: Option<&Memo<'_>>) -> Result<QueryResponse, Refusal> {
         let user = self.authenticate(rows)?;
         let mut view = View::new(rows, &self.high_watermark);
+        view.now = self.now;
         view.memo = memo;
         let viewer = &Viewer::new(view, user, self.scope);
         Ok(match &self.query {

@@ -468,7 +468,8 @@ impl Driver {
         }
     }
 
-    fn evaluate(&mut self, client: ClientId, number: u64, request: QueryRequest, length: Length) {
+    fn evaluate(&mut self, client: ClientId, number: u64, mut request: QueryRequest, length: Length) {
+        request.now = self.clock.now().wall;
         let scope = request.scope;
         let done = move |epoch, result| match scope {
             Scope::All => Input::Evaluated { client, number, epoch, result },

@@ -17,6 +17,7 @@ use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use gaggle_base::id::{EntryId, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::PostId;
@@ -39,6 +40,8 @@ pub struct View<'a> {
     pub upto: &'a VersionVector,
     /// A cache that is valid for these rows.
     pub(crate) memo: Option<&'a Memo<'a>>,
+    /// The host's time in a query. It is zero elsewhere, and for cached values.
+    pub(crate) now: Wall,
     bound: Bound,
     /// Set as soon as a result may differ in a later view of the same rows.
     is_provisional: Option<&'a Cell<bool>>,
@@ -56,7 +59,7 @@ impl<V: Cached> Cached for AsOf<V> {
 
 impl<'a> View<'a> {
     pub fn new(rows: &'a dyn Rows, upto: &'a VersionVector) -> Self {
-        Self { rows, upto, memo: None, bound: Bound::Vector, is_provisional: None }
+        Self { rows, upto, memo: None, now: Wall(0), bound: Bound::Vector, is_provisional: None }
     }
 
     /// [`Self::unbounded`], for code that has no vector.

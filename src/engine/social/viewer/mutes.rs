@@ -1,6 +1,6 @@
 //! Which mutes are in effect.
 //!
-//! Reads have no clock, so a mute expires when the host has an entry from after its end. Every new post is such an entry.
+//! A mute expires by the time of a query. Streams have no clock, and go by the newest entry, which each event has.
 
 use crate::replica::log;
 use crate::social::blocks;
@@ -23,12 +23,14 @@ pub(crate) fn options(view: View<'_>, owner: UserId, account: UserId) -> MuteOpt
     current().unwrap_or_default()
 }
 
-/// Whether a time is before the newest entry.
+/// Whether a time is before that of the query, or before the newest entry.
 pub(crate) fn is_past(view: View<'_>, time: Wall) -> bool {
-    view.upto
-        .iter()
-        .filter_map(|(origin, _)| log::last_hlc(view.rows, origin))
-        .any(|last| last.wall() >= time && dates::of(view.rows, last) >= time)
+    view.now > time
+        || view
+            .upto
+            .iter()
+            .filter_map(|(origin, _)| log::last_hlc(view.rows, origin))
+            .any(|last| last.wall() >= time && dates::of(view.rows, last) >= time)
 }
 
 /// Whether a mute that is on has expired.
