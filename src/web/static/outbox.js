@@ -192,7 +192,8 @@ export async function flip(status, kind) {
 /** Keeps the content of a post that is being deleted. Like a rejected post, it is not sent. Returns the item. */
 export function keepForRedraft(content) {
   const item = { ...content, refusal: t("Delete and redraft"), isRedraft: true };
-  return { ...item, key: add(item) };
+  // An item that is kept again has its key already.
+  return { key: add(item), ...item };
 }
 
 /** Returns the deleted post; null if the request was rejected. */
