@@ -318,6 +318,8 @@ collections! {
     since limits::VERSION_14 => {
         /// A notification from the site, for one account or for the staff.
         SiteNotice = 136,
+        /// Whether the owner wants content warnings and sensitive media opened.
+        ReadingPreferences = 137,
     }
     since limits::VERSION_14 => {
         /// A decision of staff about many accounts.

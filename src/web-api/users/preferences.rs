@@ -1,30 +1,66 @@
 //! A user's defaults for posting and reading.
 
 use axum::http::{HeaderMap, header};
+use serde::Deserialize;
 use serde_json::json;
 
 use gaggle_base::id::Language;
+use gaggle_client::v2::personal::{MediaDisplay, ReadingPreferences};
+use gaggle_client::v2::{Collection, RecordKey, Value};
 use gaggle_web::entities::account::{Preferences, default_visibility};
 use gaggle_web::error::ApiResult;
+use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
-use gaggle_web::server::caller::User;
+use gaggle_web::server::caller::{Caller, User};
 
 pub(crate) fn routes() -> ApiRoutes {
-    ApiRoutes::new().get("/api/v1/preferences", Scope("read:accounts"), read)
+    ApiRoutes::new().get("/api/v1/preferences", Scope("read:accounts"), read).patch(
+        "/api/gaggle/preferences",
+        Scope("write:accounts"),
+        update,
+    )
 }
 
 async fn read(User(caller): User, headers: HeaderMap) -> ApiResult {
+    respond(&caller, &headers, stored(&caller).await?)
+}
+
+#[derive(Deserialize)]
+struct UpdateParams {
+    #[serde(rename = "reading:expand:media")]
+    media: Option<MediaDisplay>,
+    #[serde(rename = "reading:expand:spoilers")]
+    expands_warnings: Option<bool>,
+}
+
+/// Changes the preferences for reading, for which Mastodon's API has no endpoint.
+async fn update(User(caller): User, headers: HeaderMap, Params(params): Params<UpdateParams>) -> ApiResult {
+    let before = stored(&caller).await?;
+    let reading = ReadingPreferences {
+        media: params.media.unwrap_or(before.media),
+        expands_warnings: params.expands_warnings.unwrap_or(before.expands_warnings),
+    };
+    caller.client.put(Collection::ReadingPreferences, RecordKey::Own, Value::of(&reading)).await?;
+    respond(&caller, &headers, reading)
+}
+
+async fn stored(caller: &Caller) -> ApiResult<ReadingPreferences> {
+    let records = caller.client.own_records(Collection::ReadingPreferences).await?;
+    Ok(records.first().and_then(|(.., value)| value.get()).unwrap_or_default())
+}
+
+fn respond(caller: &Caller, headers: &HeaderMap, reading: ReadingPreferences) -> ApiResult {
     let preferences = Preferences::of(caller.me()?);
     // Some apps crash without a language.
-    let language = preferences.language.as_deref().unwrap_or(accepted_language(&headers));
+    let language = preferences.language.as_deref().unwrap_or(accepted_language(headers));
     json(&json!({
         "posting:default:visibility": default_visibility(caller.me()?),
         "posting:default:sensitive": preferences.sensitive,
         "posting:default:language": language,
         "posting:default:quote_policy": preferences.quote_policy.unwrap_or_default(),
-        "reading:expand:media": "default",
-        "reading:expand:spoilers": false,
+        "reading:expand:media": reading.media,
+        "reading:expand:spoilers": reading.expands_warnings,
         "reading:autoplay:gifs": false,
     }))
 }

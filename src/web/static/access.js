@@ -12,6 +12,7 @@ import { logOut, me } from "./me.js";
 import { relate, richNameOf } from "./people.js";
 import { notice } from "./posts.js";
 import { Appearance } from "./settings/appearance.js";
+import { ReadingSettings } from "./settings/reading.js";
 import { PrivacySettings } from "./settings/privacy.js";
 import { ProfilePictures } from "./settings/profile-pictures.js";
 import { Current, PasswordForm, Whose, isMachine, leave, readAccess } from "./settings/session.js";
@@ -178,6 +179,7 @@ export function Settings() {
       <a class="view-link" href="/notifications/requests">${icon("filter")} ${t("Choose who can notify you")}</a>
     <//>
     <${Group} name="reading">
+      <${ReadingSettings} />
       <section class="settings">
         <h2>${t("Keyboard shortcuts")}</h2>
         <${SingleKeys} />

@@ -22,6 +22,7 @@ import { Feed, listAt, useList, useOwnPosts } from "./lists.js";
 import { follow, isLive } from "./live.js";
 import { Login, findService, isPublic, service } from "./login.js";
 import { findMe, leaving, me, setMe } from "./me.js";
+import { loadReading } from "./lib/reading.js";
 import { useUnreadConversations, watchConversations } from "./messages/conversations.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
@@ -348,6 +349,7 @@ function App() {
   const isKnown = Boolean(account) || (account === null && instance !== undefined);
   useLayoutEffect(() => void (account === null && findService()), [account]);
   useLive(account);
+  useEffect(() => loadReading(account), [account?.id]);
   useEffect(() => (account ? watchConversations() : undefined), [account?.id]);
   useEffect(askToSwitch, [account?.id]);
   useEffect(goOnLeaving, [account?.id]);

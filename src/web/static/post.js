@@ -14,6 +14,7 @@ import { icon } from "./icons.js";
 import { federates, isLocalOnly, isRemote, serverOf } from "./lib/federation.js";
 import { locale, rich, t } from "./lib/i18n.js";
 import { onDemand } from "./lib/on-demand.js";
+import { expandsWarnings } from "./lib/reading.js";
 import { Login } from "./login.js";
 import { me } from "./me.js";
 import { chatOf } from "./messages/conversations.js";
@@ -189,7 +190,9 @@ const isLong = ({ content: text, account }) =>
 export function Text({ status, id, mayFold = false }) {
   const filters = mayFold ? filtersOf(status).map((filter) => filter.title) : [];
   const warning = filters.length > 0 ? t("Filtered: {names}", { names: filters.join(", ") }) : status.spoiler_text;
-  const [isOpen, setOpen] = useState(false);
+  const [chosen, setOpen] = useState(null);
+  const startsOpen = Boolean(useSignal(expandsWarnings)) && filters.length === 0;
+  const isOpen = chosen ?? startsOpen;
   const [isWhole, setWhole] = useState(false);
   const isFolded = mayFold && !isWhole && isLong(status);
   const unfold = () => setWhole(true);

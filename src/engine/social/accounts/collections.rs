@@ -5,7 +5,7 @@ use crate::social::declaration::prelude::*;
 use crate::social::records::checks::{check_count, check_text, new_value};
 use gaggle_protocol::model::text;
 use gaggle_protocol::model::users::account::ProfileExtras;
-use gaggle_protocol::model::users::personal::Note;
+use gaggle_protocol::model::users::personal::{Note, ReadingPreferences};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::DisplayName, Own, Text(limits::DISPLAY_NAME_CHARS_MAX), Owner(ANY), Public)
@@ -16,6 +16,8 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("describe", "described")
         .admission(admit_bio),
     declare(Collection::Preferences, Own, Text(1_000), Owner(ANY), Private)
+        .verb("set preferences for", "set preferences for"),
+    declare(Collection::ReadingPreferences, Own, typed::<ReadingPreferences>(), Owner(ANY), Private)
         .verb("set preferences for", "set preferences for"),
     declare(Collection::Avatar, Own, Media, Owner(ANY), Public).verb("set a picture for", "set a picture for"),
     declare(Collection::Header, Own, Media, Owner(ANY), Public).verb("set a header for", "set a header for"),

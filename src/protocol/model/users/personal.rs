@@ -316,3 +316,29 @@ pub struct Marker {
     #[n(0)]
     pub upto: Hlc,
 }
+
+/// How apps show posts to an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+#[cbor(map)]
+pub struct ReadingPreferences {
+    #[n(0)]
+    pub media: MediaDisplay,
+    /// Whether posts with a content warning start open.
+    #[n(1)]
+    pub expands_warnings: bool,
+}
+
+/// Which attachments are covered until the reader asks for them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode, Serialize, Deserialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+pub enum MediaDisplay {
+    /// The sensitive ones.
+    #[default]
+    #[n(0)]
+    Default,
+    #[n(1)]
+    ShowAll,
+    #[n(2)]
+    HideAll,
+}

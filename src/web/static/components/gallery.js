@@ -4,6 +4,8 @@ import { html, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js
 import { openDialog } from "../dialog.js";
 import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
+import { expandsWarnings, mediaDisplay } from "../lib/reading.js";
+import { useSignal } from "../signal.js";
 import { Blurhash } from "./blurhash.js";
 
 /** @typedef {import("../lib/entities.js").Attachment} Attachment */
@@ -89,11 +91,18 @@ function Player({ attachment: { type, url, preview_url: preview, description, me
  * @param {{ status: import("../lib/entities.js").Status }} props
  */
 export function Gallery({ status: { media_attachments: all, sensitive, spoiler_text: warning } }) {
-  // Behind a content warning, the reader has asked already.
-  const isSensitive = sensitive && !warning;
+  // Behind a content warning, the reader has asked already, unless it has opened by itself.
+  const hasAsked = !useSignal(expandsWarnings) && Boolean(warning);
+  const isSensitive = useCover(sensitive && !hasAsked);
   /** @param {Attachment} one */
   const apart = (one) => (one.type === "unknown" ? html`<${FileLink} key=${one.id} attachment=${one} />` : html`<${Grid} key=${one.id} all=${[one]} isSensitive=${isSensitive} />`);
   return html`<${Grid} all=${all.filter(({ type }) => type === "image")} isSensitive=${isSensitive} />${all.filter(({ type }) => type !== "image").map(apart)}`;
+}
+
+/** @type {(isSensitive: boolean) => boolean} Whether the reader wants such attachments covered. */
+function useCover(isSensitive) {
+  const display = useSignal(mediaDisplay);
+  return display === "hide_all" || (isSensitive && display !== "show_all");
 }
 
 /** @param {{ attachment: Attachment }} props A file that stays on its server. */
@@ -129,7 +138,7 @@ function Grid({ all, isSensitive }) {
     ${
       isSensitive &&
       html`<button key="reveal" class="reveal" data-action="reveal" aria-expanded=${String(isRevealed)} onClick=${() => setRevealed(!isRevealed)}>
-        <span>${isRevealed ? t("Hide") : t("Sensitive content. Show")}</span>
+        <span>${isRevealed ? t("Hide") : mediaDisplay.value === "hide_all" ? t("Show media") : t("Sensitive content. Show")}</span>
       </button>`
     }
   </div>`;
@@ -139,14 +148,15 @@ function Grid({ all, isSensitive }) {
  * The attachments of a quoted post, which is one link. Sensitive ones stay blurred.
  * @param {{ status: import("../lib/entities.js").Status }} props
  */
-export function Thumbnails({ status: { media_attachments: attachments, sensitive } }) {
+export function Thumbnails({ status: { media_attachments: attachments, sensitive: isMarked } }) {
+  const sensitive = useCover(isMarked);
   const all = attachments.slice(0, TILES_MAX);
   /** @param {Attachment} attachment */
   const tile = ({ id, type, preview_url: preview, description, blurhash, meta }) =>
     html`<span class="tile" key=${id}>
       ${blurhash && html`<${Blurhash} hash=${blurhash} />`}
       ${!sensitive && preview && (type === "image" || meta.small) && html`<img src=${preview} alt=${description ?? NOUNS[type]} loading="lazy" />`}
-      ${(sensitive || type !== "image") && html`<span class="labels"><b>${sensitive ? t("Sensitive content") : NOUNS[type]}</b></span>`}
+      ${(sensitive || type !== "image") && html`<span class="labels"><b>${sensitive && isMarked ? t("Sensitive content") : NOUNS[type]}</b></span>`}
     </span>`;
   return all.length > 0 && html`<span class="gallery ${all[0].type}" data-count=${all.length}>${all.map(tile)}</span>`;
 }

@@ -337,4 +337,5 @@ export default {
   "Delete and redraft": "حذف وإعادة الصياغة",
   "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "حذف هذا المنشور وتحريره كمنشور جديد؟ سيفقد إعجاباته وتعزيزاته وردوده.",
   "Draft of a deleted post": "مسودة منشور محذوف",
+  "Show media": "إظهار الوسائط",
 };

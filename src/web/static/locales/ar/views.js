@@ -533,4 +533,11 @@ export default {
   "The server refuses connections. It is probably down.": "يرفض الخادم الاتصالات. الأرجح أنه متوقف.",
   "The server does not respond.": "الخادم لا يستجيب.",
   "The connection to the server failed.": "فشل الاتصال بالخادم.",
+  "Hide sensitive media": "إخفاء الوسائط الحساسة",
+  "Show all media": "إظهار كل الوسائط",
+  "Hide all media": "إخفاء كل الوسائط",
+  "Preferences saved.": "تم حفظ التفضيلات.",
+  "Content warnings and media": "تحذيرات المحتوى والوسائط",
+  "Pictures and videos": "الصور ومقاطع الفيديو",
+  "Always open posts with a content warning": "فتح المنشورات ذات تحذير المحتوى دائمًا",
 };

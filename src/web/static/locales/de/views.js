@@ -533,4 +533,11 @@ export default {
   "The server refuses connections. It is probably down.": "Der Server lehnt Verbindungen ab. Wahrscheinlich ist er ausgefallen.",
   "The server does not respond.": "Der Server antwortet nicht.",
   "The connection to the server failed.": "Die Verbindung zum Server ist fehlgeschlagen.",
+  "Hide sensitive media": "Heikle Medien verbergen",
+  "Show all media": "Alle Medien anzeigen",
+  "Hide all media": "Alle Medien verbergen",
+  "Preferences saved.": "Einstellungen gespeichert.",
+  "Content warnings and media": "Inhaltswarnungen und Medien",
+  "Pictures and videos": "Bilder und Videos",
+  "Always open posts with a content warning": "Beiträge mit Inhaltswarnung immer öffnen",
 };

@@ -337,4 +337,5 @@ export default {
   "Delete and redraft": "Eliminar y reescribir",
   "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "¿Eliminar esta publicación y editarla como nueva? Perderá sus me gusta, impulsos y respuestas.",
   "Draft of a deleted post": "Borrador de una publicación eliminada",
+  "Show media": "Mostrar multimedia",
 };

@@ -533,4 +533,11 @@ export default {
   "The server refuses connections. It is probably down.": "El servidor rechaza las conexiones. Probablemente está caído.",
   "The server does not respond.": "El servidor no responde.",
   "The connection to the server failed.": "Falló la conexión con el servidor.",
+  "Hide sensitive media": "Ocultar multimedia sensible",
+  "Show all media": "Mostrar todo el contenido multimedia",
+  "Hide all media": "Ocultar todo el contenido multimedia",
+  "Preferences saved.": "Preferencias guardadas.",
+  "Content warnings and media": "Advertencias de contenido y multimedia",
+  "Pictures and videos": "Imágenes y vídeos",
+  "Always open posts with a content warning": "Abrir siempre las publicaciones con advertencia de contenido",
 };

@@ -533,4 +533,11 @@ export default {
   "The server refuses connections. It is probably down.": "Le serveur refuse les connexions. Il est sans doute en panne.",
   "The server does not respond.": "Le serveur ne répond pas.",
   "The connection to the server failed.": "La connexion au serveur a échoué.",
+  "Hide sensitive media": "Masquer les médias sensibles",
+  "Show all media": "Afficher tous les médias",
+  "Hide all media": "Masquer tous les médias",
+  "Preferences saved.": "Préférences enregistrées.",
+  "Content warnings and media": "Avertissements de contenu et médias",
+  "Pictures and videos": "Images et vidéos",
+  "Always open posts with a content warning": "Toujours ouvrir les publications avec un avertissement",
 };

@@ -533,4 +533,11 @@ export default {
   "The server refuses connections. It is probably down.": "サーバーが接続を拒否しています。停止している可能性があります。",
   "The server does not respond.": "サーバーが応答しません。",
   "The connection to the server failed.": "サーバーへの接続に失敗しました。",
+  "Hide sensitive media": "閲覧注意のメディアを隠す",
+  "Show all media": "すべてのメディアを表示",
+  "Hide all media": "すべてのメディアを隠す",
+  "Preferences saved.": "設定を保存しました。",
+  "Content warnings and media": "内容の警告とメディア",
+  "Pictures and videos": "画像と動画",
+  "Always open posts with a content warning": "警告付きの投稿を常に開く",
 };
