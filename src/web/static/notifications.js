@@ -17,6 +17,7 @@ import { Post, addressOf, isFilteredOut } from "./post.js";
 import { notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
+import { SiteNotice, isFromSite } from "./site/notices.js";
 import { Ago } from "./time.js";
 import { Choice, Top } from "./top.js";
 
@@ -34,8 +35,8 @@ const KINDS = {
 function grouped(ids) {
   const groups = new Map();
   for (const id of ids) {
-    const { type, status } = notifications.get(id);
-    const key = KINDS[type] && status ? `${type} ${status.id}` : id;
+    const { type, status, group_key: group } = notifications.get(id);
+    const key = KINDS[type] && status ? `${type} ${status.id}` : isFromSite(type) ? group : id;
     groups.set(key, [...(groups.get(key) ?? []), id]);
   }
   return new Map([...groups.values()].map((group) => [group[0], group]));
@@ -47,31 +48,21 @@ function Others({ people, label }) {
   return html`<button class="link" data-action="others" onClick=${show}>${t("{count} other|{count} others", { count: people.length - 1 })}</button>`;
 }
 
-const Warning = ({ of: { action, text }, at, more }) =>
-  html`<article class="notification warned" tabindex="0">
-    ${icon("warning")}
-    <p>
-      <b>${action === "silence" ? t("The moderators have limited who sees your posts") : t("You have a warning from the moderators")}</b> <span class="when"><${Ago} at=${at} /></span>
-      <span class="request-state" dir="auto">${text}</span>
-    </p>
-    <${Menu} label=${t("Notification options")} items=${more} />
-  </article>`;
-
 /** The ids of the notifications that were dismissed since the page was loaded. */
 const dismissed = new Set();
 
 function Notification({ ids }) {
-  const { type, account, status, created_at: at, moderation_warning: warning } = notifications.get(ids[0]);
+  const { type, account, status, created_at: at } = notifications.get(ids[0]);
   const isThere = useSignal(signalOf(status?.id));
   const [isDismissed, setDismissed] = useState(dismissed.has(ids[0]));
   if ((status && !isThere) || isDismissed) return null;
   const dismiss = () =>
-    Promise.all(ids.map((id) => post(`/api/v1/notifications/${latestId(id)}/dismiss`))).then(
+    Promise.all(ids.map((id) => post(`/api/v1/notifications/${latestId(id)}/dismiss`).catch((error) => error.status === 404 || Promise.reject(error)))).then(
       () => (document.querySelector("main h1")?.focus({ preventScroll: true }), ids.forEach((id) => dismissed.add(id)), setDismissed(true)),
       (error) => notice.set(error.message),
     );
   const more = [["close", t("Dismiss notification"), dismiss]];
-  if (warning) return html`<${Warning} of=${warning} at=${at} more=${more} />`;
+  if (isFromSite(type)) return html`<${SiteNotice} group=${ids.map((id) => notifications.get(id))} more=${more} />`;
   if (["mention", "quote", "status"].includes(type)) return html`<${Post} id=${status.id} more=${more} />`;
   if (status && isFilteredOut(isThere)) return null;
   const { sign, text } = KINDS[type] ?? { sign: "bell", text: ({ name }) => [name, " ", type] };

@@ -17,6 +17,8 @@ const ALERTS = {
   quote: t("Quotes"),
   poll: t("Ended polls"),
   status: t("Posts by accounts you enabled notifications for"),
+  moderation_warning: t("Messages from the moderators"),
+  severed_relationships: t("Follows that a block has cut"),
 };
 const STAFF_ALERTS = { "admin.report": t("New reports"), "admin.sign_up": t("New sign-ups") };
 const POLICIES = { all: t("Everyone"), followed: t("People you follow"), follower: t("Your followers") };
