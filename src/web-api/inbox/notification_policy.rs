@@ -12,7 +12,7 @@ use crate::common::paging::{PageParams, PageSize, with_links};
 use crate::common::users::{self, user_ref};
 use gaggle_base::limits;
 use gaggle_client::v2::personal::{NotificationPolicy, RequestDecision, Verdict};
-use gaggle_client::v2::{Collection, Notification, Operation, RecordKey, Value};
+use gaggle_client::v2::{Collection, Notification, Operation, RecordKey, Value, Visibility};
 use gaggle_web::entities::account::named;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::entities::notification::names;
@@ -69,6 +69,10 @@ async fn policy_response(caller: &Caller, mut policy: NotificationPolicy) -> Api
     let requests = requests(caller).await?;
     let count: usize = requests.iter().map(Vec::len).sum();
     let mut body = json!({"summary": {"pending_requests_count": requests.len(), "pending_notifications_count": count}});
+    let is_message = |one: &&Notification| {
+        one.post.as_ref().is_some_and(|post| post.visibility() == Visibility::Direct && post.author == one.by)
+    };
+    body["pending_messages_count"] = requests.iter().flatten().filter(is_message).count().into();
     for (name, verdict) in verdicts(&mut policy) {
         body[format!("for_{name}")] = json!(verdict);
         body[format!("filter_{name}")] = json!(*verdict != Verdict::Accept);

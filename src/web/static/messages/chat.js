@@ -19,6 +19,7 @@ import { useSignal } from "../signal.js";
 import { fullTime } from "../time.js";
 import { Top } from "../top.js";
 import { chatWith, loadMoreConversations, useInbox, useMarkShownRead } from "./conversations.js";
+import { safetyItems } from "./safety.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
 /** @typedef {import("../lib/entities.js").Conversation} Conversation */
@@ -115,7 +116,8 @@ export function Chat({ query }) {
   // A reply also reaches participants that the conversation no longer lists, so it needs a parent that names only these.
   const last = conversation?.last_status;
   const parent = last && chatWith([last.account, ...last.mentions]) === chatWith(people) ? last.id : undefined;
-  return html`<${Top} title=${title} hasBack />
+  const options = safetyItems(people, last, () => people.length === 1 && go("/conversations"));
+  return html`<${Top} title=${title} hasBack>${options.length > 0 && html`<${Menu} label=${t("Conversation options")} items=${options} />`}<//>
     <div class="chat" ref=${scroller}>
       <div>
         <p class="day">${OPERATOR_NOTE}</p>

@@ -1,15 +1,18 @@
 // The Messages view: one row per conversation, which opens as a chat.
 
-import { html, useEffect } from "../vendor/preact-htm.js";
+import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { get } from "../api.js";
 import { withEmoji } from "../components/emoji.js";
 import { attachmentSummary } from "../components/gallery.js";
 import { Placeholders } from "../components/placeholders.js";
 import { OPERATOR_NOTE } from "../components/visibility.js";
 import { plain } from "../content.js";
 import { Menu, confirm, openDialog } from "../dialog.js";
+import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { Avatar, bothNamesOf, richNameOf } from "../people.js";
+import { filterNote } from "../personal/actions.js";
 import { signalOf } from "../posts.js";
 import { useSignal } from "../signal.js";
 import { Ago } from "../time.js";
@@ -17,6 +20,7 @@ import { Top } from "../top.js";
 import { Chat, messageContent } from "./chat.js";
 import { loadMoreConversations, markRead, markUnread, reloadConversations, removeConversation, useInbox } from "./conversations.js";
 import { RecipientPicker } from "./recipients.js";
+import { safetyItems } from "./safety.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
 /** @typedef {import("../lib/entities.js").Conversation} Conversation */
@@ -33,6 +37,7 @@ function menuOf(conversation) {
   return [
     conversation.unread ? ["check", t("Mark as read"), () => markRead(conversation)] : ["mail", t("Mark as unread"), () => markUnread(conversation)],
     ["trash", t("Remove conversation"), () => confirm(question, t("Remove"), remove)],
+    ...safetyItems(conversation.accounts, conversation.last_status),
   ];
 }
 
@@ -57,10 +62,17 @@ function Row({ conversation }) {
         ${unread && html`<span class="unread-dot" title=${t("Unread")}></span>`}
         <span class="when"><${Ago} at=${status.created_at} /></span>
       </header>
-      <a class="excerpt" id=${excerpt} href="/conversations?id=${id}">${sender}<bdi>${withEmoji(text, status.emojis)}</bdi></a>
+      <a class="excerpt" id=${excerpt} href="/conversations?id=${id}">${sender}<bdi>${withEmoji(filterNote(status) || text, status.emojis)}</bdi></a>
     </div>
     <${Menu} label=${t("Conversation options")} items=${menuOf(conversation)} />
   </article>`;
+}
+
+/** Links to the messages that wait to be accepted, if there are any. */
+function HeldLink() {
+  const [count, setCount] = useState(0);
+  useEffect(() => void get("/api/v2/notifications/policy").then((policy) => setCount(policy.pending_messages_count), () => {}), []);
+  return count > 0 && html`<a class="view-link" href="/notifications/requests">${icon("filter")} ${t("Message requests: {count}", { count })}</a>`;
 }
 
 function Inbox() {
@@ -71,6 +83,7 @@ function Inbox() {
       <button class="button" data-action="new-message" onClick=${() => openDialog(t("New message"), () => html`<${RecipientPicker} />`)}>${t("New message")}</button>
     <//>
     <p class="view-note">${OPERATOR_NOTE}</p>
+    <${HeldLink} />
     <div class="feed" role=${items.length > 0 ? "feed" : "group"} aria-label=${t("Conversations")} aria-busy=${String(!isLoaded)}>
       ${items.map((conversation) => html`<${Row} key=${conversation.id} conversation=${conversation} />`)}
     </div>

@@ -55,11 +55,17 @@ function context() {
 }
 
 /**
- * The filters that apply to a post in the open view.
+ * The filters that apply to a post in a context, by default that of the open view.
  * @param {{ filtered?: { filter: Filter }[] }} status
  * @returns {Filter[]}
  */
-export const filtersOf = (status) => (status.filtered ?? []).map((one) => one.filter).filter((one) => one.context.includes(context()));
+export const filtersOf = (status, where = context()) => (status.filtered ?? []).map((one) => one.filter).filter((one) => one.context.includes(where));
+
+/** @param {any} status What replaces the excerpt of a message that a filter for notifications matches; otherwise empty. */
+export function filterNote(status) {
+  const names = filtersOf(status, "notifications").map(({ title }) => title).join(", ");
+  return names && t("Filtered: {names}", { names });
+}
 
 /**
  * A profile's featured hashtags and accounts.

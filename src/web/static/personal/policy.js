@@ -3,11 +3,15 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, patch, post } from "../api.js";
 import { plain } from "../content.js";
+import { Menu } from "../dialog.js";
 import { t } from "../lib/i18n.js";
 import { readListsAnew } from "../lists.js";
+import { reloadConversations } from "../messages/conversations.js";
+import { safetyItems } from "../messages/safety.js";
 import { bothNamesOf } from "../people.js";
 import { notice } from "../posts.js";
 import { Top } from "../top.js";
+import { filterNote } from "./actions.js";
 import { Form, Select, report, useItems } from "./forms.js";
 
 const POLICY = "/api/v2/notifications/policy";
@@ -32,18 +36,19 @@ export default function View() {
   /** @param {FormData} data */
   const save = (data) => patch(POLICY, Object.fromEntries(data)).then(() => notice.set(t("Notification policy saved.")));
   /** @type {(id: string, action: string) => () => void} */
-  const decide = (id, action) => () => post(`${REQUESTS}/${id}/${action}`).then(() => (readListsAnew(), reload()), report);
+  const decide = (id, action) => () => post(`${REQUESTS}/${id}/${action}`).then(() => (readListsAnew(), reloadConversations(), reload()), report);
   return html`<${Top} title=${t("Filtered notifications")} hasBack />
     ${requests?.length === 0 && html`<p class="empty">${t("No notifications are waiting.")}</p>`}
     ${requests?.map(
-      ({ id, account, notifications_count: count, last_status: status }) => html`<div class="entry" key=${id}>
+      ({ id, account, notifications_count: count, last_status: status }) => html`<div class="entry held" key=${id}>
         <div>
           <a href="/@${account.acct}"><b>${bothNamesOf(account)}</b></a>
           <p class="hint">${t("{count} notification|{count} notifications", { count: Number(count) })}</p>
-          ${status && html`<p class="excerpt" dir="auto">${status.spoiler_text || plain(status.content)}</p>`}
+          ${status && html`<p class="excerpt" dir="auto">${filterNote(status) || status.spoiler_text || plain(status.content)}</p>`}
         </div>
         <button class="quiet-button" data-action="dismiss" onClick=${decide(id, "dismiss")}>${t("Dismiss")}</button>
         <button class="button" data-action="accept" onClick=${decide(id, "accept")}>${t("Accept")}</button>
+        <${Menu} label=${t("More")} items=${safetyItems([account], status, reload)} />
       </div>`,
     )}
     ${

@@ -4,6 +4,7 @@ import { account as owner, get, getPage, post } from "../api.js";
 import { isBefore, listAt } from "../lists.js";
 import { keepPerson, keepPost, recount, shunned } from "../posts.js";
 import { Signal } from "../signal.js";
+import { filtersOf } from "./actions.js";
 
 /** @typedef {import("../lists.js").List} List */
 /** @typedef {{ id: string, type: string, created_at: string, account: { id: string }, status?: any }} Notification */
@@ -42,7 +43,8 @@ export function keep(notification) {
 }
 
 /** Direct messages appear under Messages, which has its own badge. @param {Notification} notification */
-export const isWanted = ({ type, status }) => type !== "mention" || status.visibility !== "direct";
+export const isWanted = ({ type, status }) =>
+  (type !== "mention" || status.visibility !== "direct") && !filtersOf(status ?? {}, "notifications").some((filter) => filter.filter_action === "hide");
 
 /** The most pages that are read for a count. */
 const COUNTED_PAGES_MAX = 5;

@@ -550,4 +550,5 @@ export default {
   "@{name} appeals against a decision": "يعترض @{name} على قرار",
   "Messages from the moderators": "رسائل المشرفين",
   "Follows that a block has cut": "المتابعات التي قطعها حظر",
+  "Message requests: {count}": "طلبات المراسلة: {count}",
 };

@@ -550,4 +550,5 @@ export default {
   "@{name} appeals against a decision": "@{name} legt Einspruch gegen eine Entscheidung ein",
   "Messages from the moderators": "Nachrichten der Moderation",
   "Follows that a block has cut": "Durch eine Sperre getrennte Folgebeziehungen",
+  "Message requests: {count}": "Nachrichtenanfragen: {count}",
 };

@@ -550,4 +550,5 @@ export default {
   "@{name} appeals against a decision": "@{name} apela una decisión",
   "Messages from the moderators": "Mensajes de los moderadores",
   "Follows that a block has cut": "Seguimientos cortados por un bloqueo",
+  "Message requests: {count}": "Solicitudes de mensajes: {count}",
 };

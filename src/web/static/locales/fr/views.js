@@ -550,4 +550,5 @@ export default {
   "@{name} appeals against a decision": "@{name} fait appel d’une décision",
   "Messages from the moderators": "Messages de la modération",
   "Follows that a block has cut": "Abonnements rompus par un blocage",
+  "Message requests: {count}": "Demandes de message : {count}",
 };

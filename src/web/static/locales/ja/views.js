@@ -550,4 +550,5 @@ export default {
   "@{name} appeals against a decision": "@{name}が決定に異議を申し立てています",
   "Messages from the moderators": "モデレーターからのメッセージ",
   "Follows that a block has cut": "ブロックで解除されたフォロー",
+  "Message requests: {count}": "メッセージリクエスト: {count}件",
 };
