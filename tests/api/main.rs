@@ -10,10 +10,12 @@ mod hardening;
 mod media;
 mod polls;
 mod previews;
+mod reach;
 mod responses;
 mod retries;
 mod routes;
 mod site;
+mod site_notices;
 mod text;
 mod visibility;
 

@@ -35,6 +35,7 @@ mod phone;
 mod pictures;
 mod polls;
 mod privacy;
+mod reach;
 mod readers;
 mod retries;
 mod second_thoughts;

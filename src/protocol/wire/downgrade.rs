@@ -85,3 +85,25 @@ fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
     }
     if has_media { Some(payload) } else { payload.within_v1_limits() }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::order::Timestamp;
+    use gaggle_base::id::VersionVector;
+    use gaggle_base::time::Hlc;
+
+    #[test]
+    fn a_released_client_pages_past_the_notices_that_it_cannot_decode() {
+        let notice =
+            Notification::from_parts(NotificationKind::Site, "ann".into(), Timestamp::first_of(Hlc(7)).unwrap());
+        let page = |found, next| ServerFrame::Response {
+            number: 1,
+            token: gaggle_base::id::SessionToken::default(),
+            result: Ok(Response::Queried(QueryResponse::new_notifications(found, VersionVector::new(), next))),
+        };
+        let whole = || page(vec![notice.clone()], None);
+        assert_eq!(whole().for_version(VERSION_13), page(Vec::new(), Some(Hlc(7))));
+        assert_eq!(whole().for_version(VERSION_14), whole());
+    }
+}
