@@ -133,6 +133,7 @@ pub mod admin_model {
     pub use gaggle_protocol::model::requests::admin_views::*;
     pub use gaggle_protocol::model::requests::query::AdminQuery;
     pub use gaggle_protocol::model::users::admin::*;
+    pub use gaggle_protocol::model::users::{metrics::*, selection::*};
 }
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::{standing, strike};

@@ -7,6 +7,7 @@ use super::staff;
 use super::standing;
 use super::twins;
 use crate::replica::entry::backdated;
+use crate::social::domain_blocks;
 use crate::social::repair_notices;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
@@ -21,6 +22,7 @@ pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
         // An imported write is not news, but a poll must end.
         jobs.retain(|job| matches!(job.task, Task::EndPoll(..)));
     } else {
+        jobs.extend(domain_blocks::follows::job(view, entry));
         jobs.extend(push::jobs(view, entry));
         jobs.extend(standing::job(view, entry));
         jobs.extend(staff::jobs(view, entry));

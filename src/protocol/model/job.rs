@@ -52,6 +52,9 @@ pub enum Task {
     /// Applies or undoes the bulk action with this id. Since cluster version 14.
     #[n(144)]
     Bulk(#[n(0)] UserId),
+    /// Ends an account's follows with the domain that it blocked at this timestamp. Since cluster version 14.
+    #[n(145)]
+    BlockDomain(#[n(0)] UserId, #[n(1)] String, #[n(2)] Hlc),
     /// E-mails an account or an applicant about the entry with this timestamp. Since cluster version 14.
     #[n(160)]
     Letter(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Letter),
@@ -108,7 +111,7 @@ impl Task {
     /// Whether the job is dropped if no gateway finds its cause within a day.
     pub fn is_perishable(&self) -> bool {
         match self {
-            Self::Bulk(_) => false,
+            Self::Bulk(_) | Self::BlockDomain(..) => false,
             Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) | Self::SuspendTwin(_) => {
                 false
             }

@@ -3,10 +3,13 @@
 use super::read::{Read, decoder};
 use crate::model::collection::Collection;
 use crate::model::requests::admin_views::{AccountView, EventView, Listing, ModeratedPost, ReportView, SiteInfo};
+use crate::model::requests::operation::Operation;
 use crate::model::requests::query::{AdminQuery, Query, Related, TimeRange};
 use crate::model::requests::response::PostView;
 use crate::model::users::admin::{AccountFilter, ReportFilter};
 use crate::model::users::bulk::BulkView;
+use crate::model::users::metrics::{Metric, Series};
+use crate::model::users::selection::{Invitation, Selection};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -63,4 +66,44 @@ pub fn bulk_action(id: UserId) -> Read<Option<(Hlc, BulkView)>> {
 /// One page of bulk actions, or of those with a subject.
 pub fn bulk_actions(subject: Option<UserId>, range: TimeRange) -> Read<Listing<BulkView>> {
     Read::tagged(Query::Admin(AdminQuery::BulkActions(subject, range)))
+}
+
+/// One page of local and remote accounts, by the time at which the site first stored them.
+pub fn selected(selection: Selection, range: TimeRange) -> Read<Listing<AccountView>> {
+    Read::tagged(Query::Admin(AdminQuery::Selected(Box::new(selection), range)))
+}
+
+/// The ids of one page of [`selected`].
+pub fn selected_ids(selection: Selection, range: TimeRange) -> Read<Listing<UserId>> {
+    Read::tagged(Query::Admin(AdminQuery::SelectedIds(Box::new(selection), range)))
+}
+
+/// The invite that each of these accounts registered with.
+pub fn invitations(users: Vec<UserId>) -> Read<Vec<Option<Invitation>>> {
+    Read::tagged(Query::Admin(AdminQuery::Invitations(users))).or_empty()
+}
+
+/// The first applicant after an id, and when it signed up, even if that is decided by now.
+pub fn applicant(after: UserId) -> Read<Option<(Hlc, UserId)>> {
+    Read::tagged(Query::Admin(AdminQuery::Applicant(after))).or_empty()
+}
+
+/// One page of what staff have done about an account.
+pub fn history(user: UserId, range: TimeRange) -> Read<Listing<EventView>> {
+    Read::tagged(Query::Admin(AdminQuery::History(user, range)))
+}
+
+/// Counts about a domain or the site, from one day since 1970 to another.
+pub fn metrics(metrics: Vec<Metric>, domain: Option<String>, days: (u64, u64)) -> Read<Vec<Series>> {
+    Read::tagged(Query::Admin(AdminQuery::Metrics(metrics, domain, days)))
+}
+
+/// The newest public and unlisted posts of a domain.
+pub fn server_posts(domain: String) -> Read<Listing<ModeratedPost>> {
+    Read::tagged(Query::Admin(AdminQuery::ServerPosts(domain)))
+}
+
+/// Some of the writes that end an account's follows with a domain; none unless it blocks that.
+pub fn blocked_follows(user: UserId, domain: String) -> Read<Vec<Operation>> {
+    Read::tagged(Query::Admin(AdminQuery::BlockedFollows(user, domain)))
 }

@@ -11,7 +11,7 @@ use gaggle_client::v2::bulk_model::BulkView;
 use gaggle_client::v2::reads;
 
 /// How long a request works before it leaves the rest to the job.
-pub(super) const WITHIN_REQUEST: Duration = Duration::from_secs(2);
+const WITHIN_REQUEST: Duration = Duration::from_secs(2);
 
 /// Works on a stored action for a moment, and returns its progress.
 pub async fn advance(gateway: &Gateway, id: UserId) -> ApiResult<BulkView> {

@@ -1,6 +1,7 @@
 //! Runs background jobs in a gateway. [`gaggle_engine::jobs`] decides which, and [`tasks`] does the work.
 
 pub mod bulk;
+pub mod domain_block;
 mod page_summary;
 mod poll_end;
 pub mod preview;

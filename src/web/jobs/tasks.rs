@@ -22,6 +22,7 @@ pub(super) async fn perform(
     slot: &mut Slot,
 ) -> Result<(), Retry> {
     match task {
+        Task::BlockDomain(user, domain, _) => Ok(super::domain_block::run(&gateway.client(), *user, domain).await?),
         Task::Bulk(id) => Ok(gateway.client().run_bulk(*id).await?),
         Task::DeleteAccount(user) => Ok(gateway.client().as_account(*user).finish_deletion().await.map(drop)?),
         Task::EndPoll(post, user, end, _) => {

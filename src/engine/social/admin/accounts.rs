@@ -22,18 +22,20 @@ pub(super) fn read(view: View<'_>, user: UserId) -> Option<AccountView> {
 /// One page of accounts, by the time of their registration.
 pub(super) fn list(view: View<'_>, filter: &AccountFilter, range: TimeRange) -> Listing<AccountView> {
     let start = filter.name.as_deref().unwrap_or_default().to_ascii_lowercase();
-    let part = filter.display_name.as_deref().map(fold);
-    let is_wanted = |user: UserId| {
-        filter.is_suspended.is_none_or(|wanted| wanted == moderation::is_suspended(view.rows, user))
-            && filter.is_silenced.is_none_or(|wanted| wanted == moderation::is_silenced(view.rows, user))
-            && filter.roles.as_ref().is_none_or(|any| roles::of(view, user).is_some_and(|role| any.contains(&role)))
-            && part.as_ref().is_none_or(|part| fold(&view.text(user, Collection::DisplayName)).contains(&**part))
-    };
     let mut pager = Pager::new(range);
-    for (at, user) in ranking::registered(view.rows, &start, range).filter(|(_, user)| is_wanted(*user)) {
+    for (at, user) in ranking::registered(view.rows, &start, range).filter(|(_, user)| matches(view, filter, *user)) {
         if read(view, user).is_some_and(|account| !pager.push(at, account)) {
             break;
         }
     }
     pager.finish()
+}
+
+/// Whether an account meets the conditions of a filter, apart from that on its name.
+pub(super) fn matches(view: View<'_>, filter: &AccountFilter, user: UserId) -> bool {
+    let has_part = |part: &str| fold(&view.text(user, Collection::DisplayName)).contains(&*fold(part));
+    filter.is_suspended.is_none_or(|wanted| wanted == moderation::is_suspended(view.rows, user))
+        && filter.is_silenced.is_none_or(|wanted| wanted == moderation::is_silenced(view.rows, user))
+        && filter.roles.as_ref().is_none_or(|any| roles::of(view, user).is_some_and(|role| any.contains(&role)))
+        && filter.display_name.as_deref().is_none_or(has_part)
 }

@@ -1,13 +1,17 @@
 //! Reads for administration. Only operators and gateways may send them, and a gateway only for itself or for staff.
 
 mod accounts;
+mod history;
+mod metrics;
 mod posts;
 mod reports;
+mod selection;
 mod site;
 mod waves;
 
 use crate::social::bulk;
 use crate::social::dates::annotate;
+use crate::social::domain_blocks;
 use crate::social::federation::size::fit;
 use crate::social::roles;
 use crate::social::tables::journal;
@@ -47,6 +51,18 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
             Value::of(&annotate(view.rows, fit(posts::removed(view, *moderator, *range))))
         }
         AdminQuery::Post(moderator, at) => Value::of(&annotate(view.rows, posts::at(view, *moderator, *at)?)),
+        AdminQuery::Selected(wanted, range) => {
+            Value::of(&annotate(view.rows, fit(selection::page(view, wanted, *range, |id| accounts::read(view, id))?)))
+        }
+        AdminQuery::SelectedIds(wanted, range) => Value::of(&selection::page(view, wanted, *range, Some)?),
+        AdminQuery::Invitations(users) => Value::of(&selection::invitations(view, users)),
+        AdminQuery::Applicant(after) => Value::of(&selection::applicant(view, *after)),
+        AdminQuery::History(account, range) => Value::of(&history::page(view, *account, *range)),
+        AdminQuery::Metrics(all, domain, days) => Value::of(&metrics::read(view, all, domain.as_deref(), *days)),
+        AdminQuery::ServerPosts(domain) => Value::of(&annotate(view.rows, fit(metrics::newest_posts(view, domain)))),
+        AdminQuery::BlockedFollows(owner, domain) => {
+            Value::of(&domain_blocks::follows::cuts(view, user, *owner, domain)?)
+        }
         AdminQuery::BulkAction(id) => Value::of(&bulk::read(view, *id)?),
         AdminQuery::BulkActions(subject, range) => Value::of(&bulk::list(view, *subject, *range)),
         AdminQuery::Waves(query) => waves::read(view, user, query)?,

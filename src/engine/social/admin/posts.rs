@@ -24,7 +24,7 @@ use gaggle_protocol::model::requests::response::{PostView, Quote};
 use gaggle_protocol::model::users::admin::Report;
 
 /// A post, whatever its audience, and also if it is removed. The caller has decided that moderators may see it.
-fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
+pub(super) fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
     let operator = Viewer::new(view, operator_id(), Scope::All).moderating();
     Some(moderated(view, Reader::new(&operator, Filter::Removed).read(&view.post(id)?)?))
 }

@@ -17,6 +17,7 @@ use gaggle_protocol::model::requests::credentials::{derived_id, step_id};
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::admin::{Report, Triage};
 use gaggle_protocol::model::users::bulk::{Measure, PART_ACCOUNTS, part_key};
+use gaggle_protocol::model::users::strike::{self, Strike};
 
 /// A write of a record.
 pub(crate) struct Write {
@@ -114,6 +115,12 @@ impl Step<'_> {
             return;
         }
         self.push(operator_id(), collection, key, Value::On);
+        if !is_on && !names::is_remote(rows, user) {
+            let measure =
+                if collection == Collection::Suspend { strike::Measure::Suspend } else { strike::Measure::Silence };
+            let strike = Value::of(&Strike::new(user, measure, &self.state.action.order.text));
+            self.push(operator_id(), Collection::Strike, RecordKey::Id(Strike::key(user, self.state.id.0)), strike);
+        }
     }
 
     fn lift(&mut self, collection: Collection, user: UserId) {

@@ -3,6 +3,7 @@
 //! Such a block has the effects of [a block](super::blocks) on every account whose handle has that domain. Subdomains are
 //! other servers. The value of a record is the domain, and its key is the hash of that.
 
+pub(crate) mod follows;
 #[cfg(test)]
 mod tests;
 

@@ -14,7 +14,9 @@ use crate::model::record::RecordKey;
 use crate::model::tagged::positional;
 use crate::model::users::admin::{AccountFilter, ReportFilter};
 use crate::model::users::entrance::EntranceQuery;
+use crate::model::users::metrics::Metric;
 use crate::model::users::personal::PersonalQuery;
+use crate::model::users::selection::Selection;
 use crate::model::users::standing::StandingQuery;
 use crate::model::users::wave::WaveQuery;
 use crate::order::Timestamp;
@@ -286,6 +288,30 @@ pub enum AdminQuery {
     /// One page of bulk actions, or of those with this subject. Since cluster version 14.
     #[n(145)]
     BulkActions(#[n(0)] Option<UserId>, #[n(1)] TimeRange),
+    /// One page of local and remote accounts. This and the next seven need cluster version 14.
+    #[n(146)]
+    Selected(#[n(0)] Box<Selection>, #[n(1)] TimeRange),
+    /// The same with only their ids.
+    #[n(147)]
+    SelectedIds(#[n(0)] Box<Selection>, #[n(1)] TimeRange),
+    /// The invites that these accounts registered with.
+    #[n(148)]
+    Invitations(#[n(0)] Vec<UserId>),
+    /// The first applicant after this id, and when it signed up, even if that is decided by now.
+    #[n(149)]
+    Applicant(#[n(0)] UserId),
+    /// One page of what staff have done about an account.
+    #[n(150)]
+    History(#[n(0)] UserId, #[n(1)] TimeRange),
+    /// Counts about a domain and its subdomains, or about the site, from one day since 1970 to another.
+    #[n(151)]
+    Metrics(#[n(0)] Vec<Metric>, #[n(1)] Option<String>, #[n(2)] (u64, u64)),
+    /// The newest public and unlisted posts of a domain and its subdomains.
+    #[n(1440)]
+    ServerPosts(#[n(0)] String),
+    /// Some of the writes that end an account's follows with a domain that it blocks. Only for operators.
+    #[n(1441)]
+    BlockedFollows(#[n(0)] UserId, #[n(1)] String),
     /// A query about spam waves. Since cluster version 14, like the next two.
     #[n(152)]
     Waves(#[n(0)] WaveQuery),

@@ -1,0 +1,109 @@
+//! The one list of local and remote accounts. Remote accounts have no index by time or domain, so it reads all of them.
+
+use super::accounts;
+use crate::social::accounts::ranking;
+use crate::social::auth::issuers;
+use crate::social::tables::journal::Pager;
+use crate::social::tables::scan::Ids;
+use crate::social::tables::view::View;
+use crate::social::tables::{names, records, remote};
+use crate::social::{bulk, entrance, moderation};
+use gaggle_base::error::Refusal;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::DomainRule;
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
+use gaggle_protocol::model::requests::admin_views::Listing;
+use gaggle_protocol::model::requests::query::TimeRange;
+use gaggle_protocol::model::users::selection::{AccountOrigin, Invitation, Selection};
+
+/// One page of a selection, by the time at which the site first stored each account.
+pub(super) fn page<T: minicbor::Encode<()>>(
+    view: View<'_>,
+    selection: &Selection,
+    range: TimeRange,
+    load: impl Fn(UserId) -> Option<T>,
+) -> Result<Listing<T>, Refusal> {
+    bulk::check_version(view)?;
+    let mut pager = Pager::new(range);
+    for (at, user) in candidates(view, selection, range).filter(|(_, user)| matches(view, selection, *user)) {
+        if load(user).is_some_and(|item| !pager.push(at, item)) {
+            break;
+        }
+    }
+    Ok(pager.finish())
+}
+
+fn candidates<'a>(
+    view: View<'a>,
+    selection: &Selection,
+    range: TimeRange,
+) -> Box<dyn Iterator<Item = (Hlc, UserId)> + 'a> {
+    let is_local =
+        selection.origin == Some(AccountOrigin::Local) || selection.needs_addresses() || selection.needs_invite();
+    let users: Vec<UserId> = match &selection.among {
+        Some(among) => among.iter().filter_map(|name| names::resolve_name(view.rows, name)).collect(),
+        None if is_local => {
+            return ranking::registered(view.rows, selection.filter.name.as_deref().unwrap_or_default(), range);
+        }
+        None => Ids::accounts(view.rows).descending(None).collect(),
+    };
+    let dated = users.into_iter().filter_map(|user| Some((view.registration(user)?.0.hlc, user)));
+    let mut found = Vec::from_iter(dated.filter(|(at, user)| range.has_account(*at, *user)));
+    found.sort_unstable();
+    found.dedup();
+    if !range.from_oldest {
+        found.reverse();
+    }
+    Box::new(found.into_iter())
+}
+
+fn matches(view: View<'_>, selection: &Selection, user: UserId) -> bool {
+    let rows = view.rows;
+    let has_name = |start: &str| names::shown_or_id(rows, user).to_lowercase().starts_with(start);
+    let is_inviter =
+        |name: &str| names::resolve_name(rows, name).is_some_and(|by| issuers::inviter(view, user) == Some(by));
+    selection.origin.is_none_or(|origin| (origin == AccountOrigin::Remote) == names::is_remote(rows, user))
+        && selection.domain.as_deref().is_none_or(|domain| is_at(view, user, domain))
+        && accounts::matches(view, &selection.filter, user)
+        && selection.filter.name.as_deref().is_none_or(has_name)
+        && selection.invite.is_none_or(|wanted| invite(view, user) == Some(wanted))
+        && selection.invited_by.as_deref().is_none_or(is_inviter)
+        && (!selection.needs_addresses() || selection.has_addresses(&entrance::addresses(view, user, selection.now)))
+        && moderation::check_not_deleted(rows, user).is_ok()
+}
+
+/// Whether an account's handle has a domain. With `*.` before it: whether a rule for that domain covers the account.
+fn is_at(view: View<'_>, user: UserId, domain: &str) -> bool {
+    let Some(actor) = remote::actor(view.rows, user) else { return false };
+    let of_handle = actor.handle.rsplit('@').next();
+    let Some(parent) = domain.strip_prefix("*.") else { return of_handle == Some(domain) };
+    of_handle.into_iter().chain(actor.uri.split('/').nth(2)).flat_map(DomainRule::covering).any(|name| name == parent)
+}
+
+/// The accounts that a rule for a domain covers.
+pub(super) fn covered_by(view: View<'_>, domain: &str) -> Vec<UserId> {
+    let (pattern, all) = (format!("*.{domain}"), Ids::accounts(view.rows).descending(None));
+    all.filter(|user| is_at(view, *user, &pattern) && moderation::check_not_deleted(view.rows, *user).is_ok()).collect()
+}
+
+fn invite(view: View<'_>, user: UserId) -> Option<UserId> {
+    view.registration(user)?.1.cause.request.as_str().strip_prefix("invite-")?.parse().ok()
+}
+
+pub(super) fn invitations(view: View<'_>, users: &[UserId]) -> Vec<Option<Invitation>> {
+    users
+        .iter()
+        .map(|user| Some(Invitation { invite: invite(view, *user)?, by: issuers::inviter(view, *user) }))
+        .collect()
+}
+
+/// The first applicant after an id, and the time of its sign-up. A script that decides on a page asks for the next one
+/// by the id of a sign-up that no longer waits.
+pub(super) fn applicant(view: View<'_>, after: UserId) -> Option<(Hlc, UserId)> {
+    let key = view.next_key(operator_id(), Collection::SignUp, Some(&RecordKey::Id(after)))?;
+    let writes = records::history(view.rows, operator_id(), Collection::SignUp, &key);
+    let RecordKey::Id(user) = key else { return None };
+    writes.into_iter().rfind(|(_, value)| *value != Value::Off).map(|(at, _)| (at.hlc, user))
+}

@@ -1,0 +1,68 @@
+//! Ends the follows between a user and a server that the user blocks. Any gateway can repeat every step.
+
+use crate::error::ApiResult;
+use crate::server::caller::Caller;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_client::ClientError;
+use gaggle_client::v2::{Client, Collection, Operation, Profile, Query, RecordKey, Related, Value, key_of, reads};
+
+/// The job. `client` acts as the operators.
+pub(super) async fn run(client: &Client, user: UserId, domain: &str) -> Result<(), ClientError> {
+    loop {
+        let ops = client.read(reads::admin::blocked_follows(user, domain.to_owned())).await?;
+        if ops.is_empty() {
+            return Ok(());
+        }
+        client.as_account(user).write_in_batches(ops).await?;
+    }
+}
+
+/// Does the work within the request that has stored the block, so the follows are gone when that returns. If the request
+/// is interrupted, the job finishes it.
+pub async fn begin(caller: &Caller, domain: &str) -> ApiResult<()> {
+    match run(&caller.gateway.client(), caller.me()?.user, domain).await {
+        Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => without_job(caller, domain).await,
+        result => Ok(result?),
+    }
+}
+
+/// Before cluster version 14, the request does all of the work.
+async fn without_job(caller: &Caller, domain: &str) -> ApiResult<()> {
+    let stored = reads::records::value(Collection::DomainBlock, RecordKey::Id(key_of(domain)));
+    if caller.client.read(stored).await? == Value::Off {
+        // This was a late retry, and the user has lifted the block since.
+        return Ok(());
+    }
+    // A retry finds other accounts, so these writes must not take their ids from the request's key.
+    let client = caller.client.clone().acting(None);
+    remove_followers(&client, domain, Related::To(format!("~{}", caller.me()?.user), Collection::Follow)).await?;
+    remove_followers(&client, domain, Related::FollowRequests).await?;
+    unfollow(&client, domain).await
+}
+
+async fn remove_followers(client: &Client, domain: &str, list: Related) -> ApiResult<()> {
+    let mut before = None;
+    loop {
+        let page = client.profiles(Query::new_related(list.clone(), before, u32::MAX)).await?;
+        let Some(last) = page.last() else { return Ok(()) };
+        before = Some(last.user);
+        client.write_in_batches(handles_at(domain, page).map(Operation::RemoveFollower).collect()).await?;
+    }
+}
+
+/// Reads the user's records, because the list of followed accounts lacks pending requests.
+async fn unfollow(client: &Client, domain: &str) -> ApiResult<()> {
+    let name = |(key, _, _)| if let RecordKey::Account(user) = key { Some(format!("~{user}")) } else { None };
+    let names = Vec::from_iter(client.own_records(Collection::Follow).await?.into_iter().filter_map(name));
+    for names in names.chunks(limits::ANSWER_PEOPLE_MAX) {
+        let page = client.profiles(Query::Profiles(names.to_vec())).await?;
+        client.write_in_batches(handles_at(domain, page).map(Operation::unfollow).collect()).await?;
+    }
+    Ok(())
+}
+
+fn handles_at(domain: &str, profiles: Vec<Profile>) -> impl Iterator<Item = String> {
+    let suffix = format!("@{domain}");
+    profiles.into_iter().map(|profile| profile.name).filter(move |name| name.ends_with(&suffix))
+}
