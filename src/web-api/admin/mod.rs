@@ -3,11 +3,14 @@
 //! Handlers take a [`Moderator`](gaggle_web::server::staff::Moderator) or an [`Admin`](gaggle_web::server::staff::Admin),
 //! and write through [`Staff::act`](gaggle_web::server::staff::Staff::act), so that every change is in the audit log.
 
+mod account_filter;
 mod accounts;
+mod bulk;
 mod config;
 mod domains;
 mod listing;
 mod log;
+mod measures;
 mod posts;
 mod reports;
 mod roles;
@@ -19,9 +22,11 @@ use gaggle_web::server::api_routes::ApiRoutes;
 pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .merge(accounts::routes())
+        .merge(bulk::routes())
         .merge(config::routes())
         .merge(domains::routes())
         .merge(log::routes())
+        .merge(measures::routes())
         .merge(posts::routes())
         .merge(reports::routes())
         .merge(roles::routes())

@@ -134,7 +134,7 @@ async fn set_approval(Admin(staff): Admin, Params(ApprovalParams { required }): 
 }
 
 /// The `Admin::Account` entity of a sign-up that awaits approval.
-async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json {
+pub(crate) async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json {
     let SignUp { name, reason, email, .. } = &sign_up.value;
     let date = Some(caller.client.recent_date(sign_up.written).await);
     let profile = build!(Profile {
@@ -149,22 +149,6 @@ async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json {
     entity["email"] = email.clone().unwrap_or_default().into();
     entity["invite_request"] = Some(reason.as_str()).filter(|reason| !reason.is_empty()).into();
     entity
-}
-
-/// Responds with all sign-ups that await approval, or those whose name starts with a text. The queue is short, so it has no pages.
-pub(crate) async fn pending(staff: &Staff, name: Option<&str>) -> ApiResult {
-    let (start, mut found) = (name.unwrap_or_default().trim_start_matches('@').to_lowercase(), Vec::new());
-    for sign_up in sign_ups::list(&staff.caller.gateway).await? {
-        if sign_up.value.name.folded().starts_with(&start) {
-            found.push(applicant(&staff.caller, &sign_up).await);
-        }
-    }
-    json(&found)
-}
-
-/// Responds with the sign-up that has this account id.
-pub(crate) async fn one_pending(staff: &Staff, id: &str) -> ApiResult {
-    json(&applicant(&staff.caller, &sign_ups::find(&staff.caller.gateway, id).await?).await)
 }
 
 async fn approve(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {

@@ -1,0 +1,169 @@
+//! Actions on a selection of accounts, and their undo.
+
+use std::collections::BTreeSet;
+
+use axum::extract::Path;
+use axum::http::Uri;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::admin::account_filter::{Filter, applicants};
+use crate::admin::listing;
+use crate::common::paging::PageParams;
+use gaggle_base::convert;
+use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
+use gaggle_client::v2::admin_model::Selection;
+use gaggle_client::v2::bulk_model::{ACCOUNTS_MAX, BulkOrder, BulkView, Measure};
+use gaggle_client::v2::{TimeRange, key_of, reads};
+use gaggle_web::entities::dates::wall_time;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::ids;
+use gaggle_web::jobs::bulk::advance;
+use gaggle_web::params::Params;
+use gaggle_web::response::json;
+use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::staff::{Moderator, Staff};
+
+/// The accounts that a request may name. Their names must fit in one query.
+const NAMED_MAX: usize = 1_000;
+/// The ids that one query returns.
+const IDS_AT_ONCE: u32 = 25_000;
+
+pub(super) fn routes() -> ApiRoutes {
+    ApiRoutes::new()
+        .get("/api/gaggle/admin/selection", Scope("admin:read:accounts"), count)
+        .get("/api/gaggle/admin/bulk_actions", Scope("admin:read:accounts"), list)
+        .post("/api/gaggle/admin/bulk_actions", Scope("admin:write:accounts"), create)
+        .get("/api/gaggle/admin/bulk_actions/{id}", Scope("admin:read:accounts"), show)
+        .post("/api/gaggle/admin/bulk_actions/{id}/undo", Scope("admin:write:accounts"), undo)
+}
+
+/// All selected accounts or sign-ups, the newest first.
+async fn select(
+    staff: &Staff,
+    filter: &Filter,
+    selection: Selection,
+    mut range: TimeRange,
+) -> ApiResult<Vec<(Hlc, UserId)>> {
+    (range.limit, range.from_oldest) = (IDS_AT_ONCE, false);
+    if filter.is_empty() {
+        return Ok(Vec::new());
+    }
+    if filter.is_pending() {
+        return Ok(applicants(staff, &selection, range).await?.into_iter().map(|(at, one)| (at, one.key)).collect());
+    }
+    let mut all = Vec::new();
+    loop {
+        let page = staff.read(reads::admin::selected_ids(selection.clone(), range)).await?;
+        (range.before, range.before_account) = page.found.last().copied().unzip();
+        all.extend(page.found);
+        if all.len() > ACCOUNTS_MAX {
+            return Err(ApiError::invalid(format!(
+                "A selection can have at most {ACCOUNTS_MAX} accounts. Add a filter"
+            )));
+        }
+        if !page.is_full {
+            return Ok(all);
+        }
+    }
+}
+
+/// The size of a selection, and the `max_id` that keeps later accounts out of it.
+async fn count(Moderator(staff): Moderator, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
+    let found = select(&staff, &filter, filter.selection(&staff)?, filter.range(&staff, page).await?).await?;
+    json(&json!({"count": found.len(), "max_id": found.first().map(|(at, _)| ids::of_timestamp(Hlc(at.0 + 1)))}))
+}
+
+#[derive(Deserialize)]
+struct ActionParams {
+    r#type: Measure,
+    text: Option<String>,
+    /// Selects every account that the filter matches. It is explicit, so that a forgotten list does not mean everybody.
+    all: Option<bool>,
+    #[serde(default)]
+    account_ids: Vec<String>,
+    #[serde(default)]
+    except_ids: BTreeSet<String>,
+}
+
+impl ActionParams {
+    /// The names of the listed accounts, or `None` for all.
+    fn among(&self) -> ApiResult<Option<Vec<String>>> {
+        let listed = Vec::from_iter(self.account_ids.iter().filter(|id| !id.is_empty()));
+        if listed.is_empty() != (self.all == Some(true)) || listed.len() > NAMED_MAX {
+            return Err(ApiError::invalid(format!(
+                "Give either up to {NAMED_MAX} account_ids, or all=true and filters"
+            )));
+        }
+        let names: Option<Vec<String>> = listed.iter().map(|id| ids::user_ref(id)).collect();
+        let names = names.ok_or_else(|| ApiError::invalid("account_ids must be ids of accounts"))?;
+        Ok((!names.is_empty()).then_some(names))
+    }
+}
+
+async fn create(
+    Moderator(staff): Moderator,
+    Params((params, page, filter)): Params<(ActionParams, PageParams, Filter)>,
+) -> ApiResult {
+    if filter.is_pending() != (params.r#type == Measure::Reject) {
+        return Err(ApiError::invalid("The type reject needs status=pending, and is the only one for that status"));
+    }
+    let (id, operator) = (key_of(staff.caller.random()?), staff.operator());
+    // The filter of a retry may no longer match.
+    if operator.read(reads::admin::bulk_action(id)).await?.is_none() {
+        let selection = Selection { among: params.among()?, ..filter.selection(&staff)? };
+        let found = select(&staff, &filter, selection, filter.range(&staff, page).await?).await?;
+        // Oldest first, so that restored sign-ups keep their order.
+        let mut accounts = Vec::from_iter(found.into_iter().rev().map(|(_, user)| user));
+        accounts.retain(|user| *user != staff.user && !params.except_ids.contains(&ids::of_user(*user)));
+        if accounts.is_empty() {
+            return Err(ApiError::invalid("No other account matches"));
+        }
+        let text = convert::plain(params.text.as_deref().unwrap_or_default()).trim().to_owned();
+        let order = BulkOrder { measure: params.r#type, by: Some(staff.user), text, subject: None };
+        operator.start_bulk(id, order, &accounts).await?;
+    }
+    advance(&staff.caller.gateway, id).await?;
+    show(Moderator(staff), Path(id.to_string())).await
+}
+
+async fn undo(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let (_, action) = find(&staff, &id).await?;
+    staff.operator().undo_bulk(action.id, Some(staff.user)).await?;
+    advance(&staff.caller.gateway, action.id).await?;
+    show(Moderator(staff), Path(id)).await
+}
+
+async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, BulkView)> {
+    let id = id.parse().map_err(|_| ApiError::not_found())?;
+    staff.read(reads::admin::bulk_action(id)).await?.ok_or_else(ApiError::not_found)
+}
+
+async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    json(&entities(&staff, &[find(&staff, &id).await?]).await?.pop())
+}
+
+async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
+    let range = listing::range(&params);
+    let page = staff.read(reads::admin::bulk_actions(None, range)).await?;
+    listing::respond(&staff, &uri, (range, &page), &entities(&staff, &page.found).await?)
+}
+
+async fn entities(staff: &Staff, actions: &[(Hlc, BulkView)]) -> ApiResult<Vec<Json>> {
+    let calendar = staff.operator().calendar().await?;
+    let entity = |(at, action): &(Hlc, BulkView)| {
+        json!({
+            "id": action.id.to_string(),
+            "created_at": wall_time(calendar.date(*at)),
+            "type": action.order.measure,
+            "text": action.order.text,
+            "by_account_id": action.order.by.map(ids::of_user),
+            "total": action.total,
+            "done": action.done,
+            "undone": action.is_undone,
+            "finished": action.is_finished,
+        })
+    };
+    Ok(actions.iter().map(entity).collect())
+}
