@@ -14,7 +14,7 @@ use std::sync::LazyLock;
 
 use crate::limits::HTML_BYTES_MAX;
 pub(crate) use markdown::from_markdown;
-pub use text::{escape, related, to_text};
+pub use text::{alternate, escape, related, to_text};
 pub(crate) use text::{from_text, is_language_tag, line, plain};
 
 static CLEANER: LazyLock<ammonia::Builder<'static>> = LazyLock::new(|| {

@@ -98,6 +98,9 @@ fn is_heading(name: &[u8]) -> bool {
 }
 
 fn output_name(name: &[u8]) -> Option<&'static str> {
+    if name == b"strike" {
+        return Some("s");
+    }
     find(&TAGS, name).or_else(|| (is_heading(name) || find(&PARAGRAPHS, name).is_some()).then_some("p"))
 }
 

@@ -107,3 +107,11 @@ fn only_links_with_the_relation_are_found() {
         "<link rel=ME href=a><a rel='nofollow me' href=b><a rel=home href=c><script>'<a rel=me href=d>'</script>";
     assert_eq!(related(page, "me", "href"), ["a", "b"]);
 }
+
+#[test]
+fn text_keeps_the_numbers_of_a_list_and_what_is_struck_out() {
+    let text = |html| to_text(&sanitise(html));
+    assert_eq!(text("<ol start=3><li><p>a</p><ul><li>b</ul><li>c</ol><ol><li>d"), "3. a\n\n- b\n\n4. c\n\n1. d");
+    assert_eq!(text("<del>1</del> <s>2</s> <strike>3</strike> 4"), "~~1~~ ~~2~~ ~~3~~ 4");
+    assert_eq!(text("<s>at https://a.example/</s>"), "~~at https://a.example/ ~~");
+}

@@ -46,10 +46,13 @@ pub(crate) fn line(text: &str, chars_max: usize) -> String {
 /// Converts sanitised HTML to text whose only control character is the newline.
 ///
 /// A mention or hashtag becomes its label, and another link its target. A label that is not part of the target is kept
-/// in front of it, so that search and keyword filters see every visible word.
+/// in front of it, so that search and keyword filters see every visible word. Lists and struck-out text are written as in
+/// Markdown.
 pub fn to_text(html: &str) -> String {
     // `link` has the open link's target, and the text before the link.
     let (mut text, mut link, mut pre_depth) = (String::new(), None::<(String, String)>, 0_usize);
+    // The next number of each open list, and where the marker of the last item ends.
+    let (mut lists, mut marker_end) = (Vec::<Option<i64>>::new(), 0);
     for token in Tokenizer::new(html).flatten() {
         if let Token::String(string) = &token {
             let string = String::from_utf8_lossy(&string.value);
@@ -63,11 +66,21 @@ pub fn to_text(html: &str) -> String {
                 }
                 b"br" => text.push('\n'),
                 b"sup" => text.push('^'),
+                b"s" | b"del" => text += "~~",
+                b"ul" => lists.push(None),
+                b"ol" => lists.push(attribute(tag, "start").and_then(|start| start.parse().ok()).or(Some(1))),
                 b"li" => {
                     end_line(&mut text, 1);
-                    text += "- ";
+                    match lists.last_mut() {
+                        Some(Some(next)) => {
+                            text += &format!("{next}. ");
+                            *next = next.saturating_add(1);
+                        }
+                        Some(None) | None => text += "- ",
+                    }
+                    marker_end = text.len();
                 }
-                b"p" | b"blockquote" if !text.ends_with("- ") => end_line(&mut text, 2),
+                b"p" | b"blockquote" if text.len() != marker_end => end_line(&mut text, 2),
                 b"pre" => {
                     end_line(&mut text, 2);
                     pre_depth += 1;
@@ -77,7 +90,16 @@ pub fn to_text(html: &str) -> String {
         } else if let Token::EndTag(tag) = &token {
             match tag.name.as_slice() {
                 b"a" => text = close_link(link.take(), text),
-                b"p" | b"blockquote" | b"ol" | b"ul" => end_line(&mut text, 2),
+                b"s" | b"del" => {
+                    // The mark must not become part of a URL.
+                    let is_after_url = text.rsplit([' ', '\n', '~']).next().is_some_and(|word| word.contains("://"));
+                    text += if is_after_url { " ~~" } else { "~~" };
+                }
+                b"p" | b"blockquote" => end_line(&mut text, 2),
+                b"ol" | b"ul" => {
+                    lists.pop();
+                    end_line(&mut text, 2);
+                }
                 b"pre" => {
                     end_line(&mut text, 2);
                     pre_depth = pre_depth.saturating_sub(1);
@@ -127,12 +149,22 @@ pub(crate) fn is_language_tag(tag: &str) -> bool {
 
 /// An attribute of each `a` and `link` element of a page that has this relation.
 pub fn related(page: &str, relation: &str, name: &str) -> Vec<String> {
+    related_tags(page, relation).filter_map(|tag| attribute(&tag, name)).collect()
+}
+
+/// The target of a page's first `<link rel="alternate">` with a wanted media type.
+pub fn alternate(page: &str, is_wanted: fn(&str) -> bool) -> Option<String> {
+    related_tags(page, "alternate")
+        .filter(|tag| tag.name.as_slice() == b"link" && attribute(tag, "type").is_some_and(|kind| is_wanted(&kind)))
+        .find_map(|tag| attribute(&tag, "href"))
+}
+
+fn related_tags(page: &str, relation: &str) -> impl Iterator<Item = StartTag<()>> {
     let mut emitter = DefaultEmitter::default();
     emitter.naively_switch_states(true);
-    let found = Tokenizer::new_with_emitter(page, emitter).flatten().filter_map(|token| {
+    Tokenizer::new_with_emitter(page, emitter).flatten().filter_map(move |token| {
         let Token::StartTag(tag) = token else { return None };
         let is_related = attribute(&tag, "rel")?.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(relation));
-        attribute(&tag, name).filter(|_| is_related && matches!(tag.name.as_slice(), b"a" | b"link"))
-    });
-    found.collect()
+        (is_related && matches!(tag.name.as_slice(), b"a" | b"link")).then_some(tag)
+    })
 }

@@ -19,7 +19,9 @@ pub(super) fn all(post: &Value) -> Vec<Attachment> {
 
 /// The target of an attachment that links to a web page, as in Lemmy's link posts.
 pub(super) fn page_link(item: &Value) -> Option<Url> {
-    item.link("href").filter(|url| kind(item, item, url) == AttachmentKind::Other)
+    // The address of a page may end like that of a file, as in a wiki.
+    let is_plain_link = item.is("Link") && item.media_type().is_none();
+    item.link("href").filter(|url| is_plain_link || kind(item, item, url) == AttachmentKind::Other)
 }
 
 fn attachment(item: &Value) -> Option<Attachment> {

@@ -23,7 +23,8 @@ pub(super) fn parse(type_name: &str, value: &Value) -> Result<Note, ParseError> 
     let in_reply_to = value.link("inReplyTo");
     let is_vote = type_name == "Note" && name.is_some() && in_reply_to.is_some() && content(value).is_none();
     let html = if is_vote { String::new() } else { html::sanitise(&body(type_name, value, name.as_deref())) };
-    let warning = value.translated("summary").filter(|_| is_short_form(type_name)).map(warning);
+    let has_warning = is_short_form(type_name) || value.flag("sensitive");
+    let warning = value.translated("summary").filter(|_| has_warning).map(warning);
     Ok(Note {
         id,
         url: page(value),
@@ -56,7 +57,7 @@ pub(super) fn parse(type_name: &str, value: &Value) -> Result<Note, ParseError> 
     })
 }
 
-/// Whether `summary` is a content warning, rather than an abstract.
+/// Whether `summary` is always a content warning. In other types it is an abstract, unless the post is sensitive.
 fn is_short_form(type_name: &str) -> bool {
     matches!(type_name, "Note" | "Question")
 }

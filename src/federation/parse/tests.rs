@@ -173,6 +173,24 @@ fn a_warning_may_be_text_or_html() {
 }
 
 #[test]
+fn the_summary_of_an_article_is_a_warning_only_if_it_is_sensitive() {
+    let review = |sensitive| {
+        note(json!({ "type": "Article", "content": "He dies", "summary": "Spoils the end", "sensitive": sensitive }))
+    };
+    assert_eq!([review(true).warning, review(false).warning], [Some("Spoils the end".into()), None]);
+    assert_eq!(review(true).text, "He dies");
+}
+
+#[test]
+fn a_link_is_a_picture_only_by_its_media_type() {
+    let page = "https://wiki.example/File:Goose.jpg";
+    let linked = note(json!({ "attachment": { "type": "Link", "href": page } }));
+    assert_eq!((linked.link, linked.attachments), (Some(url(page)), vec![]));
+    let shown = note(json!({ "attachment": { "type": "Link", "href": page, "mediaType": "image/jpeg" } }));
+    assert_eq!((shown.link, shown.attachments[0].kind), (None, AttachmentKind::Image));
+}
+
+#[test]
 fn every_form_of_quote_is_read() {
     for name in ["quote", "quoteUrl", "quoteUri", "_misskey_quote"] {
         assert_eq!(note(json!({ name: FOREIGN })).quote, Some(url(FOREIGN)));
