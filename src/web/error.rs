@@ -134,6 +134,16 @@ impl ApiError {
         self.status == StatusCode::NOT_FOUND
     }
 
+    /// [`Self::not_found`] for something that another server has deleted, as opposed to not finding it.
+    pub(crate) fn gone() -> Self {
+        Self::not_found().with_reason("gone")
+    }
+
+    /// Whether it is [`Self::gone`].
+    pub(crate) fn is_gone(&self) -> bool {
+        self.reason == Some("gone")
+    }
+
     /// Whether it has this OAuth error code.
     pub(crate) fn has_code(&self, code: &str) -> bool {
         self.code == Some(code)

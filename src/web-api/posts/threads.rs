@@ -25,8 +25,12 @@ async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
     let preview = gaggle_web::jobs::preview::of_opened(std::sync::Arc::clone(&caller.gateway), &post);
     Box::pin(backfill::thread(&caller, &post, preview)).await;
-    let thread = Timeline::Thread(post.post_id());
-    let posts = caller.client.page(thread, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;
+    let (thread, newest) = (|| Timeline::Thread(post.post_id()), || PageOf::Newest { before: None });
+    let mut posts = caller.client.page(thread(), newest(), limits::ANSWER_POSTS_MAX).await?;
+    let top = ancestors(&post, &posts).into_iter().next();
+    if Box::pin(backfill::ancestors(&caller, top.as_ref().unwrap_or(&post))).await {
+        posts = caller.client.page(thread(), newest(), limits::ANSWER_POSTS_MAX).await?;
+    }
     let (mut ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));
     if let Some(id) = post.conversation() {
         let page = PageOf::Newest { before: Some(post.details.created) };
@@ -58,16 +62,15 @@ fn ancestors(post: &PostView, posts: &[PostView]) -> Vec<PostView> {
 
 /// The posts of the thread below `post`, depth first, as apps draw them.
 fn descendants(post: &PostView, posts: &[PostView]) -> Vec<PostView> {
-    // The path from `post` to each reply. A reply comes after its parent in `posts`.
-    let mut paths = BTreeMap::from([(post.post_id(), Vec::new())]);
-    let mut descendants = Vec::new();
-    for post in posts {
-        if let Some(mut path) = parent(post).and_then(|parent| paths.get(parent)).cloned() {
-            path.push(post.timestamp);
-            paths.insert(post.post_id(), path);
-            descendants.push(post.clone());
-        }
+    // A remote reply may have arrived before its parent.
+    let mut replies = BTreeMap::<PostId, Vec<&PostView>>::new();
+    for (parent, reply) in posts.iter().rev().filter_map(|reply| Some((parent(reply)?, reply))) {
+        replies.entry(parent.clone()).or_default().push(reply);
     }
-    descendants.sort_by_cached_key(|post| paths.remove(&post.post_id()));
+    let (mut stack, mut descendants) = (replies.remove(&post.post_id()).unwrap_or_default(), Vec::new());
+    while let Some(reply) = stack.pop() {
+        stack.extend(replies.remove(&reply.post_id()).unwrap_or_default());
+        descendants.push(reply.clone());
+    }
     descendants
 }

@@ -61,12 +61,24 @@ pub(super) async fn refresh(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<R
     store(fetcher, &actor).await
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
+/// Fetches an actor. If its server says that it is gone, the stored account is deleted.
 pub(super) async fn fetch(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Box<Actor>> {
-    match fetcher.document(uri).await? {
-        Document::Actor(actor) if actor.id == *uri => Ok(actor),
-        _ => Err(ApiError::unprocessable(format!("{uri} is not the URI of an account"))),
+    match fetcher.document(uri).await {
+        Ok(Document::Actor(actor)) if actor.id == *uri => Ok(actor),
+        Err(error) if !error.is_gone() => Err(error),
+        Ok(Document::Tombstone(_)) | Err(_) => {
+            if let Some(account) = stored(fetcher.site, uri.as_str()).await? {
+                account.client.finish_deletion().await?;
+            }
+            Err(ApiError::gone())
+        }
+        Ok(_) => Err(ApiError::unprocessable(format!("{uri} is not the URI of an account"))),
     }
+}
+
+/// Whether a remote account's own server has suspended it.
+pub(super) fn is_suspended_at_origin(state: &AccountState) -> bool {
+    state.profile.remote.as_ref().is_some_and(|profile| profile.suspended.is_some())
 }
 
 /// Stores an authentic actor document. If the account was deleted, it returns.
@@ -86,7 +98,7 @@ pub(super) async fn store_with(
     let handle = handle(fetcher, actor, before.as_ref().map(|before| before.actor.handle.as_str())).await?;
     let mut remote = RemoteActor {
         uri: uri.to_owned(),
-        handle,
+        handle: handle.clone(),
         inbox: actor.shared_inbox.as_ref().unwrap_or(&actor.inbox).to_string(),
         followers: actor.followers.as_ref().map(Url::to_string),
         keys: actor.keys.iter().map(|key| (key.id.to_string(), key.pem.clone())).collect(),
@@ -112,11 +124,14 @@ pub(super) async fn store_with(
         indexable: actor.indexable,
     };
     client.receive(Received::Actor(Box::new(draft))).await?;
-    let account = stored(site, uri).await?.ok_or_else(|| super::site::unavailable("The account is not stored yet"))?;
-    if before.is_none() {
-        sanctions::apply_to_new(site, &account.actor, account.user).await?;
+    match before {
+        None => sanctions::apply_to_new(site, actor, handle).await?,
+        Some(before) if before.has_recovery() && (actor.suspended || is_suspended_at_origin(&before.state)) => {
+            sanctions::apply_to_stored(site, before.user).await?;
+        }
+        Some(_) => {}
     }
-    Ok(account)
+    stored(site, uri).await?.ok_or_else(|| super::site::unavailable("The account is not stored yet"))
 }
 
 /// The handle of an actor. A server may name its accounts under its own domain, and under another only if that agrees.

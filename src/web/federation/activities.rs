@@ -13,7 +13,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::{Classification, Report};
 use gaggle_client::v2::federation_model::{Arrival, Object, Received, Toggle};
-use gaggle_client::v2::{PageOf, PostView, Timeline, reads};
+use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, reads};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};
 
@@ -69,6 +69,12 @@ async fn dispatch(
             return Ok(sender.client.finish_deletion().await.map(drop)?);
         }
         Kind::Delete(object) => same_origin(object, &activity.actor).then(|| Received::Delete(object.to_string())),
+        Kind::Announce(object)
+            if let Some(Document::Activity(inner)) = object.embedded()
+                && changed(inner).is_some() =>
+        {
+            return Box::pin(apply_announced(fetcher, inner)).await;
+        }
         Kind::Announce(_) if !activity.is_public => Box::pin(private_boost(fetcher, sender, activity)).await?,
         Kind::Follow(_) | Kind::Block(_) | Kind::Like(_) | Kind::Announce(_) => {
             let toggle = toggle_with_fetch(fetcher, sender, activity).await?;
@@ -128,6 +134,10 @@ async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Ac
 /// thread's readers. The forwarded copy is not trusted, so the object is fetched from its origin.
 pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activity) -> ApiResult<()> {
     let site = fetcher.site;
+    if changed(activity) == Some(&activity.actor) {
+        let is_known = accounts::stored(site, activity.actor.as_str()).await?.is_some_and(|one| !one.state.is_deleted);
+        return if is_known { accounts::refresh(fetcher, &activity.actor).await.map(drop) } else { Ok(()) };
+    }
     if let Kind::Create(object) | Kind::Update(object) = &activity.kind
         && let Some(id) = object.id()
     {
@@ -139,7 +149,7 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
     if let Kind::Delete(object) = &activity.kind
         && let Some(author) = accounts::stored(site, activity.actor.as_str()).await?
         && let Some(id) = posts::stored(site, object).await?.filter(|post| post.author == author.user)
-        && site.client.federated_post(UserId::NOBODY, id).await?.is_some()
+        && (posts::is_missing(site, &id).await? || site.client.federated_post(UserId::NOBODY, id).await?.is_some())
     {
         return match posts::fetch(fetcher, object).await {
             Err(error) if error.is_not_found() => {
@@ -150,6 +160,26 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
     }
     if let Kind::Delete(object) = &activity.kind {
         consent::apply_forwarded_revocation(fetcher, &activity.actor, object).await?;
+    }
+    Ok(())
+}
+
+/// What an activity edits or deletes.
+fn changed(activity: &Activity) -> Option<&Url> {
+    if let Kind::Update(object) = &activity.kind {
+        return object.id();
+    }
+    if let Kind::Delete(object) = &activity.kind { Some(object) } else { None }
+}
+
+/// Applies the edit or the delete of something stored, which a relay or a group has wrapped in an `Announce`.
+async fn apply_announced(fetcher: &mut Fetcher<'_>, inner: &Activity) -> ApiResult<()> {
+    if let Some(uri) = changed(inner)
+        && fetcher.site.client.lookup_uri(uri.as_str()).await?.is_some()
+        // An error would make the sender back off, although only the origin is at fault.
+        && let Err(error) = apply_forwarded(fetcher, inner).await
+    {
+        tracing::debug!(error = error.message(), "an announced change is not confirmed");
     }
     Ok(())
 }
@@ -295,6 +325,11 @@ async fn report(site: &Site, sender: &Remote, objects: &[Url], comment: &str) ->
 async fn pin(fetcher: &mut Fetcher<'_>, sender: &Remote, kind: &Kind, (object, target): (&Url, &Url)) -> ApiResult<()> {
     if sender.state.profile.remote.as_ref().and_then(|remote| remote.featured.as_deref()) != Some(target.as_str()) {
         return Ok(());
+    }
+    // The pins of a suspended account cannot be read.
+    if sender.state.is_suspended && matches!(kind, Kind::Remove { .. }) {
+        let Some(post) = posts::stored(fetcher.site, object).await? else { return Ok(()) };
+        return Ok(sender.client.write(Operation::set_post(Collection::Pin, post, Value::Off)).await.map(drop)?);
     }
     let list = Timeline::PinnedBy(format!("~{}", sender.user));
     let pinned = sender.client.page(list, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX).await?;

@@ -12,11 +12,11 @@ use url::Url;
 use super::fetch::{Bounds, Fetcher};
 use super::site::Site;
 use super::{posts, profiles, threads};
-use crate::error::{ApiError, ApiResult};
+use crate::error::ApiResult;
 use crate::server::caller::Caller;
 use crate::server::federation::Work;
 use gaggle_base::time::Wall;
-use gaggle_client::v2::federation_model::{Object, Received};
+use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{PostView, Profile};
 use gaggle_federation::Note;
 
@@ -68,6 +68,23 @@ pub async fn thread(caller: &Caller, post: &PostView, preview: impl Future<Outpu
     .await;
 }
 
+/// Fetches what a thread lacks above a reply whose parent is not shown. Returns whether the thread may have changed.
+pub async fn ancestors(caller: &Caller, reply: &PostView) -> bool {
+    let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok()) else { return false };
+    let uri = match &reply.details.reply_to {
+        None => reply.details.remote().and_then(|content| content.parent.clone()),
+        Some(parent) if matches!(posts::is_missing(&site, parent).await, Ok(true)) => {
+            site.client.uri_of(Object::Post(parent.clone())).await.ok().flatten()
+        }
+        Some(_) => None,
+    };
+    let Some(uri) = uri.and_then(|uri| uri.parse::<Url>().ok()) else { return false };
+    run(caller, Work::Refresh, &format!("above {uri}"), async move |site, _| {
+        posts::store_upwards(&mut Fetcher::within(&site, Bounds::THREAD), &uri).await
+    })
+    .await
+}
+
 fn uri_of_account(profile: &Profile) -> Option<Url> {
     profile.remote.as_ref()?.uri.parse().ok()
 }
@@ -77,17 +94,8 @@ fn uri_of_post(post: &PostView) -> Option<Url> {
     post.details.remote().filter(|_| !post.visibility().is_restricted())?.uri.parse().ok()
 }
 
-/// Stores the current version of a post, or deletes it if its origin no longer has it.
 async fn refresh(site: &Site, uri: &Url, post: &PostView) -> ApiResult<Note> {
-    let fetcher = &mut Fetcher::within(site, Bounds::SINGLE);
-    let fetched = posts::fetch(fetcher, uri).await;
-    if fetched.as_ref().is_err_and(ApiError::is_not_found)
-        && let Some(author) = site.client.uri_of(Object::Account(post.details.user)).await?
-    {
-        site.client.as_remote(&author).receive(Received::Delete(uri.to_string())).await?;
-    }
-    let note = fetched?;
-    posts::store_fetched(fetcher, &note).await.map(|_| note)
+    posts::refresh(&mut Fetcher::within(site, Bounds::SINGLE), uri, &post.post_id()).await
 }
 
 /// Starts some work for a user, unless it has run recently, and waits until it ends or reports its first page. Returns

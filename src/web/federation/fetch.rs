@@ -15,13 +15,14 @@ use crate::server::federation::Work;
 use gaggle_federation::discovery::{Handle, WebFinger};
 use gaggle_federation::limits::DOCUMENT_BYTES_MAX;
 use gaggle_federation::{Collection, Document, Reference, authority, same_origin};
+use gaggle_net::tasks::spawn_blocking;
 
 /// The bounds on the fetches for one cause.
 #[derive(Clone, Copy)]
 pub(super) struct Bounds {
     requests: u32,
     seconds: u64,
-    /// The missing ancestors that are fetched for a post. A parent that is not stored first can never be linked.
+    /// The missing ancestors that are fetched for a post. Further ones follow when a user opens the thread.
     pub(super) ancestors: usize,
     /// Whether the requests use the slots, and count against the limit per domain, of background work.
     is_background: bool,
@@ -120,6 +121,15 @@ impl<'a> Fetcher<'a> {
         }
     }
 
+    /// The ActivityPub document that a web page names as its alternate, in a `Link` header or in its HTML.
+    pub(super) async fn alternate(&mut self, page: &Url) -> Option<Url> {
+        let Fetched { url, headers, body, .. } = self.get(page, "text/html").await.ok()?;
+        let in_header = headers.get_all(header::LINK).iter().find_map(|value| alternate_in(value.to_str().ok()?));
+        let in_page = move || gaggle_federation::html::alternate(&String::from_utf8_lossy(&body), is_activity_type);
+        let target = spawn_blocking(move || in_header.or_else(in_page)).await.ok()??;
+        url.join(&target).ok()
+    }
+
     /// What a domain says about a handle.
     pub(super) async fn webfinger(&mut self, handle: &Handle) -> ApiResult<WebFinger> {
         let allows_http = self.site.federation.config.allows_http;
@@ -198,11 +208,23 @@ impl<'a> Fetcher<'a> {
     }
 }
 
+fn alternate_in(header: &str) -> Option<String> {
+    header.split('<').filter_map(|link| link.split_once('>')).find_map(|(target, parameters)| {
+        let value = |name: &str| {
+            let found = parameters.split(';').find_map(|parameter| parameter.trim().strip_prefix(name))?;
+            Some(found.trim_matches(['"', ',']))
+        };
+        let is_alternate = value("rel=")?.split(' ').any(|relation| relation == "alternate");
+        (is_alternate && is_activity_type(value("type=")?)).then(|| target.to_owned())
+    })
+}
+
 fn checked(response: Fetched) -> ApiResult<Fetched> {
     let Fetched { url, status, .. } = &response;
     match *status {
         _ if response.is_transient() => Err(unavailable(format!("{url} responds with {status}"))),
-        StatusCode::NOT_FOUND | StatusCode::GONE => Err(ApiError::not_found()),
+        StatusCode::NOT_FOUND => Err(ApiError::not_found()),
+        StatusCode::GONE => Err(ApiError::gone()),
         _ if !status.is_success() => Err(ApiError::unprocessable(format!("{url} responds with {status}"))),
         _ if response.is_truncated => Err(ApiError::unprocessable(format!("{url} is too large"))),
         _ => Ok(response),

@@ -2,6 +2,8 @@
 //!
 //! Other servers take most errors as final. So whatever may be this host's fault is a 503.
 //!
+//! What only takes something back counts even from a blocked server or a suspended account, if its key is stored.
+//!
 //! An activity that names an unknown local object is tried again after half a second, because it may respond to a write
 //! that is still replicating.
 
@@ -14,10 +16,11 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 
+use super::accounts::Remote;
 use super::activities::{self, Applied};
 use super::fetch::Fetcher;
 use super::site::{Site, is_transient, unavailable, unless_permanent};
-use super::{accounts, relays, signer};
+use super::{accounts, relays, sanctions, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::routing::post;
@@ -44,12 +47,15 @@ async fn receive(State(gateway): State<Arc<Gateway>>, request: Request) -> ApiRe
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
 async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
-    let signature = signer::parse(site, parts, &body)?;
+    let signature = signer::parse_any(site, parts, &body)?;
     let activity = match gaggle_federation::parse(&body).map_err(ApiError::bad_request)? {
         Document::Activity(activity) => activity,
         Document::Unsupported(_) => return Ok(()),
         _ => return Err(ApiError::bad_request("An inbox takes only activities")),
     };
+    if !is_retraction(&activity) {
+        site.check(signature.key_id())?;
+    }
     let fetcher = &mut Fetcher::new(site);
     let mut sender = match signer::among_stored(site, &signature, Some(&activity.actor)).await? {
         Some(sender) => sender,
@@ -57,22 +63,26 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
         None if is_farewell(&activity) && accounts::stored(site, activity.actor.as_str()).await?.is_none() => {
             return Ok(());
         }
-        None => signer::fetch(fetcher, parts, &signature).await?,
+        None => {
+            site.check(signature.key_id())?;
+            signer::fetch(fetcher, parts, &signature).await?
+        }
     };
     let limited = site.federation.take(Work::Activity, authority(signature.key_id()));
     limited.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))?;
-    // The account returns if its server serves it again. What was still queued there must not bring it back.
-    if sender.state.is_deleted
-        && is_sign_of_life(&activity)
-        && sender.actor.uri == activity.actor.as_str()
-        && site.federation.take(Work::KeyFetch, &sender.actor.uri).is_ok()
-    {
+    let is_own = sender.actor.uri == activity.actor.as_str();
+    if is_own && may_have_returned(&sender, &activity) && site.check(&activity.actor).is_ok() {
+        let limited = site.federation.take(Work::KeyFetch, &sender.actor.uri);
+        limited.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))?;
         sender = unless_permanent(accounts::refresh(fetcher, &activity.actor).await)?.unwrap_or(sender);
     }
-    if sender.state.is_suspended || Box::pin(relays::receive(site, &sender, &activity)).await? {
+    if !is_own {
+        site.check(signature.key_id())?;
+    }
+    if is_ignored(site, &sender, &activity).await? || Box::pin(relays::receive(site, &sender, &activity)).await? {
         return Ok(());
     }
-    if sender.actor.uri != activity.actor.as_str() {
+    if !is_own {
         return unless_permanent(activities::apply_forwarded(fetcher, &activity).await).map(drop);
     }
     if activities::apply(fetcher, &sender, &activity, Applied::Unknown).await? == Applied::Done {
@@ -87,6 +97,39 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
         Applied::Done => Ok(()),
         Applied::Unknown => Err(error),
     }
+}
+
+/// Whether an activity has no effect because its sender is suspended or deleted.
+async fn is_ignored(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
+    if sender.state.is_deleted || !sender.state.is_suspended {
+        return Ok(sender.state.is_deleted);
+    }
+    let may_lift = accounts::is_suspended_at_origin(&sender.state) && is_actor_update(activity);
+    if sender.actor.uri == activity.actor.as_str() && (is_retraction(activity) || may_lift) {
+        return Ok(false);
+    }
+    if sender.has_recovery() && sanctions::is_changing(site, sender.user).await? {
+        return Err(unavailable("The rules for your server are changing. Try again later"));
+    }
+    Ok(true)
+}
+
+/// Whether an activity only takes something back. None of these causes a fetch.
+fn is_retraction(activity: &Activity) -> bool {
+    matches!(activity.kind, Kind::Undo(_) | Kind::Delete(_) | Kind::Reject(_) | Kind::Block(_) | Kind::Remove { .. })
+}
+
+fn is_actor_update(activity: &Activity) -> bool {
+    matches!(&activity.kind, Kind::Update(object) if object.id() == Some(&activity.actor))
+}
+
+/// Whether to ask its server about an account that it has deleted or suspended. The activity alone proves nothing, because
+/// it may have been queued since before.
+fn may_have_returned(sender: &Remote, activity: &Activity) -> bool {
+    if sender.state.is_deleted {
+        return is_sign_of_life(activity);
+    }
+    accounts::is_suspended_at_origin(&sender.state) && !is_retraction(activity) && !is_actor_update(activity)
 }
 
 fn is_farewell(activity: &Activity) -> bool {

@@ -13,6 +13,7 @@
 //! | [`inbox`], [`activities`] | verify an activity, and apply it |
 //! | [`moves`] | carries follows, blocks and the like over to an account's successor |
 //! | [`resolve`], [`backfill`] | fetch what a user searches for or opens |
+//! | [`missing`] | fetches the posts again that their server did not find |
 //! | [`documents`], [`envelopes`] | local accounts, posts and activities as documents |
 //! | [`serve`] | the routes that other servers read |
 //! | [`delivery`] | sends the outbox |
@@ -31,6 +32,7 @@ mod envelopes;
 mod fetch;
 mod inbox;
 pub mod links;
+mod missing;
 pub mod moves;
 mod policies;
 mod posts;

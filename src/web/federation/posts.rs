@@ -12,10 +12,10 @@ use super::policies;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::limits;
-use gaggle_client::v2::PostId;
 use gaggle_client::v2::federation_model::{Arrival, Object, Received};
 use gaggle_client::v2::reads;
 use gaggle_client::v2::remote::remote_id;
+use gaggle_client::v2::{Collection, PostId, RecordKey, Value};
 use gaggle_federation::{Document, Note};
 use gaggle_protocol::model::text::{FilteredText, Keyword};
 
@@ -58,7 +58,7 @@ pub(super) async fn stored(site: &Site, uri: &Url) -> ApiResult<Option<PostId>> 
 pub(super) async fn fetch(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Note> {
     match fetcher.document(uri).await? {
         Document::Object(note) if note.vote().is_none() => Ok(*note),
-        Document::Tombstone(_) => Err(ApiError::not_found()),
+        Document::Tombstone(_) => Err(ApiError::gone()),
         _ => Err(ApiError::unprocessable(format!("{uri} is not a post"))),
     }
 }
@@ -78,30 +78,84 @@ pub(super) async fn store(
     (note, mut known): (&Note, References),
     arrival: Arrival,
 ) -> ApiResult<()> {
-    let (site, mut missing) = (fetcher.site, Vec::new());
+    let site = fetcher.site;
     check_words(site, note)?;
-    let mut next = note.in_reply_to.clone().filter(|_| known.parent.is_none());
-    while let Some(uri) = next.take().filter(|_| missing.len() < fetcher.bounds.ancestors)
-        && stored(site, &uri).await?.is_none()
-        && let Ok(parent) = fetch(fetcher, &uri).await
-    {
-        next = parent.in_reply_to.clone();
-        missing.push(parent);
-    }
-    missing.reverse();
+    let mut missing = fetch_ancestors(fetcher, note.in_reply_to.clone().filter(|_| known.parent.is_none())).await?;
     if let Some(uri) = note.quote.as_ref().filter(|_| known.quote.is_none()) {
         missing.extend(fetch(fetcher, uri).await);
     }
-    for other in missing.iter().filter(|other| other.id != note.id && check_words(site, other).is_ok()) {
-        if let Ok(author) = accounts::find(fetcher, &other.author).await {
-            let written = write(fetcher, &author, (other, references(site, other).await?), Arrival::Fetch).await;
-            unless_permanent(written)?;
-        }
-    }
+    missing.retain(|other| other.id != note.id);
+    write_fetched(fetcher, &missing).await?;
     if fetch_mentioned(fetcher, note, &known).await || !missing.is_empty() {
         known = references(site, note).await?;
     }
     write(fetcher, author, (note, known), arrival).await
+}
+
+/// Stores the post at a gap in a thread, and as many of its ancestors as a thread can show.
+pub(super) async fn store_upwards(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<()> {
+    let first = fetch(fetcher, uri).await?;
+    let mut batch = fetch_ancestors(fetcher, first.in_reply_to.clone()).await?;
+    batch.push(first);
+    let mut count = 0;
+    while count < limits::THREAD_POSTS_MAX / 2
+        && let Some(next) = batch.first().map(|top| top.in_reply_to.clone())
+    {
+        write_fetched(fetcher, &batch).await?;
+        count += batch.len();
+        batch = fetch_ancestors(fetcher, next).await?;
+    }
+    Ok(())
+}
+
+/// Fetches a post and its nearest ancestors, up to one that is stored or fails. The oldest comes first.
+async fn fetch_ancestors(fetcher: &mut Fetcher<'_>, mut next: Option<Url>) -> ApiResult<Vec<Note>> {
+    let mut found = Vec::new();
+    while let Some(uri) = next.take().filter(|_| found.len() < fetcher.bounds.ancestors)
+        && stored(fetcher.site, &uri).await?.is_none()
+        && let Ok(parent) = fetch(fetcher, &uri).await
+    {
+        next = parent.in_reply_to.clone();
+        found.push(parent);
+    }
+    found.reverse();
+    Ok(found)
+}
+
+/// Stores those of these posts that the site accepts.
+async fn write_fetched(fetcher: &mut Fetcher<'_>, notes: &[Note]) -> ApiResult<()> {
+    let site = fetcher.site;
+    for note in notes {
+        if check_words(site, note).is_ok()
+            && let Ok(author) = accounts::find(fetcher, &note.author).await
+        {
+            unless_permanent(write(fetcher, &author, (note, references(site, note).await?), Arrival::Fetch).await)?;
+        }
+    }
+    Ok(())
+}
+
+/// Stores the current version of a public post. It is deleted if its server says so, and hidden if that does not find it.
+pub(super) async fn refresh(fetcher: &mut Fetcher<'_>, uri: &Url, post: &PostId) -> ApiResult<Note> {
+    let client = &fetcher.site.client;
+    let error = match fetch(fetcher, uri).await {
+        Ok(note) => return store_fetched(fetcher, &note).await.map(|_| note),
+        Err(error) => error,
+    };
+    if error.is_not_found()
+        && let Some(author) = client.uri_of(Object::Account(post.author)).await?
+        && let Some(author) = accounts::stored(fetcher.site, &author).await?
+        && (error.is_gone() || author.has_recovery())
+    {
+        let uri = uri.to_string();
+        author.client.receive(if error.is_gone() { Received::Delete(uri) } else { Received::Missing(uri) }).await?;
+    }
+    Err(error)
+}
+
+/// Whether a post is hidden because its server did not find it.
+pub(super) async fn is_missing(site: &Site, post: &PostId) -> ApiResult<bool> {
+    Ok(site.client.account_record(post.author, Collection::Remove, RecordKey::Post(post.clone())).await? == Value::On)
 }
 
 fn check_words(site: &Site, note: &Note) -> ApiResult<()> {
@@ -142,6 +196,9 @@ async fn write(
     (note, known): (&Note, References),
     arrival: Arrival,
 ) -> ApiResult<()> {
+    if author.state.is_suspended {
+        return Err(ApiError::unprocessable("The author of this post is suspended"));
+    }
     if let Some(quoted) = known.quote.as_ref().filter(|_| author.has_full_federation()) {
         Box::pin(policies::verify_stamp(fetcher, author, note, quoted)).await?;
     }

@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use url::Url;
 
 use super::fetch::{Bounds, Fetcher};
-use super::site::Site;
+use super::site::{Site, is_transient};
 use super::{accounts, posts};
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
@@ -37,10 +37,16 @@ pub async fn any(site: &Site, text: &str) -> ApiResult<Object> {
     let fetcher = &mut Fetcher::within(site, Bounds::SEARCH);
     match site.client.lookup_uri(url.as_str()).await? {
         Some(Object::Account(_)) => return at_uri(fetcher, &url).await.map(|profile| Object::Account(profile.user)),
-        Some(post) => return Ok(post),
-        None => {}
+        Some(Object::Post(post)) if !posts::is_missing(site, &post).await? => return Ok(Object::Post(post)),
+        Some(Object::Post(_)) | None => {}
     }
-    let document = fetcher.document(&url).await;
+    let mut document = fetcher.document(&url).await;
+    if document.as_ref().is_err_and(|error| !is_transient(error))
+        && fetcher.local_target.is_none()
+        && let Some(alternate) = fetcher.alternate(&url).await
+    {
+        document = fetcher.document(&alternate).await;
+    }
     // Misskey redirects from its copy of a post or an account to the original.
     if let Some(local) = &fetcher.local_target {
         return site.client.lookup_uri(local.as_str()).await?.ok_or_else(ApiError::not_found);
@@ -62,14 +68,14 @@ async fn account(site: &Site, handle: &Handle) -> ApiResult<Profile> {
     at_uri(fetcher, &uri).await
 }
 
-/// The active account with a URI. A deleted one is fetched again, because its server may have it again.
+/// The active account with a URI. One that its server has deleted or suspended is fetched again.
 async fn at_uri(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Profile> {
     let site = fetcher.site;
     let known = match site.client.lookup_uri(uri.as_str()).await?.and_then(Object::into_account) {
         Some(user) => site.client.account_state(user).await?,
         None => None,
     };
-    let state = match known.filter(|state| !state.is_deleted) {
+    let state = match known.filter(|state| !state.is_deleted && !accounts::is_suspended_at_origin(state)) {
         Some(state) => state,
         None => accounts::refresh(fetcher, uri).await?.state,
     };

@@ -1,4 +1,5 @@
-//! Suspends and silences the stored accounts of a domain as its rule says, and lifts that when the rule goes.
+//! Suspends and silences the stored accounts of a domain as its rule says, and lifts that when the rule goes. An account
+//! is also suspended for as long as its own server says so.
 //!
 //! These are ordinary sanctions, so every read already honours them. Nothing is deleted: a wrong block can be undone.
 
@@ -6,9 +7,10 @@ use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_client::ClientError;
-use gaggle_client::v2::federation_model::{DOMAIN_SANCTION, RemoteAccount, SanctionState, Severity};
-use gaggle_client::v2::remote::RemoteActor;
+use gaggle_client::v2::federation_model::{DOMAIN_SANCTION, ORIGIN_SANCTION, RemoteAccount, SanctionState, Severity};
+use gaggle_client::v2::remote::remote_id;
 use gaggle_client::v2::{Collection, Operation, Value, reads};
+use gaggle_federation::Actor;
 
 /// Applies the rules to all remote accounts.
 pub(super) async fn apply_to_all(site: &Site) -> ApiResult<()> {
@@ -26,31 +28,41 @@ pub(super) async fn apply_to_all(site: &Site) -> ApiResult<()> {
 }
 
 /// Applies the rules to an account that has just been stored.
-pub(super) async fn apply_to_new(site: &Site, actor: &RemoteActor, user: UserId) -> ApiResult<()> {
-    let (uri, handle) = (actor.uri.clone(), actor.handle.clone());
-    apply(
-        site,
-        &RemoteAccount {
-            user,
-            uri,
-            handle,
-            suspension: SanctionState::Off,
-            silence: SanctionState::Off,
-            suspended_at_origin: None,
-        },
-    )
-    .await
+pub(super) async fn apply_to_new(site: &Site, actor: &Actor, handle: String) -> ApiResult<()> {
+    let (uri, off) = (actor.id.to_string(), SanctionState::Off);
+    let (user, suspended_at_origin) = (remote_id(&uri), actor.suspended.then_some(true));
+    apply(site, &RemoteAccount { user, uri, handle, suspension: off, silence: off, suspended_at_origin }).await
+}
+
+/// Applies the rules to an account whose server has suspended it, or has lifted that.
+pub(super) async fn apply_to_stored(site: &Site, user: UserId) -> ApiResult<()> {
+    let Some(account) = site.client.read(reads::federation::remote_account(user)).await? else { return Ok(()) };
+    apply(site, &account).await
+}
+
+/// Whether an account is suspended for no reason that this gateway knows. Sanctions and rules lag each other by seconds.
+pub(super) async fn is_changing(site: &Site, user: UserId) -> ApiResult<bool> {
+    let Some(account) = site.client.read(reads::federation::remote_account(user)).await? else { return Ok(false) };
+    Ok(account.suspension != SanctionState::ByModerator
+        && account.suspended_at_origin.is_none()
+        && !severities(site, &account)?.contains(&Some(Severity::Suspend)))
+}
+
+/// What the rules say about an account's server and about its handle, which may have another domain.
+fn severities(site: &Site, account: &RemoteAccount) -> ApiResult<[Option<Severity>; 2]> {
+    let uri = account.uri.parse().map_err(ApiError::internal)?;
+    let of_server = site.federation.severity(&site.rules, gaggle_federation::authority(&uri));
+    let of_handle = account.handle.split_once('@').and_then(|(_, domain)| site.rules.of(domain));
+    Ok([Some(of_server), of_handle.map(|rule| rule.severity)])
 }
 
 async fn apply(site: &Site, account: &RemoteAccount) -> ApiResult<()> {
-    let uri = account.uri.parse().map_err(ApiError::internal)?;
-    let of_server = site.federation.severity(&site.rules, gaggle_federation::authority(&uri));
-    // A handle may have another domain than its server.
-    let of_handle =
-        account.handle.split_once('@').and_then(|(_, domain)| site.rules.of(domain)).map(|rule| rule.severity);
-    let is = |severity| of_server == severity || of_handle == Some(severity);
+    let severities = severities(site, account)?;
+    let is = |severity| severities.contains(&Some(severity));
+    let is_by_origin = account.suspended_at_origin.is_some() && !is(Severity::Suspend);
+    let prefix = if is_by_origin { ORIGIN_SANCTION } else { DOMAIN_SANCTION };
     let sanctions = [
-        (Collection::Suspend, account.suspension, is(Severity::Suspend)),
+        (Collection::Suspend, account.suspension, is(Severity::Suspend) || is_by_origin),
         (Collection::Silence, account.silence, is(Severity::Silence)),
     ];
     for (collection, state, is_wanted) in sanctions {
@@ -59,7 +71,7 @@ async fn apply(site: &Site, account: &RemoteAccount) -> ApiResult<()> {
             (SanctionState::ByDomain, false) => Value::Off,
             (SanctionState::Off | SanctionState::ByDomain | SanctionState::ByModerator, _) => continue,
         };
-        let id = format!("{DOMAIN_SANCTION}{}", site.client.new_request_id()).parse().map_err(ApiError::internal)?;
+        let id = format!("{prefix}{}", site.client.new_request_id()).parse().map_err(ApiError::internal)?;
         match site.client.write(Operation::set_account(collection, format!("~{}", account.user), value)).id(id).await {
             Err(ClientError::Refused(error)) if error.code.is_no_change() => {}
             written => drop(written?),

@@ -17,8 +17,14 @@ fn unauthorized(reason: impl std::fmt::Display) -> ApiError {
     ApiError::new(StatusCode::UNAUTHORIZED, format!("The request is not validly signed: {reason}"))
 }
 
-/// Checks all that needs no key: the date, the digest, and what the signature covers.
+/// [`parse_any`] for a server that the site federates with.
 pub(super) fn parse(site: &Site, parts: &Parts, body: &[u8]) -> ApiResult<Signature> {
+    let signature = parse_any(site, parts, body)?;
+    site.check(signature.key_id()).map(|()| signature)
+}
+
+/// Checks all that needs no key: the date, the digest, and what the signature covers.
+pub(super) fn parse_any(site: &Site, parts: &Parts, body: &[u8]) -> ApiResult<Signature> {
     let headers = parts.headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)));
     let request = Request {
         method: parts.method.as_str(),
@@ -29,8 +35,7 @@ pub(super) fn parse(site: &Site, parts: &Parts, body: &[u8]) -> ApiResult<Signat
         body,
         now_seconds: site.now().0 / 1_000_000,
     };
-    let signature = Signature::parse(&request).map_err(unauthorized)?;
-    site.check(signature.key_id()).map(|()| signature)
+    Signature::parse(&request).map_err(unauthorized)
 }
 
 fn has_signed(account: &Remote, signature: &Signature) -> bool {

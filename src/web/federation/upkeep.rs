@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::site::{Site, unavailable};
-use super::{delivery, relays, sanctions};
+use super::{delivery, missing, relays, sanctions};
 use crate::error::{ApiError, ApiResult};
 use crate::readiness::leader;
 use crate::server::federation::Federation;
@@ -26,6 +26,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 const RELOAD_PAUSE: Duration = Duration::from_secs(2);
 /// The longest pause between two passes over the remote accounts and posts.
 const PASS_PAUSE_MAX: Duration = Duration::from_secs(3_600);
+/// The time from the return of a host to the next pass, in which its writes arrive.
+const MERGE_WAIT: Duration = Duration::from_secs(5);
 /// How long a gateway without the setting waits before it turns federation off. A host that was down gets it meanwhile.
 const TURN_OFF_WAIT: Duration = Duration::from_secs(20);
 /// The code of the alarm that the site's URL is not the pinned one.
@@ -44,6 +46,7 @@ pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
                 () = until_leader_is(me, Leader::Another) => {}
                 () = repeat("cannot deliver to other servers", async || delivery::run(&gateway).await) => {}
                 () = repeat("cannot subscribe to relays", async || relays::maintain(&gateway).await) => {}
+                () = repeat("cannot fetch missing posts", async || missing::run(&gateway).await) => {}
                 () = repeat("cannot maintain remote accounts and posts", async || maintain(&gateway).await) => {}
             }
         }
@@ -60,6 +63,10 @@ enum Leader {
 
 async fn is_leader(me: ProcessId) -> bool {
     LocalStatus::get().cluster().await.and_then(|health| leader(&health)) == Some(me)
+}
+
+async fn hosts_up() -> usize {
+    LocalStatus::get().cluster().await.map_or(0, |health| health.hosts_up.len())
 }
 
 async fn until_leader_is(me: ProcessId, wanted: Leader) {
@@ -138,14 +145,20 @@ async fn turn_off(client: &Client, me: ProcessId) {
 async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
     let site = Site::required(gateway).await?;
     let max_age = site.federation.config.post_max_age;
+    let mut hosts = hosts_up().await;
     sanctions::apply_to_all(&site).await?;
     let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(Wall(site.now().0.saturating_sub(micros(max_age)))));
     while let Some(start) = from {
         from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
     }
-    let next = Instant::now() + (max_age / 10).min(PASS_PAUSE_MAX);
+    let mut next = Instant::now() + (max_age / 10).min(PASS_PAUSE_MAX);
     while Instant::now() < next && Site::of(gateway).is_some_and(|now| now.rules == site.rules) {
         sleep(PAUSE).await;
+        // The other side of a partition has applied the rules that it knew.
+        let before = std::mem::replace(&mut hosts, hosts_up().await);
+        if hosts > before {
+            next = next.min(Instant::now() + MERGE_WAIT);
+        }
     }
     Ok(())
 }
