@@ -76,3 +76,5 @@ pub const INBOX_RECOVERY: u16 = limits::VERSION_14;
 pub const WIDER_REACH: u16 = limits::VERSION_14;
 /// Spam waves are detected, and staff can remove trends.
 pub const WAVES: u16 = limits::VERSION_14;
+/// Hosts keep a card for each account, which an older process would not update.
+pub const CARDS: u16 = limits::VERSION_14;

@@ -15,6 +15,7 @@ use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
 use crate::social::standing::{self, unsuspended::Unsuspended};
 use crate::social::tables::calendar;
+use crate::social::tables::cards::Carded;
 use crate::social::tables::policy::Declared;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
@@ -67,7 +68,8 @@ impl QueryRequest {
 
     /// Evaluates the query on one consistent view of the rows.
     pub fn evaluate(&self, rows: &dyn Rows) -> Result<QueryResponse, Refusal> {
-        self.evaluate_with(rows, None).map(|response| dates::annotate(rows, federation::size::fit(response)))
+        self.evaluate_with(&Carded::new(rows), None)
+            .map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 
     /// [`Self::evaluate`] with fewer lookups.
@@ -80,7 +82,7 @@ impl QueryRequest {
     /// [`Self::evaluate_cached`] with a cache that other readers of the same store use meanwhile.
     #[doc(hidden)]
     pub fn evaluate_shared(&self, rows: &dyn Rows, cache: &dyn SharedCache) -> Result<QueryResponse, Refusal> {
-        self.evaluate_with(rows, Memo::open(cache, rows).as_ref())
+        self.evaluate_with(&Carded::new(rows), Memo::open(cache, rows).as_ref())
             .map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 

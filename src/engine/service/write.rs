@@ -253,7 +253,8 @@ impl Writer<'_> {
                 Ok(())
             }
             Write::Index if derived::is_due(&commit.rows, commit.meta().version) => {
-                derived::step(&mut commit.rows, to_usize(self.block));
+                let version = commit.meta().version;
+                derived::step(&mut commit.rows, version, to_usize(self.block));
                 Ok(())
             }
             Write::Index => {

@@ -5,6 +5,7 @@
 
 pub(crate) mod backdated;
 pub mod calendar;
+pub(crate) mod cards;
 pub(crate) mod derived;
 pub(crate) mod exclusions;
 pub mod files;
@@ -26,3 +27,5 @@ pub(crate) mod search_state;
 pub(crate) mod spellings;
 pub(crate) mod topic;
 pub mod view;
+
+pub use derived::build_progress;

@@ -15,6 +15,7 @@ use crate::replica::digest::Digested;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::social::tables::cards::{Card, CardName};
 use crate::social::tables::records;
 use gaggle_base::convert::folded_handle;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -134,6 +135,12 @@ fn claims(rows: &dyn Rows, folded: &str) -> Claims {
     claims
 }
 
+/// The local accounts that claim the name of a registration.
+pub(super) fn claimants(rows: &dyn Rows, row: &UserRow) -> Vec<UserId> {
+    let all = if row.is_remote() { Claims::new() } else { claims(rows, &row.registered.name.folded()) };
+    all.into_iter().map(|(user, ..)| user).collect()
+}
+
 /// All claimants of a name without a suffix, its owner first; none unless it is contested.
 pub(crate) fn rivals(rows: &dyn Rows, name: &str) -> Vec<UserId> {
     let Some((folded, None)) = parts(name) else { return Vec::new() };
@@ -158,6 +165,11 @@ pub(crate) fn shown(claims: &Claims, index: usize) -> String {
 
 /// The name of an account, with its suffix if it has one; `None` if it is not registered.
 pub fn shown_name(rows: &dyn Rows, user: UserId) -> Option<String> {
+    match Card::load(rows, user).map(|card| card.name) {
+        Some(CardName::Sole(name)) => return Some(name),
+        Some(CardName::Missing) => return None,
+        Some(CardName::Contested) | None => {}
+    }
     let (_, row) = registration(rows, user)?;
     if row.is_remote() {
         let (_, row) = records::last(rows, user, Collection::RemoteActor, &RecordKey::Own)?;

@@ -233,6 +233,7 @@ impl payload::Payload for Payload {
             }
             Kind::Post | Kind::Trim | Kind::Revision => {}
         }
+        derived::cards::update(rows, effect, new.map(|(_, payload)| payload));
         derived::add(rows, effect);
     }
 

@@ -11,6 +11,7 @@ use crate::replica::memo::{Cached, Key, Memo};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::social::tables::cards::Carded;
 use crate::social::tables::item::Item;
 use crate::social::tables::names::{self, UserRow};
 use crate::social::tables::posts;
@@ -94,7 +95,8 @@ impl<'a> View<'a> {
         memo.get_with(
             (self.rows, key),
             |AsOf(since, value): &AsOf<V>| self.upto.covers(since).then(|| value.clone()),
-            |rows| make(View { is_provisional: Some(&is_provisional), ..View::new(rows, self.upto) }),
+            // The value then depends on one card instead of on each absent record.
+            |rows| make(View { is_provisional: Some(&is_provisional), ..View::new(&Carded::new(rows), self.upto) }),
             |value| (!is_provisional.get()).then(|| AsOf(self.upto.clone(), value.clone())),
         )
     }

@@ -7,11 +7,11 @@ use super::read::Derived;
 use super::rules::Keys;
 use super::source::{Source, Span};
 use super::state::State;
-use super::{text_lists, update};
+use super::{cards, text_lists, update};
 use crate::replica::digest::Digested;
-use crate::replica::keys;
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
+use crate::replica::{keys, meta};
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, keys_in};
 use gaggle_base::capability;
@@ -20,11 +20,41 @@ use gaggle_protocol::model::posts::post::PostId;
 
 /// Whether [`step`] has work, in a cluster of this version.
 pub(crate) fn is_due(rows: &dyn Rows, version: u16) -> bool {
-    version >= capability::DERIVED_ROWS && (State::load(rows) != Some(State::Ready) || update::pending(rows).is_some())
+    let lacks_cards = || version >= capability::CARDS && cards::position(rows).is_some();
+    version >= capability::DERIVED_ROWS
+        && (State::load(rows) != Some(State::Ready) || update::pending(rows).is_some() || lacks_cards())
+}
+
+/// Says how far the build of counts and indexes is, while one is due.
+pub fn build_progress(rows: &dyn Rows) -> Option<String> {
+    let version = Some(meta::version(rows)).filter(|version| *version >= capability::DERIVED_ROWS)?;
+    // Ids are hashes, so the first byte of a position shows how many accounts precede it.
+    let percent = |key: &[u8]| key.first().map_or(0, |byte| u32::from(*byte) * 100 / 256);
+    Some(match State::load(rows).unwrap_or(State::Clearing) {
+        State::Clearing => "removing the old ones".to_owned(),
+        State::Pruning(_) => "checking hashtags and mentions".to_owned(),
+        State::Adding(next) => match next.split_first()? {
+            (table, key) if *table == Table::Users as u8 => format!("{} % of the accounts", percent(key)),
+            (table, key) if *table == Table::Posts as u8 => {
+                let reached = jiff::Timestamp::from_microsecond(keys::clock(key)?.wall().0.try_into().ok()?).ok()?;
+                format!("the posts up to {}", reached.strftime("%F"))
+            }
+            (_, key) => format!("{} % of the records", percent(key)),
+        },
+        State::Ready if version < capability::CARDS => return None,
+        State::Ready => format!("{} % of the account cards", percent(&cards::position(rows)?)),
+    })
 }
 
 /// Handles up to `max` rows or sources of the current phase, and of each further phase that it reaches.
-pub(crate) fn step(rows: &mut Digested<'_>, max: usize) {
+pub(crate) fn step(rows: &mut Digested<'_>, version: u16, max: usize) {
+    step_keys(rows, max);
+    if version >= capability::CARDS && State::load(rows) == Some(State::Ready) {
+        cards::step(rows, max);
+    }
+}
+
+fn step_keys(rows: &mut Digested<'_>, max: usize) {
     let mut state = State::load(rows).unwrap_or(State::Clearing);
     if state == State::Ready {
         return update::catch_up(rows, max);
@@ -77,6 +107,7 @@ pub(crate) fn rebuilt(rows: &dyn Rows) -> Tables {
         .into_iter()
         .chain(posts)
         .for_each(|source| update::contribute(&mut built, &source, &Keys::of(rows, &source)));
+    cards::add_rebuilt(rows, &mut built);
     State::Ready.save(&mut built);
     built
 }

@@ -14,6 +14,7 @@
 //! checks a hashtag's spelling, so a host accepts a peer's hashtag with a letter that it does not know.
 
 mod build;
+pub(super) mod cards;
 mod index;
 mod read;
 mod rules;
@@ -26,6 +27,7 @@ mod update;
 #[cfg(test)]
 mod tests;
 
+pub use build::build_progress;
 pub(crate) use build::{is_due, of_newest_posts, rebuilt, step};
 pub(crate) use index::{Count, Index, PREFIX, day_of, week_of};
 pub(crate) use read::Derived;

@@ -9,6 +9,7 @@ use crate::service::testing::entries::{entries, recipes};
 use crate::service::testing::requests;
 use crate::service::testing::scale::{OPERATOR, Site, mark, name, poll, private, quote, text, user, with_poll};
 use crate::social::counts::verify;
+use crate::social::tables::cards::Card;
 use crate::social::tables::derived;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
@@ -82,12 +83,12 @@ proptest! {
                 posts.push(PostId { author: user(who), request: site.last_id() });
             }
             if step > 30 {
-                site.commit(vec![Write::RaiseVersion(limits::VERSION_10), Write::Index], 1);
+                site.commit(vec![Write::RaiseVersion(limits::VERSION_14), Write::Index], 1);
             }
         }
         heal(&mut sites);
         for site in &mut sites {
-            site.host.write(Write::RaiseVersion(limits::VERSION_10));
+            site.host.write(Write::RaiseVersion(limits::VERSION_14));
             site.settle();
             site.assert_exact();
         }
@@ -103,7 +104,7 @@ proptest! {
     /// These entries reuse request ids, claim the same names and trim.
     #[test]
     fn entries_in_any_order_keep_the_rows_exact(shuffled in recipes().prop_map(|all| entries(&all)).prop_shuffle()) {
-        let mut site = Site::at("d", limits::VERSION_10);
+        let mut site = Site::at("d", limits::VERSION_14);
         shuffled.iter().for_each(|entry| site.host.rows.apply(entry));
         site.assert_exact();
     }
@@ -143,4 +144,23 @@ fn followers_with_the_same_timestamp_have_the_order_of_a_scan() {
         let request = site.request(who, query);
         assert_eq!(request.evaluate(&site.metered()), request.evaluate(&plain), "{label}");
     }
+}
+
+/// A process of the last release may write until the version rises, and would leave the cards outdated.
+#[test]
+fn cards_are_added_after_the_upgrade_while_the_other_rows_serve() {
+    let mut site = Site::new(limits::VERSION_13, 100);
+    let post = site.run(0, with_poll());
+    site.settle();
+    let cards = |site: &Site| (0..100).filter_map(|who| Card::load(&site.host.rows, user(who))).count();
+    assert_eq!((cards(&site), derived::build_progress(&site.host.rows)), (0, None));
+    site.host.write(Write::RaiseVersion(limits::VERSION_14));
+    for step in 1..=10 {
+        assert!(derived::build_progress(&site.host.rows).unwrap().ends_with("% of the account cards"));
+        site.commit(vec![Write::Index], 10);
+        site.run(step, mark(Collection::Like, &post));
+        assert_eq!(site.posts(step, Timeline::One(post.clone()))[0].details.marks, [Collection::Like]);
+        assert_eq!((cards(&site), derived::Derived::open(&site.host.rows).is_some()), (10 * step as usize, true));
+    }
+    site.assert_exact();
 }
