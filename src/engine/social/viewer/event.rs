@@ -1,12 +1,14 @@
 //! What an item of an inbox stands for. That takes several lookups and is the same for every viewer, so it is cached.
 
-use crate::replica::keys::Timestamp;
+use crate::replica::keys::{self, Timestamp};
 use crate::replica::memo::Cached;
-use crate::replica::rows;
+use crate::replica::rows::{self, Table};
 use crate::social::moderation;
+use crate::social::tables::derived::{Derived, Index, parse_post};
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
@@ -27,7 +29,7 @@ impl Event {
         if moderation::is_suspended(view.rows, item.user) {
             return Self::default();
         }
-        let toggle = Toggle::of(view, item);
+        let toggle = Toggle::from_index(view, item).or_else(|| Toggle::of(view, item));
         let liked = match toggle.as_ref().map(|toggle| &toggle.record) {
             Some(Record { collection: Collection::Like, key: RecordKey::Post(post), value: Value::On, .. }) => {
                 view.post(post)
@@ -54,6 +56,25 @@ pub(crate) struct Toggle {
 }
 
 impl Toggle {
+    /// A like or a follow that has been on since this item. The recipient's index has all of those together, whereas
+    /// each record is on a page of its sender.
+    fn from_index(view: View<'_>, item: &Item) -> Option<Self> {
+        let collection = Collection::of_key(&item.subject).filter(|_| item.kind == Kind::Record)?;
+        let (recipient, key) = match (collection, &item.subject[1..]) {
+            (Collection::Like, key) => parse_post(key).map(|post| (post.author, RecordKey::Post(post)))?,
+            (Collection::Follow, key) => keys::parse_user(key).map(|user| (user, RecordKey::Account(user)))?,
+            (_, _) => return None,
+        };
+        let (inbox, at) = (Topic::Inbox(recipient).key(), keys::timestamp_of(item.timestamp.hlc));
+        let listed =
+            Derived::open(view.rows)?.number(Index::Owners(collection, &key), &keys::join([&at, &item.user.0]));
+        // The index omits the origin, so it could mean another host's write with the same clock value.
+        let ties = (keys::join([&inbox, &at]), keys::join([&inbox, &keys::timestamp(item.timestamp)]));
+        let is_first = listed > 0 && !view.rows.has_any(Table::Topics, &ties.0, &ties.1);
+        (is_first && view.sees(item.timestamp, &item.entries))
+            .then(|| Self { record: Record::from_parts(collection, key, Value::On), notifying: item.timestamp })
+    }
+
     pub(crate) fn of(view: View<'_>, item: &Item) -> Option<Self> {
         if item.kind != Kind::Record {
             return None;

@@ -139,7 +139,7 @@ impl<'a> Interests<'a> {
             |at: Hlc| calendar.date(boosted.hlc).0.saturating_sub(calendar.date(at).0) < micros(limits::BOOST_APART);
         let is_near = |at: Timestamp| at < boosted && is_within(at.hlc);
         let id = boost.post_id();
-        let created = posts::find(rows, &id).map(|(at, _)| at);
+        let created = self.is_own_or_followed(id.author).then(|| posts::find(rows, &id)).flatten().map(|(at, _)| at);
         // Before cluster version 9, an import gave its own time to boosts and registrations, but not to posts.
         let is_imported_with_it = || {
             self.is_own_or_followed(id.author)
@@ -165,9 +165,11 @@ impl<'a> Interests<'a> {
                 && records::is_on(rows, other, Collection::Boost, &key)
                 && self.view.turned_on(other, Collection::Boost, &key).is_some_and(is_shown)
         };
-        let followed = Ids::owners_of(rows, Collection::Boost, &key)
-            .joined(Ids::keys_of(rows, self.user, Collection::Follow), None);
-        let mut followed = std::iter::once(self.user).chain(followed);
+        let followed = || {
+            Ids::owners_of(rows, Collection::Boost, &key)
+                .joined(Ids::keys_of(rows, self.user, Collection::Follow), None)
+        };
+        let mut followed = std::iter::once(self.user).chain(std::iter::once_with(followed).flatten());
         let Some(derived) = Derived::open(rows) else { return followed.any(has_shown_it) };
         let recent = derived.newest(Index::Owners(Collection::Boost, &key), Some(boosted.hlc));
         // Such a boost is in both lists, so the search ends with the shorter one.

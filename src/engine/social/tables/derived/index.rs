@@ -197,7 +197,7 @@ pub(super) fn marked_post_in(key: &[u8]) -> Option<(PostId, Count)> {
 }
 
 /// The inverse of [`PostId::key`].
-pub(super) fn parse_post(key: &[u8]) -> Option<PostId> {
+pub(crate) fn parse_post(key: &[u8]) -> Option<PostId> {
     let (author, request) = key.strip_suffix(&[0])?.split_first_chunk()?;
     Some(PostId { author: UserId(*author), request: std::str::from_utf8(request).ok()?.parse().ok()? })
 }

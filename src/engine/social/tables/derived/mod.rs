@@ -29,7 +29,7 @@ mod tests;
 
 pub use build::build_progress;
 pub(crate) use build::{is_due, of_newest_posts, rebuilt, step};
-pub(crate) use index::{Count, Index, PREFIX, day_of, week_of};
+pub(crate) use index::{Count, Index, PREFIX, day_of, parse_post, week_of};
 pub(crate) use read::Derived;
 pub(crate) use rules::{CountRule, Counted, Keys, LastWrite};
 #[cfg(test)]
