@@ -2,7 +2,7 @@
 //!
 //! [`parse()`] turns a remote document into a bounded, sanitised [`Document`], and [`outgoing`] builds ours.
 //! [`signature`] signs and verifies requests, [`discovery`] reads handles and WebFinger responses, and [`domain_list`]
-//! reads and writes block lists.
+//! reads and writes block lists. [`followers`] compares the followers that two servers know.
 //!
 //! Parsing checks that a document is consistent, not that it is authentic. The caller compares an activity's actor with
 //! the owner of the signing key, checks a fetched document with [`Document::is_from`], and checks an embedded one with
@@ -10,6 +10,7 @@
 
 pub mod discovery;
 pub mod domain_list;
+pub mod followers;
 pub mod html;
 pub mod limits;
 mod model;

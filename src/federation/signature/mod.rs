@@ -19,6 +19,7 @@ use url::{Position, Url};
 
 use crate::origin::{authority, http_url};
 pub use key::{KeyError, SigningKey};
+pub(crate) use request::parameter;
 pub use request::{Request, SignatureError};
 
 /// The headers that sign a request: `Host`, `Date`, `Digest` if it has a body, and `Signature`.
@@ -30,10 +31,24 @@ pub fn sign(
     body: Option<&[u8]>,
     now_seconds: u64,
 ) -> Vec<(&'static str, String)> {
+    sign_with(key, key_id, method, url, body, now_seconds, None)
+}
+
+/// [`sign`], perhaps with a further header that the signature covers.
+pub fn sign_with(
+    key: &SigningKey,
+    key_id: &str,
+    method: &str,
+    url: &Url,
+    body: Option<&[u8]>,
+    now_seconds: u64,
+    further: Option<(&'static str, String)>,
+) -> Vec<(&'static str, String)> {
     let now = i64::try_from(now_seconds).ok().and_then(|now| Timestamp::from_second(now).ok());
     let date = now.and_then(|now| DateTimePrinter::new().timestamp_to_rfc9110_string(&now).ok()).unwrap_or_default();
     let mut headers = vec![("Host", authority(url).to_owned()), ("Date", date)];
     headers.extend(body.map(|body| ("Digest", format!("SHA-256={}", BASE64.encode(digest(&SHA256, body).as_ref())))));
+    headers.extend(further);
 
     let mut names = String::from("(request-target)");
     let mut text =
@@ -56,6 +71,7 @@ pub struct Signature {
     bytes: Vec<u8>,
     /// What the sender may have signed: the request with its query string, and without.
     texts: Vec<String>,
+    covered: Vec<String>,
 }
 
 impl Signature {
@@ -68,12 +84,17 @@ impl Signature {
         request.check_time(&claim)?;
         request.check_digest(&claim)?;
         let key_id = http_url(&claim.key_id).ok_or(SignatureError::Malformed)?;
-        Ok(Self { key_id, bytes: claim.signature, texts: claim.texts })
+        Ok(Self { key_id, bytes: claim.signature, texts: claim.texts, covered: claim.covered })
     }
 
     /// The id of the key that the sender claims to have used.
     pub fn key_id(&self) -> &Url {
         &self.key_id
+    }
+
+    /// Whether it covers the header with this lowercase name.
+    pub fn covers(&self, header: &str) -> bool {
+        self.covered.iter().any(|name| name == header)
     }
 
     /// Whether this key made the signature. It may be RSA of 2048 to 8192 bits (SPKI or PKCS #1), or Ed25519.

@@ -143,7 +143,7 @@ pub(super) fn parameters(text: &str, separator: char) -> impl Iterator<Item = (&
 }
 
 /// The unquoted value of a parameter.
-pub(super) fn parameter<'a>(text: &'a str, separator: char, name: &str) -> Option<&'a str> {
+pub(crate) fn parameter<'a>(text: &'a str, separator: char, name: &str) -> Option<&'a str> {
     parameters(text, separator)
         .find(|(other, _)| other.eq_ignore_ascii_case(name))
         .map(|(_, value)| value.trim_matches('"'))

@@ -2,25 +2,26 @@
 
 use std::collections::BTreeSet;
 
+use serde::Deserialize;
 use serde_json::json;
 
 use gaggle_base::topology::Readers;
 use gaggle_client::v2::federation_model::ServerStatus;
 use gaggle_federation::{authority, http_url};
 use gaggle_web::entities::dates::wall_time;
-use gaggle_web::error::ApiResult;
+use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::site::Site;
+use gaggle_web::params::Params;
 use gaggle_web::response::{empty_list, json};
 use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
 use gaggle_web::server::caller::Visitor;
 use gaggle_web::server::staff::Admin;
 
 pub(crate) fn routes() -> ApiRoutes {
-    ApiRoutes::new().get("/api/v1/instance/peers", NO_USER, peers).get(
-        "/api/gaggle/admin/federation",
-        Scope("admin:read"),
-        status,
-    )
+    ApiRoutes::new()
+        .post("/api/gaggle/admin/federation/retry", Scope("admin:write"), retry)
+        .get("/api/v1/instance/peers", NO_USER, peers)
+        .get("/api/gaggle/admin/federation", Scope("admin:read"), status)
 }
 
 /// A site that anonymous clients may not read does not say whom its users talk to.
@@ -31,6 +32,20 @@ async fn peers(Visitor { gateway, .. }: Visitor) -> ApiResult {
     let servers = site.client.records::<ServerStatus>().await?;
     let urls = servers.iter().filter_map(|server| http_url(&server.value.origin)).filter(|url| site.check(url).is_ok());
     json(&urls.map(|url| authority(&url).to_owned()).collect::<BTreeSet<_>>())
+}
+
+#[derive(Deserialize)]
+struct RetryParams {
+    origin: Option<String>,
+}
+
+/// Retries the queue of one server, or of all that fail.
+async fn retry(Admin(staff): Admin, Params(RetryParams { origin }): Params<RetryParams>) -> ApiResult {
+    let servers = staff.operator().retry_servers(origin.as_deref()).await?;
+    match origin.filter(|_| servers.is_empty()) {
+        Some(_) => Err(ApiError::invalid("Nothing was sent to the server with this origin")),
+        None => json(&json!({"servers": servers})),
+    }
 }
 
 async fn status(Admin(staff): Admin) -> ApiResult {

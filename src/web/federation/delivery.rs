@@ -1,6 +1,6 @@
 //! Sends the outbox to other servers. [`Deliveries`] decides what goes where and when.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,17 +11,20 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 use url::Url;
 
-use super::envelopes;
+use super::recipients::{self, Destination};
 use super::site::{Site, unavailable};
+use super::{envelopes, followers};
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_client::v2::delivery_model::DeliveryRetry;
 use gaggle_client::v2::federation_model::{Activity, Outgoing, Page, ServerId, ServerStatus};
 use gaggle_client::v2::reads;
 use gaggle_engine::jobs::{Attempt, Deliveries, Progress};
-use gaggle_federation::MEDIA_TYPE;
+use gaggle_federation::followers::{Digest, HEADER, Summary};
+use gaggle_federation::{MEDIA_TYPE, PUBLIC};
 
 /// The pause between two reads of the outbox.
 const POLL_PAUSE: Duration = Duration::from_millis(200);
@@ -29,6 +32,10 @@ const POLL_PAUSE: Duration = Duration::from_millis(200);
 const RESCAN_PAUSE: Duration = Duration::from_secs(60);
 /// How long the documents and the inboxes of an activity are reused. After that, a block or a delete applies to it.
 const PREPARED_TTL: Duration = Duration::from_secs(5);
+/// The pause between two reads of the admins' requests for a retry.
+const RETRIES_PAUSE: Duration = Duration::from_secs(2);
+/// How long after a change of the rules a queue may wait for the suspensions of an ended block to be lifted.
+const UNBLOCK_WAIT: Duration = Duration::from_secs(1_800);
 /// The new activities that one read of the outbox adds. Finished attempts wait meanwhile.
 const ADDED_MAX: usize = 128;
 /// The activities whose inboxes are looked up together, so that their queries share packets.
@@ -40,17 +47,47 @@ const PROGRESS_MAX: usize = limits::COMMAND_ITEMS_MAX / 2;
 #[derive(Default)]
 struct Prepared {
     bodies: Vec<Vec<u8>>,
-    inboxes: BTreeMap<ServerId, Vec<Url>>,
+    servers: BTreeMap<ServerId, Destination>,
+    /// For a new followers-only post, the digest of its author's followers at each server.
+    followers: Option<BTreeMap<ServerId, Digest>>,
 }
 
-type SharedPrepared = Arc<OnceCell<Prepared>>;
+/// One preparation of an activity, which serves one attempt at each server.
+struct Shared {
+    since: Instant,
+    prepared: Arc<OnceCell<Prepared>>,
+    servers: BTreeSet<ServerId>,
+}
+
+impl Shared {
+    fn new() -> Self {
+        Self { since: Instant::now(), prepared: Arc::default(), servers: BTreeSet::new() }
+    }
+}
+
+/// What a request needs beside its document.
+#[derive(Default)]
+struct Terms {
+    summary: Option<Summary>,
+    /// See [`Activity::is_news`].
+    is_news: bool,
+}
+
+/// The server of an attempt, one of its inboxes if the attempt got that far, and the result.
+type Ended = (ServerId, Option<Url>, Attempt);
 
 struct Sender {
     site: Site,
     deliveries: Deliveries,
-    prepared: BTreeMap<UserId, (Instant, SharedPrepared)>,
-    attempts: JoinSet<(ServerId, Option<String>, Attempt)>,
+    prepared: BTreeMap<UserId, Shared>,
+    attempts: JoinSet<Ended>,
     next_rescan: Instant,
+    /// The servers whose queues wait for the end of a block, each with an inbox.
+    withheld: BTreeMap<ServerId, Url>,
+    rules_changed: Instant,
+    /// The id of each server's last request for a retry.
+    retried: BTreeMap<ServerId, UserId>,
+    next_retries: Instant,
 }
 
 /// Delivers until it is dropped, which also ends its requests.
@@ -58,23 +95,29 @@ pub(super) async fn run(gateway: &Arc<Gateway>) -> ApiResult<()> {
     let site = Site::required(gateway).await?;
     let statuses = site.client.records::<ServerStatus>().await?.into_iter().map(|stored| stored.value);
     let (deliveries, mut next_poll) = (Deliveries::new(site.now(), statuses), Instant::now());
-    let mut sender =
-        Sender { site, deliveries, prepared: BTreeMap::new(), attempts: JoinSet::new(), next_rescan: next_poll };
+    let mut sender = Sender {
+        site,
+        deliveries,
+        prepared: BTreeMap::new(),
+        attempts: JoinSet::new(),
+        next_rescan: next_poll,
+        withheld: BTreeMap::new(),
+        rules_changed: next_poll,
+        retried: BTreeMap::new(),
+        next_retries: next_poll,
+    };
     loop {
         if Instant::now() >= next_poll {
-            sender.site = Site::of(gateway).unwrap_or(sender.site);
+            Site::of(gateway).into_iter().for_each(|site| sender.update(site));
             // A full disk stops the writes, but need not stop delivery.
-            for result in [sender.read().await, sender.store_progress().await] {
+            for result in [sender.read_retries().await, sender.read().await, sender.store_progress().await] {
                 result.unwrap_or_else(|error| tracing::debug!(error = error.message(), "cannot update the outbox"));
             }
             next_poll = Instant::now() + POLL_PAUSE;
         }
         sender.start_attempts();
         tokio::select! {
-            Some(ended) = sender.attempts.join_next() => {
-                let (server, origin, attempt) = ended.map_err(ApiError::internal)?;
-                sender.deliveries.finish(sender.site.now(), server, origin, attempt);
-            }
+            Some(ended) = sender.attempts.join_next() => sender.finish(ended.map_err(ApiError::internal)?),
             () = sleep_until(next_poll) => {}
         }
     }
@@ -82,7 +125,7 @@ pub(super) async fn run(gateway: &Arc<Gateway>) -> ApiResult<()> {
 
 impl Sender {
     async fn read(&mut self) -> ApiResult<()> {
-        self.prepared.retain(|_, (at, _)| at.elapsed() < PREPARED_TTL);
+        self.prepared.retain(|_, shared| shared.since.elapsed() < PREPARED_TTL);
         let mut after = None;
         while Instant::now() >= self.next_rescan {
             let Page { items, next } = self.site.client.read(reads::federation::delayed(after)).await?;
@@ -115,10 +158,10 @@ impl Sender {
             for batch in lookups.chunks(LOOKUPS_AT_ONCE) {
                 let site = &self.site;
                 let found = try_join_all(batch.iter().map(|&(_, outgoing, is_new)| async move {
-                    if is_new { inboxes(site, outgoing).await } else { Ok(BTreeMap::new()) }
+                    if is_new { queues(site, outgoing).await } else { Ok(BTreeSet::new()) }
                 }));
-                for (&(key, outgoing, _), inboxes) in batch.iter().zip(found.await?) {
-                    self.deliveries.add_new(site.now(), key, outgoing.clone(), inboxes.into_keys().collect());
+                for (&(key, outgoing, _), servers) in batch.iter().zip(found.await?) {
+                    self.deliveries.add_new(site.now(), key, outgoing.clone(), servers);
                 }
             }
             after = next;
@@ -160,68 +203,120 @@ impl Sender {
         }
     }
 
+    /// Adopts the gateway's latest rules, and resumes the queues of the servers that are no longer blocked.
+    fn update(&mut self, site: Site) {
+        if !Arc::ptr_eq(&site.rules, &self.site.rules) && site.rules != self.site.rules {
+            self.rules_changed = Instant::now();
+            self.prepared.clear();
+        }
+        self.site = site;
+        self.withheld.retain(|server, url| {
+            let is_blocked = recipients::is_blocked(&self.site, url);
+            if !is_blocked {
+                self.deliveries.retry(self.site.now(), *server);
+            }
+            is_blocked
+        });
+    }
+
+    async fn read_retries(&mut self) -> ApiResult<()> {
+        if Instant::now() >= self.next_retries {
+            self.next_retries = Instant::now() + RETRIES_PAUSE;
+            for DeliveryRetry { server, id } in self.site.client.values_if_supported::<DeliveryRetry>().await? {
+                if self.retried.insert(server, id) != Some(id) {
+                    self.deliveries.retry(self.site.now(), server);
+                    self.next_rescan = Instant::now();
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn start_attempts(&mut self) {
         while let Some((server, key)) = self.deliveries.poll_send(self.site.now()) {
             let (site, outgoing) = (self.site.clone(), self.deliveries.get(key).cloned());
-            let (_, prepared) = self.prepared.entry(key).or_insert_with(|| (Instant::now(), SharedPrepared::default()));
-            let prepared = Arc::clone(prepared);
+            let shared = self.prepared.entry(key).or_insert_with(Shared::new);
+            // A further attempt at the same server reads the state again.
+            if shared.servers.contains(&server) {
+                *shared = Shared::new();
+            }
+            shared.servers.insert(server);
+            let (prepared, may_wait) = (Arc::clone(&shared.prepared), self.rules_changed.elapsed() < UNBLOCK_WAIT);
             self.attempts.spawn(async move {
                 let Some(outgoing) = outgoing else { return (server, None, Attempt::Skipped) };
                 let Ok(prepared) = prepared.get_or_try_init(|| prepare(&site, key, &outgoing)).await else {
                     return (server, None, Attempt::Postponed);
                 };
-                let inboxes = prepared.inboxes.get(&server).map_or(&[][..], Vec::as_slice);
-                let origin = inboxes.first().map(|inbox| inbox.origin().ascii_serialization());
-                (server, origin, attempt(&site, &envelopes::actor(&site, &outgoing), inboxes, &prepared.bodies).await)
+                let Some(to) = prepared.servers.get(&server) else { return (server, None, Attempt::Skipped) };
+                let result = match site.check(&to.url) {
+                    Err(_) if recipients::is_blocked(&site, &to.url) => Attempt::Withheld,
+                    Err(_) => Attempt::Skipped,
+                    Ok(()) if to.has_suspended && may_wait => Attempt::Postponed,
+                    Ok(()) => attempt(&site, &outgoing, prepared, server).await,
+                };
+                (server, Some(to.url.clone()), result)
             });
         }
     }
+
+    fn finish(&mut self, (server, url, attempt): Ended) {
+        let origin = url.as_ref().map(|url| url.origin().ascii_serialization());
+        self.withheld.extend(url.filter(|_| attempt == Attempt::Withheld).map(|url| (server, url)));
+        self.deliveries.finish(self.site.now(), server, origin, attempt);
+    }
 }
 
-/// The inboxes that may get an activity now, by server.
-async fn inboxes(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeMap<ServerId, Vec<Url>>> {
-    let (mut all, mut after) = (BTreeMap::<ServerId, Vec<Url>>::new(), None);
-    loop {
-        let page = site.client.read(reads::federation::inboxes(Box::new(outgoing.clone()), after)).await?;
-        for inbox in page.items.iter().filter_map(|url| url.parse::<Url>().ok()).filter(|url| site.check(url).is_ok()) {
-            let of_server = all.entry(ServerId::of(&inbox.origin().ascii_serialization())).or_default();
-            if !of_server.contains(&inbox) {
-                of_server.push(inbox);
-            }
-        }
-        after = page.next;
-        if after.is_none() {
-            return Ok(all);
-        }
-    }
+/// The servers in whose queues a new activity belongs. A blocked one never gets the news of its time.
+async fn queues(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeSet<ServerId>> {
+    let mut all = recipients::of(site, outgoing).await?;
+    all.retain(|_, to| !outgoing.activity.is_news() || !recipients::is_blocked(site, &to.url));
+    Ok(all.into_keys().collect())
 }
 
 async fn prepare(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Prepared> {
     let documents = Box::pin(envelopes::render(site, key, outgoing)).await?;
-    if documents.is_empty() {
-        return Ok(Prepared::default());
-    }
+    let Some(first) = documents.first() else { return Ok(Prepared::default()) };
+    let is_for_followers = matches!(outgoing.activity, Activity::Create(_))
+        && first["to"][0] == site.collection(outgoing.actor, "followers")
+        && first["cc"][0] != PUBLIC;
+    let followers = if is_for_followers { followers::digests(site, outgoing.actor).await? } else { None };
     let bodies = documents.iter().map(|document| document.to_string().into_bytes()).collect();
-    Ok(Prepared { bodies, inboxes: inboxes(site, outgoing).await? })
+    Ok(Prepared { bodies, servers: recipients::of(site, outgoing).await?, followers })
 }
 
 /// Sends each document to each inbox of one server. An inbox that refuses it does not keep it from the others.
-async fn attempt(site: &Site, actor: &str, inboxes: &[Url], bodies: &[Vec<u8>]) -> Attempt {
-    let mut result = Attempt::Skipped;
+async fn attempt(site: &Site, outgoing: &Outgoing, prepared: &Prepared, server: ServerId) -> Attempt {
+    let digest = prepared.followers.as_ref().map(|all| all.get(&server).copied().unwrap_or_default());
+    let summary = digest.and_then(|digest| followers::summary(site, outgoing.actor, digest));
+    let (actor, mut result) = (envelopes::actor(site, outgoing), Attempt::Skipped);
+    let terms = Terms { summary, is_news: outgoing.activity.is_news() };
+    let (inboxes, mut missing) = (prepared.servers.get(&server).map_or(&[][..], |to| to.inboxes.as_slice()), None);
     for inbox in inboxes {
-        for body in bodies {
-            let sent = send(site, actor, inbox, body).await;
-            if matches!(sent, Attempt::Failed(..) | Attempt::Postponed) {
-                return sent;
+        for body in &prepared.bodies {
+            match post(site, &actor, inbox, body, &terms).await {
+                sent @ (Attempt::Failed(..) | Attempt::Postponed | Attempt::Withheld) => return sent,
+                // One account's inbox may be gone. The others must not get the activity again for a week.
+                sent @ Attempt::Declined(_) if inboxes.len() > 1 => missing = Some(sent),
+                _ if matches!(result, Attempt::Rejected(_) | Attempt::Declined(_)) => {}
+                sent @ (Attempt::Delivered
+                | Attempt::Skipped
+                | Attempt::Refused(_)
+                | Attempt::Rejected(_)
+                | Attempt::Declined(_)) => result = sent,
             }
-            result = if matches!(result, Attempt::Rejected(_)) { result } else { sent };
         }
     }
-    result
+    missing.filter(|_| result == Attempt::Skipped).unwrap_or(result)
 }
 
+/// Sends one document that is not in the outbox.
 pub(super) async fn send(site: &Site, actor: &str, inbox: &Url, body: &[u8]) -> Attempt {
-    let Ok(mut headers) = site.sign(actor, "POST", inbox, Some(body)) else { return Attempt::Postponed };
+    post(site, actor, inbox, body, &Terms::default()).await
+}
+
+async fn post(site: &Site, actor: &str, inbox: &Url, body: &[u8], terms: &Terms) -> Attempt {
+    let summary = terms.summary.as_ref().map(|summary| (HEADER, summary.to_string()));
+    let Ok(mut headers) = site.sign_with(actor, "POST", inbox, Some(body), summary) else { return Attempt::Postponed };
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));
     let response = match site.gateway.outbound.post(inbox, headers, body.to_vec()).await {
         Ok(response) if response.status.is_success() => return Attempt::Delivered,
@@ -233,6 +328,9 @@ pub(super) async fn send(site: &Site, actor: &str, inbox: &Url, body: &[u8]) -> 
     match response.status {
         // A server responds with 401 while it cannot fetch our key.
         StatusCode::UNAUTHORIZED | StatusCode::INTERNAL_SERVER_ERROR => Attempt::Rejected(error),
+        // A server that has blocked this site does not want the posts of that time when the block ends.
+        StatusCode::FORBIDDEN if terms.is_news => Attempt::Refused(error),
+        StatusCode::FORBIDDEN | StatusCode::NOT_FOUND => Attempt::Declined(error),
         StatusCode::NOT_IMPLEMENTED => Attempt::Refused(error),
         _ if response.is_transient() => Attempt::Failed(error, response.retry_after(site.now().0 / 1_000_000)),
         _ => Attempt::Refused(error),

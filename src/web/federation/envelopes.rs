@@ -5,6 +5,7 @@
 
 use serde_json::Value as Json;
 
+use super::recipients::if_supported;
 use super::site::Site;
 use super::{consent, documents};
 use crate::error::ApiResult;
@@ -27,8 +28,17 @@ struct Envelope<'a> {
 
 /// The documents of the activity with this key; none if it is obsolete.
 pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Vec<Json>> {
-    let envelope = Envelope { site, key, outgoing, actor: actor(site, outgoing) };
-    Ok(envelope.documents().await?.into_iter().map(outgoing::with_context).collect())
+    // Any other activity that no longer holds has no recipients.
+    let current = match matches!(outgoing.activity, Activity::Undo(..) | Activity::Toggle(_, Toggle::Block(_))) {
+        true => if_supported(site.client.read(reads::federation::current(Box::new(outgoing.clone()))).await)?,
+        false => None,
+    };
+    let mut all = Vec::new();
+    for activity in current.unwrap_or_else(|| vec![outgoing.activity.clone()]) {
+        let outgoing = &Outgoing { activity, ..outgoing.clone() };
+        all.extend(Envelope { site, key, outgoing, actor: actor(site, outgoing) }.documents().await?);
+    }
+    Ok(all.into_iter().map(outgoing::with_context).collect())
 }
 
 /// The URI of the actor that signs an activity.
@@ -113,18 +123,13 @@ impl Envelope<'_> {
         Ok(uris.into_iter().flatten().collect())
     }
 
-    /// A `Delete` is addressed as its post was. Lemmy rejects any other.
+    /// A `Delete` and its tombstone are addressed as their post was. Lemmy rejects any other.
     async fn delete(&self, post: &PostId) -> ApiResult<Json> {
         let visibility = self.outgoing.visibility.unwrap_or(Visibility::Private);
         let [to, cc] = documents::addressing(self.site, post.author, visibility, self.addressed().await?);
-        Ok(outgoing::activity(
-            "Delete",
-            &self.id("Delete", self.key),
-            &self.actor,
-            outgoing::tombstone(&post_uri(self.site.base(), post)),
-            &to,
-            &cc,
-        ))
+        let mut tombstone = outgoing::tombstone(&post_uri(self.site.base(), post));
+        (tombstone["to"], tombstone["cc"]) = (to.clone().into(), cc.clone().into());
+        Ok(outgoing::activity("Delete", &self.id("Delete", self.key), &self.actor, tombstone, &to, &cc))
     }
 
     fn quote_request(&self, note: &outgoing::LocalNote) -> Option<Json> {
@@ -161,13 +166,16 @@ impl Envelope<'_> {
         let Toggle::Boost(post) = toggle else {
             return Ok(Some(outgoing::activity(kind, &self.id(kind, id), &self.actor, object.into(), &[owner], &[])));
         };
-        let Some(view) = client.federated_post(post.author, post.clone()).await? else { return Ok(None) };
+        let visibility = match client.federated_post(post.author, post.clone()).await? {
+            Some(view) => view.visibility(),
+            // The post may only be hidden here, while other servers still show the boost.
+            None if matches!(self.outgoing.activity, Activity::Undo(..)) => Visibility::Private,
+            None => return Ok(None),
+        };
         let chosen = client.account_record(user, Collection::BoostVisibility, RecordKey::Post(post.clone())).await?;
-        let chosen = chosen
-            .into_text()
-            .and_then(|name| name.as_str().parse().ok())
-            .filter(|_| !view.visibility().is_restricted());
-        let [to, cc] = documents::addressing(self.site, user, chosen.unwrap_or(view.visibility()), vec![owner]);
+        let chosen =
+            chosen.into_text().and_then(|name| name.as_str().parse().ok()).filter(|_| !visibility.is_restricted());
+        let [to, cc] = documents::addressing(self.site, user, chosen.unwrap_or(visibility), vec![owner]);
         let mut boost = outgoing::activity(kind, &self.id(kind, id), &self.actor, object.into(), &to, &cc);
         boost["published"] = outgoing::timestamp(self.outgoing.written.0).into();
         Ok(Some(boost))
@@ -178,11 +186,10 @@ impl Envelope<'_> {
         let (client, Some(follower)) = (&self.site.client, self.outgoing.to.first().copied()) else { return Ok(None) };
         let request =
             client.account_record(follower, Collection::FollowActivity, RecordKey::Account(self.outgoing.actor));
-        let (Some(request), Some(follower)) =
-            (request.await?.get::<String>(), client.uri_of(Object::Account(follower)).await?)
-        else {
-            return Ok(None);
-        };
+        let request = request.await?.get::<String>();
+        let Some(follower) = client.uri_of(Object::Account(follower)).await? else { return Ok(None) };
+        // A request that a block has refused was not stored. Its two accounts identify it.
+        let request = request.unwrap_or_else(|| format!("{follower}#follow"));
         let follow = outgoing::activity("Follow", &request, &follower, self.actor.clone().into(), &[], &[]);
         Ok(Some(outgoing::activity(kind, &self.id(kind, self.key), &self.actor, follow, &[follower], &[])))
     }

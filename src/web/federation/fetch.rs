@@ -168,7 +168,7 @@ impl<'a> Fetcher<'a> {
     }
 
     /// Follows redirects itself, because each hop has a signature and a domain of its own.
-    async fn get(&mut self, url: &Url, accept: &'static str) -> ApiResult<Fetched> {
+    pub(super) async fn get(&mut self, url: &Url, accept: &'static str) -> ApiResult<Fetched> {
         let (site, mut url) = (self.site, url.clone());
         for _ in 0..=REDIRECTS_MAX {
             url.set_fragment(None);

@@ -20,7 +20,7 @@ use super::accounts::Remote;
 use super::activities::{self, Applied};
 use super::fetch::Fetcher;
 use super::site::{Site, is_transient, unavailable, unless_permanent};
-use super::{accounts, relays, sanctions, signer};
+use super::{accounts, followers, relays, sanctions, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::routing::post;
@@ -82,6 +82,7 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
     if is_ignored(site, &sender, &activity).await? || Box::pin(relays::receive(site, &sender, &activity)).await? {
         return Ok(());
     }
+    followers::compare(site, &sender, parts, &signature);
     if !is_own {
         return unless_permanent(activities::apply_forwarded(fetcher, &activity).await).map(drop);
     }

@@ -16,7 +16,9 @@
 //! | [`missing`] | fetches the posts again that their server did not find |
 //! | [`documents`], [`envelopes`] | local accounts, posts and activities as documents |
 //! | [`serve`] | the routes that other servers read |
-//! | [`delivery`] | sends the outbox |
+//! | [`delivery`], [`recipients`] | send the outbox; who gets an activity now, and who after a block |
+//! | [`fetchers`] | remembers which servers have fetched a post |
+//! | [`followers`] | synchronises followers with other servers |
 //! | [`sanctions`], [`upkeep`] | the site's identity, the rules for domains, and the expiry of remote posts |
 //!
 //! `docs/design/federation.md` explains the design, and `tests/it/federation` tests it between clusters.
@@ -30,6 +32,8 @@ mod documents;
 mod drafts;
 mod envelopes;
 mod fetch;
+mod fetchers;
+mod followers;
 mod inbox;
 pub mod links;
 mod missing;
@@ -37,6 +41,7 @@ pub mod moves;
 mod policies;
 mod posts;
 mod profiles;
+mod recipients;
 mod relays;
 pub mod resolve;
 mod sanctions;

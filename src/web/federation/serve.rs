@@ -14,7 +14,7 @@ use serde_json::{Value as Json, json};
 
 use super::fetch::{Fetcher, is_activity_type};
 use super::site::Site;
-use super::{consent, documents, signer};
+use super::{consent, documents, fetchers, followers, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use crate::server::rate_limits::{Principal, address};
@@ -142,6 +142,7 @@ async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
     };
     let Some(post) = post.filter(|post| post.details.remote().is_none()) else { return Err(site.not_found().await) };
     let note = documents::note(site, &post).await?;
+    fetchers::note(site, parts, vec![post]);
     Ok(respond(if path.ends_with("/activity") { documents::create(&note) } else { outgoing::note(&note) }))
 }
 
@@ -164,6 +165,10 @@ async fn collection(
     let before = parts.uri.query().and_then(|query| query.strip_prefix("before=")).map(|id| id.parse().ok().map(Hlc));
     let (timeline, before) = match (name.as_str(), before) {
         ("followers", _) => return Ok(respond(outgoing::ordered_collection(&id, profile.followers.into(), None))),
+        (followers::PARTIAL, _) => {
+            let signer = fetchers::identify(site, &parts, &signer::parse(site, &parts, &[])?).await?;
+            return followers::partial(site, user, &signer).await.map(respond);
+        }
         ("following", _) => return Ok(respond(outgoing::ordered_collection(&id, profile.following.into(), None))),
         ("outbox", None) => {
             return Ok(respond(outgoing::ordered_collection(
@@ -180,6 +185,7 @@ async fn collection(
     for post in posts.iter().filter(|post| is_listed(post)) {
         notes.push(documents::note(site, post).await?);
     }
+    fetchers::note(site, &parts, posts.iter().filter(|post| is_listed(post)).cloned().collect());
     if name == "featured" {
         return Ok(respond(outgoing::inline_collection(&id, notes.iter().map(outgoing::note).collect())));
     }

@@ -92,6 +92,18 @@ impl Site {
         if is_allowed { Ok(()) } else { Err(ApiError::new(StatusCode::FORBIDDEN, message())) }
     }
 
+    /// Starts work that another server's request has caused but does not wait for. It is dropped if too much is running.
+    pub(super) fn follow_up(&self, problem: &'static str, work: impl Future<Output = ApiResult<()>> + Send + 'static) {
+        let Ok(slot) = Arc::clone(&self.federation.follow_ups).try_acquire_owned() else {
+            return tracing::debug!(error = "too much is running", "{problem}");
+        };
+        let work = Box::pin(work);
+        self.gateway.tasks.spawn(async move {
+            work.await.unwrap_or_else(|error| tracing::debug!(error = error.message(), "{problem}"));
+            drop(slot);
+        });
+    }
+
     pub(super) fn account_uri(&self, user: UserId) -> String {
         account_uri(self.base(), user)
     }
@@ -119,8 +131,20 @@ impl Site {
         url: &Url,
         body: Option<&[u8]>,
     ) -> ApiResult<axum::http::HeaderMap> {
+        self.sign_with(actor, method, url, body, None)
+    }
+
+    /// [`Self::sign`], perhaps with a further header.
+    pub(super) fn sign_with(
+        &self,
+        actor: &str,
+        method: &str,
+        url: &Url,
+        body: Option<&[u8]>,
+        further: Option<(&'static str, String)>,
+    ) -> ApiResult<axum::http::HeaderMap> {
         let (key, now) = (&self.identity.key, self.now().0 / 1_000_000);
-        let headers = gaggle_federation::signature::sign(key, &key_id(actor), method, url, body, now);
+        let headers = gaggle_federation::signature::sign_with(key, &key_id(actor), method, url, body, now, further);
         let header = |(name, value): (&str, String)| {
             Ok((name.parse().map_err(ApiError::internal)?, value.parse().map_err(ApiError::internal)?))
         };

@@ -26,6 +26,8 @@ const BACKGROUND_FETCHES_MAX: usize = 64;
 const DOMAIN_FETCHES_MAX: u64 = 2_000;
 /// Threads and profiles that a gateway fetches at a time. A further one is shown as far as it is stored.
 const BACKFILLS_MAX: usize = 64;
+/// Signed fetches that a gateway records, and lists of followers that it compares, at a time.
+const FOLLOW_UPS_MAX: usize = 512;
 
 /// The site as other servers know it.
 pub struct Identity {
@@ -80,6 +82,7 @@ pub struct Federation {
     pub(crate) fetches: Semaphore,
     pub(crate) background_fetches: Semaphore,
     pub(crate) backfills: Arc<Semaphore>,
+    pub(crate) follow_ups: Arc<Semaphore>,
     /// The next page of each remote account's outbox that was read lately; `None` after its last.
     pub(crate) outbox_cursors: Mutex<BTreeMap<UserId, Option<Url>>>,
     /// `None` until the cluster has an identity. The error is the pinned URL, if that is not this site's.
@@ -97,6 +100,7 @@ impl Federation {
             fetches: Semaphore::new(FETCHES_MAX),
             background_fetches: Semaphore::new(BACKGROUND_FETCHES_MAX),
             backfills: Arc::new(Semaphore::new(BACKFILLS_MAX)),
+            follow_ups: Arc::new(Semaphore::new(FOLLOW_UPS_MAX)),
             outbox_cursors: Mutex::default(),
             loaded: watch::Sender::new(None),
             started: Instant::now(),

@@ -8,6 +8,7 @@
 //! | follow, like, boost | undone | nothing |
 //! | block | undone | a `Reject`, because the block has ended or refused a follow |
 //! | undo of a follow | on again | nothing, so that an approval is not lost |
+//! | undo of a boost | on again | the undo: it names its boost, and also goes to former followers |
 //! | any other undo | on again | the undo, because some servers keep a toggle for each id, and then the new toggle |
 //!
 //! An `Accept`, a `Reject`, a pin and an unpin are sent only while they hold.
@@ -138,6 +139,7 @@ pub(super) fn current(rows: &dyn Rows, Outgoing { actor, activity, to, .. }: &Ou
             }
             holds
         }
+        Activity::Undo(_, Toggle::Boost(_)) => true,
         Activity::Undo(_, toggle) => match History::load(rows, *actor, toggle).in_effect() {
             Some(again) if !matches!(toggle, Toggle::Follow(_)) => return vec![activity.clone(), again],
             again => again.is_none(),

@@ -37,7 +37,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::Recipient;
-use gaggle_protocol::model::federation::{Activity, DOMAIN_SANCTION, Outgoing, Page, Toggle};
+use gaggle_protocol::model::federation::{Activity, DOMAIN_SANCTION, ORIGIN_SANCTION, Outgoing, Page, Toggle};
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
@@ -244,10 +244,13 @@ fn is_for_relays(rows: &dyn Rows, Outgoing { actor, activity, visibility, to_fol
     is_public && *to_followers
 }
 
-/// When an account was suspended, if the rule for its domain did that.
+/// When an account was suspended, if the rule for its domain is the only reason.
 fn domain_blocked_at(rows: &dyn Rows, user: UserId) -> Option<Hlc> {
     let (at, row) = records::last(rows, operator_id(), Collection::Suspend, &RecordKey::Account(user))?;
-    (row.is_on() && row.cause.request.as_str().starts_with(DOMAIN_SANCTION)).then_some(at.hlc)
+    let id = row.cause.request.as_str();
+    let is_by_origin =
+        || id.starts_with(ORIGIN_SANCTION) || remote::profile(rows, user).is_some_and(|one| one.suspended.is_some());
+    (row.is_on() && id.starts_with(DOMAIN_SANCTION) && !is_by_origin()).then_some(at.hlc)
 }
 
 /// Whether an activity corrects something that a server which was blocked at this timestamp never got. Leaving those out
