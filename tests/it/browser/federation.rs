@@ -241,7 +241,7 @@ fn arrive_from_elsewhere(ann: &Page, visitor: &Page, cat: &App, gateway: &str) {
     visitor.wait_for("dialog [name=server]");
 }
 
-/// The queue of a server that is down names the cause, and offers a block.
+/// The queue of a server that is down names the cause, and offers a retry and a block.
 fn check_dead_server(ann: &Page, bob: &App) {
     super::answer(ann, "", &format!("@{} are you there?", handle(bob)));
     ann.follow_link("/admin");
@@ -249,6 +249,8 @@ fn check_dead_server(ann: &Page, bob: &App) {
     ann.wait_for_text("The server refuses connections");
     assert!(!text(&ann.text()).contains("os error"));
     ann.check_accessibility("federation-failing");
+    ann.click("[data-action=retry-server]");
+    ann.wait_for_text("Delivery is being retried.");
     ann.click("[data-action=block-server]");
     ann.wait_until("document.querySelector('dialog [name=domain]')?.value === '127.0.0.1'");
 }

@@ -1,15 +1,18 @@
 // The Federation page: the deliveries to each server, and the rules for domains.
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
+import { post } from "../api.js";
 import { Placeholders } from "../components/placeholders.js";
 import { t } from "../lib/i18n.js";
 import { repeatWhileVisible } from "../lib/refresh.js";
 import { shortTime } from "../time.js";
 import { causeOf } from "./causes.js";
 import { Allows, Blocks, editBlock } from "./domains.js";
-import { useLoaded } from "./parts.js";
+import { Action, useLoaded } from "./parts.js";
 
 const REREAD_EVERY = 10_000;
+/** The gateway that delivers needs about this long to notice a retry and to store its result. */
+const RETRY_TAKES = 3_000;
 const SERVERS_AT_ONCE = 10;
 
 /**
@@ -25,8 +28,8 @@ const SERVERS_AT_ONCE = 10;
 /** @type {(one: Server, other: Server) => number} Failing servers come first, and then long queues. */
 const byUrgency = (one, other) => Number(!one.failing_since) - Number(!other.failing_since) || other.queued - one.queued || one.origin.localeCompare(other.origin);
 
-/** @type {(server: Server, onBlock: () => void) => unknown} */
-const row = ({ origin, queued, last_success: success, last_error: error, last_error_at: errorAt, failing_since: failing }, onBlock) =>
+/** @type {(server: Server, onBlock: () => void, onRetry: () => void) => unknown} */
+const row = ({ origin, queued, last_success: success, last_error: error, last_error_at: errorAt, failing_since: failing }, onBlock, onRetry) =>
   html`<li key=${origin} data-server=${origin}>
     <h3 dir="ltr">${origin.replace("https://", "")}</h3>
     ${failing && html`<p class="admin-failing">${t("Failing since {date}", { date: shortTime(failing) })}</p>`}
@@ -39,12 +42,16 @@ const row = ({ origin, queued, last_success: success, last_error: error, last_er
       </details>`
     }
     <div class="admin-actions">
+      ${
+        (failing || queued > 0) &&
+        html`<${Action} name="retry-server" send=${() => post("/api/gaggle/admin/federation/retry", { origin })} done=${t("Delivery is being retried.")} onDone=${onRetry}>${t("Retry")}<//>`
+      }
       <button class="quiet-button" data-action="block-server" onClick=${() => editBlock({ domain: new URL(origin).hostname }, onBlock)}>${t("Block")}</button>
     </div>
   </li>`;
 
-/** @param {{ servers: Server[], onBlock: () => void }} props */
-function Servers({ servers, onBlock }) {
+/** @param {{ servers: Server[], onBlock: () => void, onRetry: () => void }} props */
+function Servers({ servers, onBlock, onRetry }) {
   const [text, setText] = useState("");
   const [count, setCount] = useState(SERVERS_AT_ONCE);
   const found = servers.filter(({ origin }) => origin.includes(text.trim().toLowerCase())).sort(byUrgency);
@@ -53,7 +60,7 @@ function Servers({ servers, onBlock }) {
       (text || servers.length > SERVERS_AT_ONCE) &&
       html`<div class="form"><label>${t("Domain")} <input type="search" dir="ltr" value=${text} onInput=${(/** @type {any} */ event) => setText(event.target.value)} /></label></div>`
     }
-    <ul class="admin-list">${found.slice(0, count).map((server) => row(server, onBlock))}</ul>
+    <ul class="admin-list">${found.slice(0, count).map((server) => row(server, onBlock, onRetry))}</ul>
     ${found.length > count && html`<p class="empty"><button class="quiet-button" onClick=${() => setCount(2 * count)}>${t("Show more")}</button></p>`}`;
 }
 
@@ -66,7 +73,7 @@ export default function Federation() {
   return html`<section class="settings" data-about="servers">
       <h2>${t("Deliveries")}</h2>
       <p>${state.ready ? t("Other servers know this site as {url}.", { url: state.url }) : t("Federation has not started yet. Check Cluster status if this lasts.")}</p>
-      <${Servers} servers=${state.servers} onBlock=${onChange} />
+      <${Servers} servers=${state.servers} onBlock=${onChange} onRetry=${() => setTimeout(reload, RETRY_TAKES)} />
     </section>
     <${Blocks} version=${version} onChange=${onChange} />
     <${Allows} isEnforced=${state.allow_list} version=${version} onChange=${onChange} />`;

@@ -467,6 +467,8 @@ export default {
   "This list has no effect until you turn it on under Settings.": "لا أثر لهذه القائمة حتى تفعّلها من الإعدادات.",
   "Allow domain": "السماح بالنطاق",
   "No domains are listed.": "لا توجد نطاقات في القائمة.",
+  "Retry": "إعادة المحاولة",
+  "Delivery is being retried.": "تجري إعادة محاولة التسليم.",
   "Failing since {date}": "يفشل منذ {date}",
   "Queued: {count}": "في الانتظار: {count}",
   "Last success: {date}": "آخر نجاح: {date}",

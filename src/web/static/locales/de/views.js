@@ -467,6 +467,8 @@ export default {
   "This list has no effect until you turn it on under Settings.": "Diese Liste wirkt erst, wenn du sie unter Einstellungen einschaltest.",
   "Allow domain": "Domain erlauben",
   "No domains are listed.": "Keine Domain ist eingetragen.",
+  "Retry": "Erneut versuchen",
+  "Delivery is being retried.": "Die Zustellung wird erneut versucht.",
   "Failing since {date}": "Fehler seit {date}",
   "Queued: {count}": "In der Warteschlange: {count}",
   "Last success: {date}": "Zuletzt erfolgreich: {date}",

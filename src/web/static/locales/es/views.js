@@ -467,6 +467,8 @@ export default {
   "This list has no effect until you turn it on under Settings.": "Esta lista no tiene efecto hasta que la actives en Ajustes.",
   "Allow domain": "Permitir dominio",
   "No domains are listed.": "No hay dominios en la lista.",
+  "Retry": "Reintentar",
+  "Delivery is being retried.": "Se está reintentando la entrega.",
   "Failing since {date}": "Falla desde {date}",
   "Queued: {count}": "En cola: {count}",
   "Last success: {date}": "Última entrega: {date}",

@@ -467,6 +467,8 @@ export default {
   "This list has no effect until you turn it on under Settings.": "Cette liste est sans effet tant que vous ne l’activez pas dans Paramètres.",
   "Allow domain": "Autoriser le domaine",
   "No domains are listed.": "La liste ne contient aucun domaine.",
+  "Retry": "Réessayer",
+  "Delivery is being retried.": "Une nouvelle tentative d’envoi est en cours.",
   "Failing since {date}": "En échec depuis {date}",
   "Queued: {count}": "En attente : {count}",
   "Last success: {date}": "Dernier succès : {date}",

@@ -467,6 +467,8 @@ export default {
   "This list has no effect until you turn it on under Settings.": "このリストは「設定」で有効にするまで適用されません。",
   "Allow domain": "ドメインを許可",
   "No domains are listed.": "登録されたドメインはありません。",
+  "Retry": "再試行",
+  "Delivery is being retried.": "配送を再試行しています。",
   "Failing since {date}": "{date} から失敗しています",
   "Queued: {count}": "待機中: {count}",
   "Last success: {date}": "最後の成功: {date}",
