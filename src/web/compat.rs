@@ -55,6 +55,11 @@ pub async fn has_entrance(client: &Client) -> Result<bool, ClientError> {
     client.as_process().read(reads::entrance::is_supported()).await
 }
 
+/// Whether the cluster stores strikes, and lets a suspended user read their own data.
+pub async fn has_strikes(client: &Client) -> Result<bool, ClientError> {
+    client.read(reads::standing::has_strikes()).await
+}
+
 /// Whether the cluster stores the pictures of link previews.
 pub(crate) async fn has_preview_images(client: &Client) -> Result<bool, ClientError> {
     is_version_10(client).await

@@ -169,6 +169,11 @@ impl ApiError {
         self.status == StatusCode::UNAUTHORIZED
     }
 
+    /// Whether the caller is known, and may not do this.
+    pub(crate) fn is_forbidden(&self) -> bool {
+        self.status == StatusCode::FORBIDDEN
+    }
+
     /// Whether the token is invalid or its account suspended, so that a retry will fail too.
     pub fn rejects_token(&self) -> bool {
         self.is_unauthorized() || self.status == StatusCode::FORBIDDEN

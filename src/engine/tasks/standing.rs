@@ -15,7 +15,10 @@ use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::users::standing::{Cause, Severance};
+use gaggle_protocol::model::users::strike::{Appeal, Decision, Measure, Strike};
 
+/// The page of the web UI that shows strikes.
+const STANDING_PATH: &str = "/settings/standing";
 const DAY_US: u64 = 24 * 3_600 * 1_000_000;
 
 /// The job that an entry causes.
@@ -31,9 +34,31 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
         {
             Task::AnnounceSeverance(site_block(view, *account, entry.hlc)?)
         }
+        (Collection::Strike, _) => strike_letter(record.value.get()?, entry.hlc)?,
+        (Collection::AppealDecision, key) => {
+            let appeal: Appeal = view.value(operator_id(), Collection::Appeal, key).get()?;
+            let Decision { is_approved, base } = record.value.get()?;
+            let subject = if is_approved { "Your appeal was approved" } else { "Your appeal was rejected" };
+            Task::letter(appeal.account, entry.hlc, subject, &format!("{subject}. See {base}{STANDING_PATH}\n"))
+        }
         (_, _) => return None,
     };
     (meta::version(view.rows) >= capability::STANDING).then(|| Job::new(task, dates::of(view.rows, entry.hlc)))
+}
+
+/// The reason comes last, because a long letter is cut.
+fn strike_letter(Strike { account, measure, text, mail, .. }: Strike, at: Hlc) -> Option<Task> {
+    let (subject, options) = match measure {
+        Measure::Warn => ("The moderators have warned you", "appeal"),
+        Measure::Silence => ("The moderators have silenced your account", "appeal"),
+        Measure::Suspend => {
+            ("The moderators have suspended your account", "appeal, download your data or delete the account")
+        }
+        Measure::RemovePost => ("The moderators have removed a post of yours", "see the post or appeal"),
+    };
+    let reason = if text.is_empty() { text } else { format!("\nTheir reason:\n\n{text}\n") };
+    let body = format!("{subject}. Log in to {options}:\n\n{}{STANDING_PATH}\n{reason}", mail?);
+    Some(Task::letter(account, at, subject, &body))
 }
 
 /// The block that has suspended a remote account, if that has follows here.

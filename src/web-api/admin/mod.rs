@@ -5,6 +5,7 @@
 
 mod account_filter;
 mod accounts;
+mod appeals;
 mod bulk;
 mod config;
 mod domains;
@@ -23,6 +24,7 @@ pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .merge(accounts::routes())
         .merge(bulk::routes())
+        .merge(appeals::routes())
         .merge(config::routes())
         .merge(domains::routes())
         .merge(log::routes())

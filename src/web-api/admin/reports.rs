@@ -1,5 +1,7 @@
 //! The admin API for reports.
 
+use std::sync::Arc;
+
 use axum::extract::Path;
 use axum::http::Uri;
 use serde::Deserialize;
@@ -12,6 +14,7 @@ use gaggle_base::time::Hlc;
 use gaggle_client::v2::admin_model::{Listing, ReportFilter, ReportView, Triage};
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value};
 use gaggle_web::compat;
+use gaggle_web::entities::account::Account;
 use gaggle_web::entities::admin::{self, Lookups};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -73,8 +76,13 @@ async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec
     for (_, report) in reports {
         posts.extend(report.posts.iter().map(|found| &found.post));
     }
-    let (accounts, gateway) = (listing::accounts_of(staff, &posts).await?, &staff.caller.gateway);
+    let (mut accounts, gateway) = (listing::accounts_of(staff, &posts).await?, &staff.caller.gateway);
     let (pictures, info) = (gateway.site().await, gateway.info().await);
+    // A deleted account cannot be looked up, and its report still has its posts.
+    for profile in reports.iter().map(|(_, report)| &report.target.profile).filter(|one| one.suspended.is_some()) {
+        let author = Account::new(profile.clone(), &staff.caller.base, Arc::clone(&pictures))?;
+        accounts.insert(profile.name.to_lowercase(), Some(Arc::new(author)));
+    }
     let calendar = &staff.operator().calendar().await?;
     let with = Lookups { calendar, base: &staff.caller.base, pictures: &pictures, info: &info, accounts: &accounts };
     Ok(reports.iter().map(|(id, report)| admin::report(*id, report, &with)).collect())

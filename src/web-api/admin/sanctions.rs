@@ -6,11 +6,12 @@ use serde::Deserialize;
 use crate::admin::accounts::respond;
 use crate::admin::listing::find_account;
 use crate::admin::reports;
+use crate::common::deletion;
+use gaggle_base::convert;
 use gaggle_base::error::Reason;
-use gaggle_base::{convert, limits};
 use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
+use gaggle_client::v2::strike::{Measure, Strike};
 use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of};
-use gaggle_engine::jobs::{Job, Task};
 use gaggle_web::compat;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -19,10 +20,7 @@ use gaggle_web::response::empty_object;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
 
-const ADMIN_ACTION: &[Rule] = &[
-    Rule("warning_preset_id", Only::Empty, "warning presets"),
-    Rule("send_email_notification", Only::False, "notifying users of moderation by email"),
-];
+const ADMIN_ACTION: &[Rule] = &[Rule("warning_preset_id", Only::Empty, "warning presets")];
 
 pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new()
@@ -47,10 +45,12 @@ enum Action {
 struct ActionParams {
     r#type: Action,
     report_id: Option<String>,
-    /// The reason. It goes into the audit log, and to a user who is warned or silenced.
+    /// The reason. It goes into the audit log, and to a user who is warned, silenced or suspended.
     text: Option<String>,
     /// Makes the action `none` a warning. Otherwise its text is a note that only staff can read, as it is in releases.
     warn: Option<bool>,
+    /// Also sends an e-mail, if the user has a confirmed address.
+    send_email_notification: Option<bool>,
 }
 
 /// Acts against an account, and resolves the report that led to it.
@@ -65,20 +65,27 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     }
     let reason = convert::plain(params.text.as_deref().unwrap_or_default());
     let reason = reason.trim();
+    let mail = (params.send_email_notification == Some(true)).then(|| staff.caller.public_base());
+    let inform = |measure| notice(&staff, &profile, Strike::new(profile.user, measure, reason).mailed(mail));
     let (action, ops) = match params.r#type {
         Action::None if params.warn == Some(true) => {
             check_version(&staff).await?;
-            ("warn_account", vec![warning(&staff, &profile, Sanction::None, reason)?])
+            ("warn_account", inform(Measure::Warn).await?)
         }
         Action::None => ("review_account", Vec::new()),
         Action::Silence => {
             check_possible(&staff, &profile).await?;
-            let warning = warning(&staff, &profile, Sanction::Silence, reason)?;
-            ("silence_account", vec![set(Collection::Silence, &profile, Value::On), warning])
+            (
+                "silence_account",
+                [vec![set(Collection::Silence, &profile, Value::On)], inform(Measure::Silence).await?].concat(),
+            )
         }
         Action::Suspend => {
             staff.check_outranks(&profile)?;
-            ("suspend_account", vec![set(Collection::Suspend, &profile, Value::On)])
+            (
+                "suspend_account",
+                [vec![set(Collection::Suspend, &profile, Value::On)], inform(Measure::Suspend).await?].concat(),
+            )
         }
         Action::Sensitive | Action::Disable => {
             return Err(ApiError::unsupported("this type of action. Use none, silence or suspend"));
@@ -140,11 +147,7 @@ async fn delete_account(Admin(staff): Admin, Path(id): Path<String>) -> ApiResul
     let (account, operator) = (find_account(&staff, &id).await?, staff.operator());
     let user = account.profile.user;
     check_possible(&staff, &account.profile).await?;
-    let job = Job::new(Task::DeleteAccount(user), operator.time_in(limits::DELETION_TAKEOVER));
-    let ops = vec![
-        set(Collection::DeletionOrder, &account.profile, Value::On),
-        Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(&job)),
-    ];
+    let ops = deletion::order(&operator, user);
     staff.act_all(vec![Event::new("delete_account").account(user)], ops).await?;
     operator.as_account(user).finish_deletion().await?;
     respond(&staff, &account).await
@@ -167,9 +170,17 @@ fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {
     Operation::set_account(collection, format!("~{}", profile.user), value)
 }
 
-/// The write that sends a warning. Earlier releases accept a text of any length, so a longer one than a post is cut.
-fn warning(staff: &Staff, profile: &Profile, sanction: Sanction, text: &str) -> ApiResult<Operation> {
-    let warning =
-        Warning { account: profile.user, sanction, text: text.chars().take(limits::POST_CHARS_MAX).collect() };
-    Ok(Operation::set(Collection::Warning, RecordKey::Id(key_of(staff.caller.random()?)), Value::of(&warning)))
+/// The writes that inform a local user. A cluster before version 14 has only warnings, and none for a suspension.
+async fn notice(staff: &Staff, profile: &Profile, strike: Strike) -> ApiResult<Vec<Operation>> {
+    let seed = staff.caller.random()?;
+    if profile.remote.is_none() && compat::has_strikes(&staff.operator()).await? {
+        return Ok(vec![strike.write(seed)]);
+    }
+    let sanction = match strike.measure {
+        Measure::Warn => Sanction::None,
+        Measure::Silence => Sanction::Silence,
+        Measure::Suspend | Measure::RemovePost => return Ok(Vec::new()),
+    };
+    let warning = Warning { account: profile.user, sanction, text: strike.text };
+    Ok(vec![Operation::set(Collection::Warning, RecordKey::Id(key_of(seed)), Value::of(&warning))])
 }

@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::common::deletion;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::access::Security;
@@ -16,7 +17,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, required};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
-use gaggle_web::server::caller::Caller;
+use gaggle_web::server::caller::{Caller, Member};
 use gaggle_web::server::passwords::check_length;
 use gaggle_web::token::Token;
 
@@ -112,9 +113,15 @@ async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult {
 }
 
 /// Deletes the account with all its posts.
-async fn delete_account(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
+async fn delete_account(Member { caller, is_suspended }: Member, Params(params): Params<Passwords>) -> ApiResult {
     check_current(&caller, session_token(&caller)?, &params).await?;
-    caller.client.delete_account().await?;
+    if is_suspended {
+        let (operator, user) = (caller.gateway.client(), caller.me()?.user);
+        operator.write_all(deletion::order(&operator, user)).await?;
+        operator.as_account(user).finish_deletion().await?;
+    } else {
+        caller.client.delete_account().await?;
+    }
     caller.gateway.forget(&caller.me()?.name);
     Ok(empty_object())
 }

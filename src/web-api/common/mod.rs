@@ -2,6 +2,7 @@
 
 pub(super) mod attachments;
 pub(crate) mod commands;
+pub(crate) mod deletion;
 pub(super) mod domain;
 pub(crate) mod expiry;
 pub(super) mod inbox;

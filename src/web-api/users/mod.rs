@@ -5,4 +5,5 @@ pub(crate) mod credentials;
 pub(crate) mod migration;
 pub(crate) mod preferences;
 pub(crate) mod profile_extras;
+pub(crate) mod standing;
 pub(crate) mod suggestions;

@@ -253,7 +253,7 @@ fn as_local<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity
         roles: role::badges(profile.role),
         fields: fields(profile, &preferences, base),
         moved: profile.moved.as_ref().map(|successor| Box::new(entity(successor, base, site))),
-        suspended: false,
+        suspended: profile.suspended.is_some(),
         limited: profile.silenced.is_some(),
         memorial: false,
     }

@@ -22,4 +22,5 @@ pub mod role;
 pub mod site;
 pub mod site_notice;
 pub mod status;
+pub mod strike;
 pub mod tag;

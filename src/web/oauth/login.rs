@@ -91,7 +91,12 @@ pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, w
         let error = ApiError::from(gateway.with_contact(error));
         if error.is_client_error() && !is_right { oauth_error("invalid_grant", wrong) } else { error }
     })?;
-    Caller::of_token(Arc::clone(gateway), Arc::clone(base), token).await
+    let caller = Caller::of_token(Arc::clone(gateway), Arc::clone(base), token.clone()).await;
+    // Only a browser has a use for the token of a suspended account.
+    if !token.is_session() && caller.as_ref().is_err_and(ApiError::is_forbidden) {
+        gateway.client().on_behalf_of(token.key()).revoke_own(UserId::of(&token.key())).await?;
+    }
+    caller
 }
 
 fn device_name(name: &str) -> String {

@@ -14,7 +14,7 @@ use crate::oauth::pages;
 use crate::params::Params;
 use crate::response::empty_object;
 use crate::server::browser::{is_cross_origin, is_same_origin, older_cookie, set_cookie};
-use crate::server::caller::{Caller, Visitor};
+use crate::server::caller::{Caller, Member, Visitor};
 use crate::server::routing::{get, post};
 use crate::server::state::Routes;
 use crate::token::Token;
@@ -53,6 +53,16 @@ async fn log_in(visitor: Visitor, Params((params, credentials)): Params<(LoginPa
     match login::log_in(&visitor, &credentials, token.clone()).await {
         Err(error) if is_link && error.is_rate_limited() => {
             Ok((StatusCode::TOO_MANY_REQUESTS, pages::message("Too many attempts", error.message())).into_response())
+        }
+        Err(error) if error.is_forbidden() => {
+            let suspended = Caller::of_suspended(&visitor.gateway, Arc::clone(&visitor.base), token.clone()).await?;
+            // The status is that of earlier releases. The cookie lets the user appeal, export and leave.
+            match (suspended, is_link) {
+                (Some(_), true) => Ok(start(&visitor, &token, Redirect::to("/").into_response()).await),
+                (Some(_), false) => Ok(start(&visitor, &token, error.into_response()).await),
+                (None, true) => Ok(Redirect::to("/?old-link").into_response()),
+                (None, false) => Err(error),
+            }
         }
         // The web UI explains that the link is used or expired.
         Err(error) if is_link && error.is_client_error() => Ok(Redirect::to("/?old-link").into_response()),
@@ -121,7 +131,9 @@ async fn start(visitor: &Visitor, token: &Token, mut response: Response) -> Resp
         tracing::debug!(?error, "cannot revoke the browser's previous token");
     }
     // A user without a password has only this token, so the cookie is set even if naming fails.
-    if let Err(error) = name_device(&visitor.gateway, token, &browser_name(&visitor.headers)).await {
+    if let Err(error) = name_device(&visitor.gateway, token, &browser_name(&visitor.headers)).await
+        && !error.is_forbidden()
+    {
         tracing::warn!(?error, "cannot name the browser in the list of devices");
     }
     set_cookie(&mut response, &visitor.headers, &visitor.base, Some(token));
@@ -145,12 +157,15 @@ async fn show_link(visitor: Visitor, uri: Uri, Params(credentials): Params<Crede
 }
 
 /// `POST /logout`. Also clears a cookie whose token is no longer valid, such as that of a deleted account.
-async fn log_out(visitor: Visitor, caller: ApiResult<Caller>) -> ApiResult {
+async fn log_out(visitor: Visitor, member: ApiResult<Member>) -> ApiResult {
     if is_cross_origin(&visitor.headers, &visitor.base) {
         return Err(ApiError::cross_origin(&visitor.base));
     }
-    let ended = match caller {
-        Ok(caller) => login::log_out(&caller).await,
+    let ended = match member {
+        // A suspended user cannot add a password, so the only device of an account without one stays valid.
+        Ok(Member { caller, is_suspended }) => login::log_out(&caller)
+            .await
+            .or_else(|error| if is_suspended && error.is_client_error() { Ok(()) } else { Err(error) }),
         Err(error) => Err(error),
     };
     if let Err(error) = ended

@@ -23,7 +23,8 @@ use crate::server::state::Gateway;
 use crate::server::status_cache::StatusJson;
 use crate::token::Token;
 use gaggle_base::topology::Readers;
-use gaggle_client::v2::{Client, PostView, Profile};
+use gaggle_client::v2::strike::StrikeView;
+use gaggle_client::v2::{Client, PostView, Profile, reads};
 use gaggle_client::{Place, random_bytes, token_key};
 
 /// The header in which the web UI names the account that it is showing: an account id, or [`NOBODY`].
@@ -56,6 +57,12 @@ pub struct Caller {
 
 /// A [`Caller`] who is logged in. Anonymous clients get 401.
 pub struct User(pub Caller);
+
+/// A [`User`], or the browser of a suspended user, whose client reads only that user's own data and cannot write.
+pub struct Member {
+    pub caller: Caller,
+    pub is_suspended: bool,
+}
 
 /// What a request holds until its response is ready.
 struct Permits {
@@ -95,6 +102,24 @@ impl FromRequestParts<Arc<Gateway>> for User {
         let caller = Caller::from_request_parts(parts, gateway).await?;
         caller.me()?;
         Ok(Self(caller))
+    }
+}
+
+impl FromRequestParts<Arc<Gateway>> for Member {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
+        let error = match User::from_request_parts(parts, gateway).await {
+            Ok(User(caller)) => return Ok(Self { caller, is_suspended: false }),
+            Err(error) => error,
+        };
+        let base = gateway.base(&parts.headers)?;
+        let token = find_token(parts, &base).and_then(|text| Token::parse(&text));
+        let Some(token) = token.filter(|_| error.is_forbidden()) else { return Err(error) };
+        let caller = Caller::of_suspended(gateway, base, token).await?.ok_or(error)?;
+        caller.check_shown(&parts.headers)?;
+        let place = gateway.rate_limits.begin(caller.principal)?;
+        Ok(Self { caller: caller.with_permits(place, &parts.method).await, is_suspended: true })
     }
 }
 
@@ -142,11 +167,7 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         if let Some(login) = parts.extensions.get::<LoginMark>() {
             login.set();
         }
-        // The tabs of a browser share one cookie, and a tab may still show the previous user.
-        let shown = parts.headers.get(ACCOUNT).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty());
-        if shown.is_some_and(|id| caller.me.as_ref().is_none_or(|me| ids::of_user(me.user) != id)) {
-            return Err(ApiError::new(StatusCode::CONFLICT, "Another user has logged in with this browser"));
-        }
+        caller.check_shown(&parts.headers)?;
         if let Some((exchange, token)) = exchange.zip(caller.token.as_ref()) {
             caller.client = exchange.client_for(caller.me()?.user, token, caller.client.clone()).await?;
         }
@@ -208,9 +229,41 @@ impl Caller {
         Ok(Self { gateway, base, client, token: Some(token), principal, me: Some(me), _permits: None })
     }
 
+    /// The owner of a browser's token, if that account is suspended. No cache learns of it.
+    pub(crate) async fn of_suspended(gateway: &Arc<Gateway>, base: Arc<str>, token: Token) -> ApiResult<Option<Self>> {
+        if !token.is_session() {
+            return Ok(None);
+        }
+        let client = gateway.client().on_behalf_of(token.key()).for_own_data();
+        let strikes = match client.read(reads::standing::strikes()).await.map_err(ApiError::from) {
+            Err(error) if error.rejects_token() => return Ok(None),
+            strikes => strikes?,
+        };
+        if !strikes.iter().any(StrikeView::suspends) {
+            return Ok(None);
+        }
+        let (gateway, me) = (Arc::clone(gateway), Arc::new(client.profile(None).await?));
+        let principal = Principal::Browsers(me.user);
+        Ok(Some(Self { gateway, base, client, token: Some(token), principal, me: Some(me), _permits: None }))
+    }
+
+    /// The tabs of a browser share one cookie, and a tab may still show the previous user.
+    fn check_shown(&self, headers: &HeaderMap) -> ApiResult<()> {
+        let shown = headers.get(ACCOUNT).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty());
+        if shown.is_some_and(|id| self.me.as_ref().is_none_or(|me| ids::of_user(me.user) != id)) {
+            return Err(ApiError::new(StatusCode::CONFLICT, "Another user has logged in with this browser"));
+        }
+        Ok(())
+    }
+
     /// The user's profile, up to a second old. Fails with 401 for an anonymous client.
     pub fn me(&self) -> ApiResult<&Profile> {
         self.me.as_deref().ok_or_else(ApiError::unauthenticated)
+    }
+
+    /// The base URL for the links in e-mails to other users.
+    pub fn public_base(&self) -> &str {
+        self.gateway.topology.web.url.as_deref().unwrap_or(&self.base)
     }
 
     /// Fails if the caller has a token without this scope.

@@ -12,6 +12,7 @@ use crate::session::Session;
 use crate::when::Reading;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::Event;
+use gaggle_client::v2::strike::Strike;
 use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, Timeline, Value, reads};
 
 /// Whether it is switched on or off.
@@ -293,9 +294,13 @@ impl CliCommand for Remove {
 async fn remove(session: &Session, OfPost { post, undo, request }: OfPost) -> Result<(), Failure> {
     let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Remove, "removed"));
     let post = session.post_for(&id, &post).await?;
-    let op = Operation::set_post(Collection::Remove, post.clone(), value.clone());
-    let event = Event::of_removal(&value, read(session, &post).await.as_ref());
-    let written = session.moderate(Retry::ById, id, event, vec![op]).await?;
+    let mut ops = vec![Operation::set_post(Collection::Remove, post.clone(), value.clone())];
+    let found = read(session, &post).await;
+    let is_local = found.as_ref().is_none_or(|found| found.details.remote().is_none());
+    if !undo.undo && is_local && session.client().read(reads::standing::has_strikes()).await? {
+        ops.push(Strike::of_removal(post, "").write(id.as_str()));
+    }
+    let written = session.moderate(Retry::ById, id, Event::of_removal(&value, found.as_ref()), ops).await?;
     written.print_post(session.output(), &words)
 }
 

@@ -36,6 +36,7 @@ use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Audience, Post, Visibility};
 use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::remote::RemoteProfile;
 use gaggle_protocol::model::remote::{Migration, remote_id};
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::tagged;
@@ -97,8 +98,9 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
 
 /// The profile of a suspended or deleted account, with nothing but its name.
 pub(crate) fn blank(view: View<'_>, user: UserId) -> Option<Profile> {
-    let (since, registration) = view.registration(user)?;
-    let (name, remote) = (names::shown_or_id(view.rows, user), registration.is_remote().then(Box::default));
+    let ((since, _), name) = (view.registration(user)?, names::shown_or_id(view.rows, user));
+    let remote = remote::actor(view.rows, user)
+        .map(|actor| Box::new(RemoteProfile { uri: actor.uri, ..RemoteProfile::default() }));
     Some(build!(Profile { user, name, remote, since: since.hlc, suspended: Some(true), ..Profile::default() }))
 }
 

@@ -142,3 +142,10 @@ pub struct StrikeView {
     #[n(7)]
     pub is_approved: Option<bool>,
 }
+
+impl StrikeView {
+    /// Whether its account is suspended because of it.
+    pub fn suspends(&self) -> bool {
+        self.is_in_force && self.strike.measure == Measure::Suspend
+    }
+}
