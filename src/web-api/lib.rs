@@ -75,6 +75,7 @@ pub fn resources() -> ApiRoutes {
         .merge(reports::routes())
         .merge(posts::scheduled::routes())
         .merge(feeds::search::routes())
+        .merge(graph::severed::routes())
         .merge(users::standing::routes())
         .merge(posts::statuses::routes())
         .merge(streaming::routes())

@@ -3,3 +3,4 @@
 pub(crate) mod domain_blocks;
 pub(crate) mod follow_requests;
 pub(crate) mod relationships;
+pub(crate) mod severed;
