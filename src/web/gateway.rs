@@ -201,6 +201,9 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
         service.start(&first, readiness.routes());
     }
     let host_folder = host.map(|host| options.base().join(&options.topology.data).join(host.to_string()));
+    if let Some(folder) = host_folder.clone() {
+        tasks.spawn(media::remote::purge::run(first.client(), folder));
+    }
     let remote_media = host_folder.as_deref().map(media::remote::routes).unwrap_or_default();
     let routes = api().merge(oauth::routes()).merge(federation::routes()).merge(remote_media);
     let follow_settings = live::follow((options.topology.clone(), settings.clone()), |topology, settings| {

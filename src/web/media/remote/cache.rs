@@ -10,13 +10,18 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use url::Url;
+
 use crate::entities::attachment::ORIGINAL;
 use gaggle_base::id::UserId;
-use gaggle_media::Format;
+use gaggle_client::v2::key_of;
+use gaggle_media::{Format, Purpose};
 use gaggle_node::files::disk::{self, found};
 
 /// The name of the cache in a host's data folder.
 const FOLDER: &str = "remote-media";
+/// Starts the name of an entry's empty file that says which post or profile it was fetched for.
+const SOURCE: &str = "source.";
 /// An entry's time of last use is this precise, so that most reads write nothing.
 const USE_PRECISION: Duration = Duration::from_secs(60);
 /// Files and folders take whole blocks, which matters for emoji.
@@ -52,6 +57,30 @@ impl Cache {
         Self { root: host_folder.join(FOLDER), allowance: Mutex::new(0) }
     }
 
+    /// The key of a file's entry. Each purpose has its own size.
+    pub(super) fn key(purpose: Purpose, url: &Url) -> UserId {
+        key_of(format!("{purpose:?} {url}"))
+    }
+
+    /// Whether the host has ever cached a file.
+    pub(super) fn exists(&self) -> bool {
+        self.root.exists()
+    }
+
+    /// Deletes an entry, if it exists.
+    pub(super) fn remove(&self, key: UserId) -> io::Result<()> {
+        found(fs::remove_dir_all(self.root.join(key.to_string()))).map(drop)
+    }
+
+    /// The key and the source of each entry. Those of earlier releases have no source, and are omitted.
+    pub(super) fn sources(&self) -> io::Result<Vec<(UserId, String)>> {
+        let source = |file: fs::DirEntry| Some(file.file_name().to_str()?.strip_prefix(SOURCE)?.to_owned());
+        let listed = |entry: fs::DirEntry| {
+            entry.file_name().to_str()?.parse().ok().zip(fs::read_dir(entry.path()).ok()?.flatten().find_map(source))
+        };
+        Ok(fs::read_dir(&self.root)?.flatten().filter_map(listed).collect())
+    }
+
     /// Opens a variant of an entry, or its original if it lacks that variant.
     pub(super) fn open(&self, key: UserId, variant: &str) -> io::Result<Option<CachedFile>> {
         let folder = self.root.join(key.to_string());
@@ -66,9 +95,10 @@ impl Cache {
     }
 
     /// Moves the files of a scratch folder into a new entry, after it has made space for them.
-    pub(super) fn insert(&self, key: UserId, files: &[NewFile], bytes_max: u64) -> io::Result<()> {
+    pub(super) fn insert(&self, key: UserId, source: &str, files: &[NewFile], bytes_max: u64) -> io::Result<()> {
         let draft = files.first().ok_or(ErrorKind::InvalidInput)?.path.with_file_name("entry");
         fs::create_dir(&draft)?;
+        File::create(draft.join(format!("{SOURCE}{source}")))?;
         for NewFile { variant, format, path } in files {
             // Otherwise a power cut could leave an entry with half a file.
             File::open(path)?.sync_all()?;
@@ -132,7 +162,7 @@ mod tests {
     #[test]
     fn the_cache_stays_within_its_limit_and_keeps_what_is_used() {
         let (host, bytes_max) = (tempfile::tempdir().unwrap(), 400_000);
-        let (cache, key) = (Cache::new(host.path()), |number: u8| gaggle_client::v2::key_of([number]));
+        let (cache, key) = (Cache::new(host.path()), |number: u8| key_of([number]));
         let age = |number: u8| {
             let entry = File::open(cache.root.join(key(number).to_string())).unwrap();
             entry.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(number.into())).unwrap();
@@ -141,7 +171,7 @@ mod tests {
             let scratch = tempfile::tempdir_in(host.path()).unwrap();
             let file = NewFile { variant: ORIGINAL, format: Format::Png, path: scratch.path().join("output") };
             fs::write(&file.path, vec![number; 8_000]).unwrap();
-            cache.insert(key(number), &[file], bytes_max).unwrap();
+            cache.insert(key(number), "post", &[file], bytes_max).unwrap();
             age(number);
             let first = cache.open(key(0), "preview").unwrap().unwrap();
             assert_eq!((first.bytes, first.format, first.is_exact), (8_000, Format::Png, false));

@@ -4,6 +4,7 @@
 
 mod cache;
 mod download;
+pub(crate) mod purge;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -31,7 +32,7 @@ use crate::server::state::{Gateway, Routes};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::remote::RemoteActor;
-use gaggle_client::v2::{PostId, key_of, reads};
+use gaggle_client::v2::{PostId, reads};
 use gaggle_federation::{authority, http_url};
 use gaggle_media::{Purpose, Rendition};
 
@@ -68,6 +69,8 @@ struct Source {
     author: UserId,
     actor: RemoteActor,
     purpose: Purpose,
+    /// How the cache notes its post or profile.
+    name: String,
 }
 
 impl Source {
@@ -79,6 +82,7 @@ impl Source {
             (None, Err(_)) => return Ok(None),
         };
         let (client, is_post) = (gateway.client(), matches!(owner, Object::Post(_)));
+        let name = purge::source_name(&owner, key);
         let url = client.read(reads::federation::media(owner, key)).await?;
         let Some((text, state)) = url.zip(client.account_state(author).await?) else { return Ok(None) };
         let purpose = match state.profile.remote {
@@ -87,12 +91,12 @@ impl Source {
             Some(profile) if profile.header.as_ref() == Some(&text) => Purpose::Header,
             Some(_) | None => Purpose::Emoji,
         };
-        Ok(http_url(&text).zip(state.actor).map(|(url, actor)| Self { url, author, actor, purpose }))
+        Ok(http_url(&text).zip(state.actor).map(|(url, actor)| Self { url, author, actor, purpose, name }))
     }
 
-    /// The key of its entry in the cache. Each purpose has its own size.
+    /// The key of its entry in the cache.
     fn key(&self) -> UserId {
-        key_of(format!("{:?} {}", self.purpose, self.url))
+        Cache::key(self.purpose, &self.url)
     }
 
     /// Files are often on another domain than their author, and a rule for either applies.
@@ -193,6 +197,7 @@ impl RemoteMedia {
         let mut files = vec![file(ORIGINAL, finished.output(), finished.processed.output)];
         files.extend(finished.processed.preview.map(|preview| file(PREVIEW, finished.preview(), preview)));
         let (cache, key, bytes_max) = (Arc::clone(&self.cache), source.key(), site.federation.config.media_cache_bytes);
-        blocking(move || cache.insert(key, &files, bytes_max)).await
+        let name = source.name.clone();
+        blocking(move || cache.insert(key, &name, &files, bytes_max)).await
     }
 }
