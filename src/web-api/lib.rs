@@ -68,6 +68,7 @@ pub fn resources() -> ApiRoutes {
         .merge(site::peers::routes())
         .merge(posts::polls::routes())
         .merge(users::preferences::routes())
+        .merge(site::published_blocks::routes())
         .merge(inbox::push::routes())
         .merge(posts::quotes::routes())
         .merge(gaggle_web::ui::previews::api_routes())

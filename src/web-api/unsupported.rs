@@ -13,7 +13,6 @@ pub(super) fn routes() -> ApiRoutes {
     let translate = async |_: User| ApiError::unsupported("translations");
     ApiRoutes::new()
         .get("/api/v1/accounts/{id}/identity_proofs", Public("read:accounts"), account_list)
-        .get("/api/v1/instance/domain_blocks", NO_USER, async || empty_list())
         .get("/api/v1/instance/languages", NO_USER, async || empty_list())
         .get("/api/v1/instance/translation_languages", NO_USER, async || empty_object())
         .post("/api/v1/statuses/{id}/translate", Scope("read:statuses"), translate)

@@ -85,7 +85,7 @@ fn severity_named(name: &str) -> ApiResult<Severity> {
     found.map(|(stored, _)| stored).ok_or_else(|| ApiError::invalid("The severity must be silence, suspend or noop"))
 }
 
-/// The `Admin::DomainBlock` or `Admin::DomainAllow` entity. Blocks are not published, so none is obfuscated.
+/// The `Admin::DomainBlock` or `Admin::DomainAllow` entity. Gaggle obfuscates no domain.
 fn entity(Stored { key, written, value: rule }: &Stored<DomainRule>) -> Json {
     let (id, created_at) = (ids::of_user(*key), time(*written));
     let Some(severity) = listed_severity(rule) else {

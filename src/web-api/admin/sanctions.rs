@@ -107,6 +107,7 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
         impose(&staff, event, ops).await?;
     }
     staff.caller.gateway.forget(&profile.name);
+    staff.caller.gateway.forget_site().await;
     reports::decide(&staff, resolution).await?;
     Ok(empty_object())
 }
@@ -139,6 +140,7 @@ async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiRe
     staff.check_outranks(&profile)?;
     let event = Event::new("unsuspend_account").account(profile.user);
     staff.act(event, set(Collection::Suspend, &profile, Value::Off)).await?;
+    staff.caller.gateway.forget_site().await;
     respond(&staff, &AccountView { profile, is_suspended: false }).await
 }
 

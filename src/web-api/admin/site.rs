@@ -7,6 +7,7 @@ use serde::Deserialize;
 
 use crate::admin::listing;
 use crate::common::users::local_name;
+use crate::site::published_blocks;
 use gaggle_base::time::Hlc;
 use gaggle_base::{convert, limits};
 use gaggle_client::text::graphemes;
@@ -26,7 +27,7 @@ use gaggle_web::server::staff::{Admin, Event, Staff};
 const CONTACT_ACCOUNT: &str = "contact_account";
 
 /// Each setting, with the most characters if it is a single line.
-const SETTINGS: [(&str, Option<usize>); 8] = [
+const SETTINGS: [(&str, Option<usize>); 9] = [
     ("name", Some(60)),
     ("description", Some(300)),
     ("about", None),
@@ -35,6 +36,7 @@ const SETTINGS: [(&str, Option<usize>); 8] = [
     ("terms_of_service", None),
     ("contact_email", Some(200)),
     (CONTACT_ACCOUNT, Some(200)),
+    (published_blocks::SETTING, None),
 ];
 
 pub(super) fn routes() -> ApiRoutes {
@@ -86,6 +88,13 @@ async fn show(Admin(staff): Admin) -> ApiResult {
 /// Validates a text, and returns it as it is stored.
 fn clean(name: &str, text: &str, line_chars_max: Option<usize>) -> ApiResult<String> {
     let (label, mut text) = (name.replace('_', " "), convert::plain(text).trim().to_owned());
+    if name == published_blocks::SETTING {
+        return match text.as_str() {
+            "true" | "1" => Ok("true".to_owned()),
+            "false" | "0" | "" => Ok(String::new()),
+            _ => Err(ApiError::invalid(format!("{name} must be true or false"))),
+        };
+    }
     if name == "rules" {
         let mut rules: Vec<&str> = Vec::new();
         for rule in text.lines().map(str::trim) {

@@ -1,4 +1,4 @@
-//! The documents under `/.well-known`.
+//! The documents under `/.well-known`, and `robots.txt`.
 
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::common::users::local_name;
+use gaggle_base::topology::Readers;
 use gaggle_web::entities::account::handle;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::{self, site::Site};
@@ -22,6 +23,18 @@ pub(crate) fn routes() -> ApiRoutes {
         .get("/.well-known/nodeinfo", NO_USER, node_info_links)
         .get("/.well-known/oauth-authorization-server", NO_USER, authorization_server)
         .get("/.well-known/webfinger", Public("read:accounts"), webfinger)
+        .get("/robots.txt", NO_USER, robots)
+}
+
+/// A public site leaves its API open, because the programs that complete threads obey this file. Users opt out of search
+/// engines on their own pages, which crawlers must be able to fetch in order to see that.
+async fn robots(visitor: Visitor) -> &'static str {
+    match visitor.gateway.topology.readers {
+        Readers::Everybody => {
+            "User-agent: *\nDisallow: /remote-media/\nDisallow: /oauth/\nDisallow: /authorize_interaction\n"
+        }
+        Readers::People => "User-agent: *\nDisallow: /\n",
+    }
 }
 
 /// The OAuth server metadata. The standard requires HTTPS, and some apps fail on any other URL in it, so plain HTTP gets a

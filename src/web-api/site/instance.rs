@@ -131,9 +131,10 @@ fn description(info: &SiteInfo) -> &str {
     info.get("description").unwrap_or(DESCRIPTION)
 }
 
-/// The number of users, and of posts.
+/// The number of active users, and of posts.
 async fn totals(visitor: &Visitor) -> ApiResult<(u64, u64)> {
-    Ok(visitor.gateway.client().read(reads::site::totals()).await?)
+    let (accounts, posts) = visitor.gateway.client().read(reads::site::totals()).await?;
+    Ok((accounts.saturating_sub(visitor.gateway.inactive_accounts().await), posts))
 }
 
 /// The URL of the site's icon, and its description.
@@ -266,6 +267,7 @@ async fn node_info(visitor: Visitor) -> ApiResult {
         "services": {"inbound": [], "outbound": []},
         "openRegistrations": visitor.gateway.topology.registration == Registration::Open,
         "usage": {"users": {"total": users}, "localPosts": posts},
-        "metadata": {},
+        // Programs that complete threads use the client API of a site that has this feature.
+        "metadata": {"features": Vec::from_iter((visitor.gateway.topology.readers == Readers::Everybody).then_some("mastodon_api"))},
     }))
 }

@@ -6,3 +6,4 @@ pub(crate) mod demo;
 pub(crate) mod discovery;
 pub(crate) mod instance;
 pub(crate) mod peers;
+pub(crate) mod published_blocks;

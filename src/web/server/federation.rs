@@ -61,6 +61,13 @@ pub struct Loaded {
     pub(crate) relays: Arc<[Relay]>,
 }
 
+impl Loaded {
+    /// All rules, by domain.
+    pub fn domain_rules(&self) -> impl Iterator<Item = &DomainRule> {
+        self.rules.0.values()
+    }
+}
+
 /// Work that only a limited number of requests may cause.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Work {

@@ -81,6 +81,7 @@ pub struct Gateway {
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
     site: SiteCache<SitePictures>,
     info: SiteCache<SiteInfo>,
+    inactive_accounts: SiteCache<u64>,
 }
 
 impl Gateway {
@@ -121,6 +122,7 @@ impl Gateway {
             file_lookups: SharedLookups::default(),
             site: SiteCache::default(),
             info: SiteCache::default(),
+            inactive_accounts: SiteCache::default(),
         }
     }
 
@@ -135,10 +137,19 @@ impl Gateway {
         self.info.get(async { Box::pin(self.client.read(reads::admin::site())).await }).await
     }
 
-    /// Drops the site's pictures and settings from the caches, after a change.
+    /// The number of local accounts that are suspended or deleted, up to a few seconds old.
+    pub async fn inactive_accounts(&self) -> u64 {
+        *self
+            .inactive_accounts
+            .get(async { Box::pin(self.client.read(reads::standing::inactive_accounts())).await })
+            .await
+    }
+
+    /// Drops the site's pictures, settings and counts from the caches, after a change.
     pub async fn forget_site(&self) {
         self.site.expire().await;
         self.info.expire().await;
+        self.inactive_accounts.expire().await;
     }
 
     /// Looks up accounts by name, for no particular caller.
