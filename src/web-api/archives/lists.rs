@@ -13,6 +13,15 @@ use gaggle_web::server::caller::Caller;
 /// The posts that are read at once.
 const PAGE_POSTS: u32 = 100;
 
+/// The name of each list's file.
+pub(super) const FILES: &[(&str, ListKind)] = &[
+    ("following_accounts.csv", ListKind::Follows),
+    ("blocked_accounts.csv", ListKind::Blocks),
+    ("muted_accounts.csv", ListKind::Mutes),
+    ("lists.csv", ListKind::Lists),
+    ("bookmarks.csv", ListKind::Bookmarks),
+];
+
 /// The content of a list's file.
 pub(super) async fn csv(caller: &Caller, kind: ListKind) -> ApiResult<Vec<u8>> {
     let domain = domain::own(&caller.gateway, &caller.base);

@@ -1,8 +1,10 @@
-//! The user's archive in Mastodon's format: a zip file with ActivityStreams documents and the media files.
+//! The user's archive in Mastodon's format: a zip file with ActivityStreams documents, the lists, the settings and
+//! the media files.
 //!
 //! It is compressed on a blocking thread while the client downloads it, and never stored.
 
 use std::io::{self, BufWriter, Write};
+use std::sync::Arc;
 
 use axum::body::Body;
 use futures_util::stream;
@@ -12,14 +14,18 @@ use tokio::sync::mpsc;
 use zip::ZipWriter;
 use zip::write::{SimpleFileOptions, StreamWriter};
 
-use super::lists::{marked, next_page, uri_of};
+use super::lists::{self, marked, next_page, uri_of};
+use super::settings;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::Place;
-use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Timeline, Visibility};
+use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Query, Timeline, Visibility, reads};
+use gaggle_engine::jobs::ScheduledPost;
 use gaggle_net::tasks::spawn_blocking;
-use gaggle_web::entities::account::{Accounts, account};
+use gaggle_web::entities::account::{Account, Accounts, account};
 use gaggle_web::entities::attachment::{ORIGINAL, file_name};
+use gaggle_web::entities::dates::wall_time;
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::caller::Caller;
@@ -74,6 +80,19 @@ impl Archive {
             self.start(name)?;
             self.append(json!({"@context": CONTEXT, "id": name, "type": "OrderedCollection", "orderedItems": items}))?;
         }
+        for (name, kind) in lists::FILES {
+            let content = self.runtime.block_on(lists::csv(&self.caller, *kind))?;
+            self.start(name)?;
+            self.zip.write_all(&content).map_err(ApiError::internal)?;
+        }
+        for (name, document) in self.runtime.block_on(settings::documents(&self.caller))? {
+            self.start(name)?;
+            self.append(document)?;
+        }
+        self.scheduled()?;
+        // A scheduled post may have been published meanwhile, and a zip file has each path once.
+        self.files.sort_by(|one, other| one.0.cmp(&other.0));
+        self.files.dedup_by(|one, other| one.0 == other.0);
         for (path, file) in std::mem::take(&mut self.files) {
             let mut content = self.runtime.block_on(self.caller.gateway.files.open(&file))?;
             self.start(&path)?;
@@ -99,7 +118,7 @@ impl Archive {
         ))?;
         let (own, mut after, mut count) = (Timeline::By(format!("~{}", self.caller.me()?.user)), Hlc::ZERO, 0_u64);
         while let Some(page) = self.runtime.block_on(next_page(&self.caller, own.clone(), &mut after))? {
-            let accounts = self.runtime.block_on(self.caller.accounts(status::names(&page)))?;
+            let accounts = self.runtime.block_on(accounts_of(&self.caller, &page))?;
             for post in &page {
                 let activity = activity(post, &accounts, &self.caller.base)?;
                 self.append(format!("{}\n{activity}", if count == 0 { "" } else { "," }))?;
@@ -108,6 +127,25 @@ impl Archive {
             }
         }
         self.append(format!("\n],\"totalItems\":{count}}}"))
+    }
+
+    fn scheduled(&mut self) -> ApiResult<()> {
+        let (client, mut items) = (&self.caller.client, Vec::new());
+        for (_, _, value) in self.runtime.block_on(client.own_records(Collection::ScheduledPost))? {
+            let Some(ScheduledPost { at, post, media, .. }) = value.get() else { continue };
+            let mut attachments = Vec::new();
+            for id in media {
+                attachments.extend(self.runtime.block_on(client.read(reads::posts::scheduled_media(id)))?);
+            }
+            self.files.extend(attachments.iter().filter_map(|attachment| media_file(&attachment.files)));
+            items.push(json!({
+                "scheduled_at": wall_time(at), "text": post.text.as_str(), "visibility": post.visibility,
+                "spoiler_text": post.presentation.and_then(|how| how.warning), "poll": post.poll.map(|poll| poll.options),
+                "attachment": Vec::from_iter(attachments.iter().filter_map(document)),
+            }));
+        }
+        self.start("scheduled_posts.json")?;
+        self.append(Value::from(items))
     }
 
     fn actor(&mut self) -> ApiResult<()> {
@@ -134,6 +172,20 @@ impl Archive {
         self.start("actor.json")?;
         self.append(actor)
     }
+}
+
+/// The accounts that posts refer to. Some may be suspended, so they must not enter the gateway's shared cache.
+async fn accounts_of(caller: &Caller, posts: &[PostView]) -> ApiResult<Accounts> {
+    let (site, mut accounts) = (caller.gateway.site().await, Accounts::new());
+    let names = Vec::from_iter(status::names(posts));
+    accounts.extend(names.iter().map(|name| (name.to_lowercase(), None)));
+    for names in names.chunks(limits::ANSWER_PEOPLE_MAX) {
+        for profile in caller.client.profiles(Query::Profiles(names.to_vec())).await? {
+            let name = profile.name.to_lowercase();
+            accounts.insert(name, Some(Arc::new(Account::new(profile, &caller.base, Arc::clone(&site))?)));
+        }
+    }
+    Ok(accounts)
 }
 
 /// The path of an attachment in the archive, and its file.

@@ -376,3 +376,8 @@ async fn delete_v1(User(caller): User, Path(id): Path<String>) -> ApiResult {
     filter.set_rule(&caller, id, None).await?;
     Ok(empty_object())
 }
+
+/// All of the user's filters with their rules.
+pub(crate) async fn entities(caller: &Caller) -> ApiResult<Json> {
+    Ok(Filter::all(caller).await?.iter().map(Filter::entity).collect())
+}
