@@ -1,9 +1,10 @@
 //! The driver: the task that owns the node, gives it every input, and performs its outputs in order.
 //!
 //! It waits for nothing but inputs. Messages leave through bounded queues; if one is full, its connection is closed.
-//! Writes go to the writer thread, and most queries to the [`ReaderThreads`] (see [`InlineReads`]). So do the reads for
-//! other hosts that may wait for the disk. The rest take a few rows in this task; their results come before all waiting inputs.
+//! Writes go to the writer thread, and most queries to the [`ReaderThreads`] (see [`InlineReads`]). While the store
+//! is on disk, all reads do. Otherwise small ones run in this task, and their results come before all waiting inputs.
 
+mod identity;
 mod replication;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -36,8 +37,8 @@ use gaggle_engine::core::share::Share;
 use gaggle_engine::service::answer::QueryRequest;
 use gaggle_engine::service::feed::{self, LiveRead, StreamSubscription};
 use gaggle_engine::service::rows::Rows;
-use gaggle_engine::service::{commit, device, log, log_digest};
-use gaggle_engine::wire::client::{FeedFrame, RequestBody, ServerFrame};
+use gaggle_engine::service::{commit, log, log_digest};
+use gaggle_engine::wire::client::{FeedFrame, ServerFrame};
 use gaggle_engine::wire::heartbeat::Life;
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{FrameSender, LocalStatus, Usage};
@@ -54,9 +55,6 @@ const LARGE_BACKLOG: usize = 64 << 10;
 
 /// If the driver wakes up this much too late, the process was stopped, or the machine was too busy to run it.
 const LATE: Duration = Duration::from_millis(200);
-
-/// How long a key's account is cached. After that, a revoked key no longer uses its former owner's share of resources.
-const IDENTIFIED_FOR: Duration = Duration::from_secs(1);
 
 /// What the driver reads from and writes to.
 pub(super) struct DriverChannels {
@@ -111,6 +109,8 @@ pub(super) struct Driver {
     suspended: Duration,
     channels: DriverChannels,
     clients: BTreeMap<ClientId, Client>,
+    /// The events of each client whose key is being looked up.
+    identifying: BTreeMap<ClientId, Vec<Event>>,
     feeds: BTreeMap<FeedId, (ClientId, FeedSink)>,
     /// Results of reads, and consequences of full queues. They come before all waiting events.
     next: VecDeque<Input>,
@@ -131,6 +131,7 @@ impl Driver {
             suspended: Duration::ZERO,
             channels,
             clients: BTreeMap::new(),
+            identifying: BTreeMap::new(),
             feeds: BTreeMap::new(),
             next: VecDeque::new(),
             last_replica: None,
@@ -247,8 +248,9 @@ impl Driver {
     }
 
     /// Turns an event into inputs.
-    fn on_event(&mut self, event: Event) {
+    fn dispatch(&mut self, event: Event) {
         match event {
+            Event::Input(Input::ClientIdentified { client, share }) => self.on_identified(client, share),
             Event::Input(input) => self.on_input(input),
             Event::LinkUp { peer, hello, lanes } => self.next.extend(self.channels.links.on_up(peer, hello, lanes)),
             Event::LinkDown { peer, serial } => self.next.extend(self.channels.links.on_down(peer, serial)),
@@ -265,16 +267,6 @@ impl Driver {
             }
             Event::Request { client, request, terms, permit } => {
                 drop(permit);
-                if matches!(
-                    request.body,
-                    RequestBody::Ask(_)
-                        | RequestBody::Write { .. }
-                        | RequestBody::Query(_)
-                        | RequestBody::Execute { .. }
-                        | RequestBody::Perform { .. }
-                ) {
-                    self.identify(client);
-                }
                 self.on_input(match terms {
                     Some(terms) => Input::Act { client, request, terms },
                     None => Input::Client { client, request },
@@ -282,7 +274,6 @@ impl Driver {
             }
             Event::FeedOpened { client, feed, opened, frames } => {
                 if self.clients.contains_key(&client) {
-                    self.identify(client);
                     self.feeds.insert(feed, (client, frames));
                     self.next.push_back(opened);
                 }
@@ -296,21 +287,6 @@ impl Driver {
         }
     }
 
-    /// Reports a client's account to the node. An unregistered key may register at any time, so it is never cached.
-    fn identify(&mut self, id: ClientId) {
-        let now = self.now().mono;
-        let Some(client) = self.clients.get_mut(&id).filter(|client| client.rank == Rank::Person) else { return };
-        let Some(key) = client.key.filter(|_| client.person.is_none_or(|(_, until)| now >= until)) else { return };
-        let mut person = None;
-        // If the store fails here, it fails in the request, too.
-        let _ = self.channels.store.read(&mut |rows| person = device::named_speaker(rows, &key));
-        if person.is_some() {
-            client.usage.on_account();
-        }
-        client.person = person.map(|person| (person, now + IDENTIFIED_FOR));
-        self.next.push_back(Input::ClientIdentified { client: id, share: client.share() });
-    }
-
     /// Queues an input for the node, unless its client or feed is gone. The node learns of each closure once, and gets
     /// no input from that client or feed afterwards.
     fn on_input(&mut self, input: Input) {
@@ -321,6 +297,7 @@ impl Driver {
         } else if let Input::FeedWritten { feed } = &input {
             self.feeds.contains_key(feed)
         } else if let Input::FeedClosed { feed } = &input {
+            self.forget_waiting_feed(*feed);
             self.feeds.remove(feed).is_some()
         } else {
             true
@@ -366,7 +343,7 @@ impl Driver {
             Output::BoundClock(bounds) => self.channels.writer_clock.set_bounds(bounds),
             Output::ReadLog { read, after, bytes_max } => self.read_log(read, after, bytes_max),
             Output::ReadStoreState { asker } => {
-                self.read(|rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
+                self.read_for_peer(move |rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
             }
             Output::ReadSnapshot { read, at, bytes_max } => self.read_snapshot(read, at, bytes_max),
             Output::ReadDigests { read, after } => {
@@ -478,13 +455,15 @@ impl Driver {
             }
         };
         // This is the clients' liveness probe, so it must not queue behind other reads.
-        if request.query == Query::WhoAmI {
+        let is_probe = request.query == Query::WhoAmI;
+        if is_probe && !self.channels.store.is_on_disk() {
             return self.read(|rows| done(commit::epoch(rows), request.evaluate(rows)));
         }
         if let Some((epoch, result)) = self.inline.try_evaluate(&*self.channels.store, &self.cache, &request) {
             return self.next.push_back(done(epoch, result));
         }
-        let (cache, readers) = (self.cache.clone(), self.channels.readers.of(length));
+        let (cache, readers) = (self.cache.clone(), &mut self.channels.readers);
+        let readers = if is_probe { &mut readers.keys } else { readers.of(length) };
         if !readers.try_push(move |rows, ()| done(commit::epoch(rows), request.evaluate_shared(rows, &cache))) {
             // It goes through the node, which counts the pending queries.
             self.next.push_back(done(Epoch::ZERO, Err(busy())));
@@ -501,7 +480,8 @@ impl Driver {
     ) {
         let lacks = |(origin, last): (Origin, Seq)| last.0.saturating_sub(from.get(origin).0);
         let mut is_short = high_watermark.iter().map(lacks).sum::<u64>() <= limits::FEED_ENTRIES_MAX as u64;
-        if is_short {
+        // A store on disk has enough short readers to risk a wrong guess.
+        if is_short && !self.channels.store.is_on_disk() {
             // If the store fails here, it fails in the read too.
             let _ = self.channels.store.read(&mut |rows| is_short = log::is_whole(rows, &from, &high_watermark));
         }

@@ -1,6 +1,6 @@
 //! Reads for users, on other threads than the driver's, so that heartbeats and writes continue whatever is asked.
 //!
-//! Short reads, long reads, live streams and replication each have their own [`Pool`], so that none delays the others. Short
+//! Short reads, long reads, keys, live streams and replication each have their own [`Pool`], so that none delays the others. Short
 //! reads may use every core, and long ones half of them. While the store is on disk, they get all their threads on any machine,
 //! so that their page faults overlap.
 //!
@@ -44,6 +44,8 @@ fn long_threads(store: &dyn Store) -> usize {
 pub(super) struct ReaderThreads {
     short: ReadQueue<()>,
     long: ReadQueue<()>,
+    /// Lookups of a key's account, which must not wait behind timelines.
+    pub(super) keys: ReadQueue<()>,
     /// One thread, which owns the index.
     pub(super) live: ReadQueue<StreamIndex>,
     /// Reads for other hosts. With a thread for each, one that catches up does not delay the rest.
@@ -62,6 +64,7 @@ impl ReaderThreads {
         Ok(Self {
             short: ReadQueue::start(&reader, "reader", short_threads, run_in, tasks)?,
             long: ReadQueue::start(&reader, "long-reader", long_threads, run_in, tasks)?,
+            keys: ReadQueue::start(&reader, "keys", long_threads, run_in, tasks)?,
             live: ReadQueue::start(&reader, "streams", |_| 1, run_in, tasks)?,
             replication: ReadQueue::start(&reader, "replication", |_| limits::HOSTS_MAX, run_in, tasks)?,
         })
@@ -158,6 +161,8 @@ pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) 
         (Err(StoreError::Damaged(row)), Some(Input::StreamsRead { read, epoch, .. })) => {
             Event::Input(Input::StreamsRead { read, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
         }
+        // The client's request meets the same row, and is redirected.
+        (Err(StoreError::Damaged(_)), Some(identified @ Input::ClientIdentified { .. })) => Event::Input(identified),
         // Another relay of this host would meet the same damaged row.
         (Err(StoreError::Damaged(_)), Some(Input::LogRead { read, .. } | Input::SnapshotRead { read, .. })) => {
             Event::Input(Input::ReadFailed { read })

@@ -14,7 +14,7 @@ use gaggle_engine::core::testing::{config, origin};
 use gaggle_engine::service::admission::{WriteOp, WriteRequest};
 use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
 use gaggle_engine::service::query::{Query, Question};
-use gaggle_engine::wire::client::Request;
+use gaggle_engine::wire::client::{Request, RequestBody};
 use gaggle_net::{FrameReader, FrameWriter, WriteError};
 
 const KEY: PublicKey = PublicKey([7; 32]);
@@ -227,7 +227,7 @@ impl Store for SlowDisk {
 
 #[tokio::test]
 async fn reads_of_a_store_on_disk_overlap_beside_the_driver() {
-    let reads = limits::READER_THREADS_MAX + 2;
+    let reads = limits::READER_THREADS_MAX + 4;
     let store = SlowDisk(MemoryStore::new(), std::sync::Barrier::new(reads), std::thread::current().id());
     let mut rig = Rig::with(Arc::new(store));
     for number in 0..limits::READER_THREADS_MAX as u64 {
@@ -238,10 +238,29 @@ async fn reads_of_a_store_on_disk_overlap_beside_the_driver() {
     }
     rig.driver.perform(Output::ReadSnapshot { read: ReadId(1), at: Vec::new(), bytes_max: 100 });
     rig.driver.perform(Output::ReadLog { read: ReadId(2), after: Vec::new(), bytes_max: 100 });
+    rig.driver.perform(Output::ReadStoreState { asker: "W1".parse().unwrap() });
+    let probe = Query { user: UserId::of(&KEY), question: Question::WhoAmI };
+    let request = QueryRequest::of_v1(probe, VersionVector::new(), Default::default());
+    rig.driver.perform(Output::Evaluate { client: ClientId(2), number: 0, request, length: Length::Short });
     for _ in 0..reads {
         let result = tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap();
         assert!(matches!(result, Some(Event::Input(_))), "{result:?}");
     }
+}
+
+#[tokio::test]
+async fn requests_wait_in_order_while_their_key_is_looked_up_on_disk() {
+    let mut rig =
+        Rig::with(Arc::new(SlowDisk(MemoryStore::new(), std::sync::Barrier::new(1), std::thread::current().id())));
+    let _ends = (rig.open(1), rig.open_as(2, Rank::Operator, Ipv4Addr::LOCALHOST));
+    assert_eq!([rig.ask(1, 0), rig.ask(1, 1), rig.ask(2, 0)], [false, false, true]);
+    for number in 0..2 {
+        rig.driver.on_event(tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap().unwrap());
+        let inputs = Vec::from_iter(rig.driver.next.drain(..));
+        let [Input::ClientIdentified { .. }, Input::Client { request, .. }] = &inputs[..] else { panic!("{inputs:?}") };
+        assert_eq!(request.number, number);
+    }
+    assert!(rig.driver.identifying.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
@@ -262,7 +281,7 @@ async fn a_keys_account_is_cached_briefly_once_it_is_registered() {
     store.commit(epoch, Wall(1), vec![(WriteId(1), Write::SetOrigin(origin())), (WriteId(2), login)]).unwrap();
     let ann = Some(Input::ClientIdentified { client, share: Share::Person(UserId::of(&KEY)) });
     assert_eq!([told(&mut rig), told(&mut rig)], [ann.clone(), None]);
-    tokio::time::advance(IDENTIFIED_FOR).await;
+    tokio::time::advance(identity::IDENTIFIED_FOR).await;
     assert_eq!(told(&mut rig), ann);
 }
 
