@@ -6,6 +6,7 @@
 //! them, and no host sees a file released before it sees the new reference.
 
 use crate::replica::{request_age, rows};
+use crate::social::auth::browsers;
 use crate::social::context::Context;
 use crate::social::federation::{accounts, outbox, reach};
 use crate::social::notifications::site;
@@ -78,6 +79,9 @@ pub(crate) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
             *user,
             of_records(outbox::follows_ended_by_suspension(cx, *user).into_iter().map(graph::removal).collect()),
         ),
+        (_, Payload::Record(Record { collection: Collection::Password, value, .. })) => {
+            (cx.user, of_records(browsers::logouts(cx, value)))
+        }
         (_, Payload::Record(record)) => (cx.user, withdrawal::implied(cx, record)),
         (_, _) => return Vec::new(),
     };

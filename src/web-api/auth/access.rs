@@ -65,7 +65,10 @@ async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiR
     check_length(password)?;
     check_current(&caller, token, &params).await?;
     let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, password).await?;
-    caller.client.write(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?).await?;
+    // The write also logs the other browsers out.
+    let op = Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?;
+    caller.client.write(op).ack(AckLevel::All).await?;
+    caller.gateway.forget(&caller.me()?.name);
     Ok(empty_object())
 }
 

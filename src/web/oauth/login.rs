@@ -24,6 +24,7 @@ use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::{Operation, reads};
 use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
+use gaggle_protocol::model::users::browser;
 
 /// The error code of a login that has the right password, and no valid two-factor code.
 pub(super) const MFA_REQUIRED: &str = "mfa_required";
@@ -99,13 +100,15 @@ pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, w
     caller
 }
 
-fn device_name(name: &str) -> String {
-    name.chars().filter(|char| !is_unseen(*char)).take(100).collect()
+/// An app must not have a browser's name, or a change of the password would revoke its token.
+fn device_name(token: &Token, name: &str) -> String {
+    let name: String = name.chars().filter(|char| !is_unseen(*char)).take(100).collect();
+    if !token.is_session() && browser::is_name(&name) { format!("{name} (app)") } else { name }
 }
 
 /// Names a token in the user's list of devices.
 pub async fn name_device(gateway: &Gateway, token: &Token, name: &str) -> ApiResult<()> {
-    if let Ok(name) = device_name(name).parse() {
+    if let Ok(name) = device_name(token, name).parse() {
         let key = token.key();
         gateway.client().on_behalf_of(key).write(Operation::name_device(UserId::of(&key), name)).await?;
     }
@@ -203,5 +206,5 @@ fn application(credentials: &Credentials, token: &Token, name: &UserName, device
         return Err(ApiError::invalid(format!("Reason is too long (maximum is {REASON_CHARS_MAX} characters)")));
     }
     let email = credentials.email.as_deref().map(read_address).transpose()?;
-    Ok(SignUp { key: token.key(), name: name.clone(), reason, email, device: device_name(device) })
+    Ok(SignUp { key: token.key(), name: name.clone(), reason, email, device: device_name(token, device) })
 }

@@ -19,6 +19,7 @@ use crate::server::routing::{get, post};
 use crate::server::state::Routes;
 use crate::token::Token;
 use gaggle_base::id::UserName;
+use gaggle_protocol::model::users::browser;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -185,22 +186,7 @@ async fn log_out(visitor: Visitor, member: ApiResult<Member>) -> ApiResult {
 
 /// Names a browser for the list of devices from its user agent, such as `Firefox on Linux`.
 fn browser_name(headers: &HeaderMap) -> String {
-    let agent = headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
-    let first =
-        |names: &[(&str, &'static str)]| names.iter().find(|(mark, _)| agent.contains(mark)).map(|(_, name)| *name);
-    // Most user agents also name other browsers, so the order matters.
-    let browsers =
-        [("Edg", "Edge"), ("OPR", "Opera"), ("Firefox", "Firefox"), ("Chrom", "Chrome"), ("Safari", "Safari")];
-    let systems = [
-        ("iPhone", "iPhone"),
-        ("iPad", "iPad"),
-        ("Android", "Android"),
-        ("Windows", "Windows"),
-        ("Mac", "Mac"),
-        ("Linux", "Linux"),
-    ];
-    let browser = first(&browsers).unwrap_or("Browser");
-    first(&systems).map_or_else(|| browser.to_owned(), |system| format!("{browser} on {system}"))
+    browser::name(headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -223,6 +209,7 @@ mod tests {
         ] {
             let headers = HeaderMap::from_iter([(header::USER_AGENT, agent.parse().unwrap())]);
             assert_eq!(browser_name(&headers), name);
+            assert!(browser::is_name(name) && !browser::is_name(&format!("{name} on Mastodon")));
         }
     }
 }

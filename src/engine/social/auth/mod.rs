@@ -2,6 +2,7 @@
 
 pub(crate) mod collections;
 
+pub(crate) mod browsers;
 pub(crate) mod devices;
 pub(crate) mod invites;
 pub(crate) mod issuers;

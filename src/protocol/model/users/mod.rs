@@ -3,6 +3,7 @@
 pub mod access;
 pub mod account;
 pub mod admin;
+pub mod browser;
 pub mod bulk;
 pub mod entrance;
 pub mod inbox;
