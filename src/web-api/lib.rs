@@ -44,6 +44,7 @@ pub fn resources() -> ApiRoutes {
         .merge(site::announcements::routes())
         .merge(auth::apps::routes())
         .merge(archives::routes())
+        .merge(users::auto_delete::routes())
         .merge(site::cluster::routes())
         .merge(inbox::conversations::routes())
         .merge(users::credentials::routes())

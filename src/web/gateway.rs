@@ -263,6 +263,7 @@ impl CurrentGateway {
 async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let mut services = JoinSet::new();
     services.spawn(jobs::run(Arc::clone(&gateway), me));
+    services.spawn(jobs::auto_delete::keep_time(gateway.client()));
     services.spawn(federation::upkeep::run(Arc::clone(&gateway), me));
     services.spawn(alerts::run(gateway, me, certificate));
     while services.join_next().await.is_some() {}

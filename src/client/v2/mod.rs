@@ -113,11 +113,11 @@ pub use gaggle_protocol::model::users::admin::Role;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::bulk as bulk_model;
 #[doc(hidden)]
-pub use gaggle_protocol::model::users::entrance;
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::inbox::InboxState;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::preferences::Preferences;
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::{auto_delete, entrance};
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::{notification_filter, site_notice};
 #[doc(hidden)]

@@ -7,6 +7,7 @@ const FEATURES: &[&[Declaration]] = &[
     crate::social::accounts::collections::COLLECTIONS,
     crate::social::announcements::COLLECTIONS,
     crate::social::auth::collections::COLLECTIONS,
+    crate::social::auto_delete::COLLECTIONS,
     crate::social::blocks::COLLECTIONS,
     crate::social::bulk::COLLECTIONS,
     crate::social::compaction::collections::COLLECTIONS,

@@ -134,6 +134,7 @@ impl QueryRequest {
             Query::Calendar if meta::version(rows) < capability::CALENDAR => return Err(needs_upgrade()),
             Query::Calendar => QueryResponse::Value(Value::of(&calendar::load(rows))),
             Query::Entrance(query) => crate::social::entrance::read(view, user, query)?,
+            Query::AutoDelete(query) => crate::social::auto_delete::read(view, user, query)?,
             Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
             Query::Record(collection, key) => QueryResponse::Value(read_record(view, user, *collection, key)?),
@@ -176,7 +177,7 @@ pub(crate) fn is_for_operators(query: &Query) -> bool {
 /// Whether a query reads credentials or the cluster's own records, which a lagging host must not return.
 pub(crate) fn reads_secrets(query: &Query) -> bool {
     matches!(query, Query::ClusterRecords(..) | Query::AppToken(_) | Query::Jobs(..) | Query::AccountRecord(..))
-        || matches!(query, Query::Entrance(_))
+        || matches!(query, Query::Entrance(_) | Query::AutoDelete(_))
         || matches!(query, Query::Invites(_) | Query::Mailboxes(_) | Query::Security | Query::Federation(_))
         || matches!(query, Query::Record(collection, _) | Query::Records(collection, _) if collection.is_secret())
         || matches!(query, Query::Standing(query) if query.own_data().is_some_and(|query| reads_secrets(&query)))

@@ -14,6 +14,7 @@ pub(crate) mod accounts;
 pub(crate) mod admin;
 pub(crate) mod announcements;
 pub(crate) mod auth;
+pub(crate) mod auto_delete;
 pub(crate) mod blocks;
 pub(crate) mod bulk;
 pub mod compaction;

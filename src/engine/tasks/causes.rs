@@ -7,6 +7,7 @@ use super::staff;
 use super::standing;
 use super::twins;
 use crate::replica::entry::backdated;
+use crate::social::auto_delete;
 use crate::social::domain_blocks;
 use crate::social::repair_notices;
 use crate::social::tables::schema::Entry;
@@ -27,6 +28,7 @@ pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
         jobs.extend(standing::job(view, entry));
         jobs.extend(staff::jobs(view, entry));
         jobs.extend(letters::job(view, entry));
+        jobs.extend(auto_delete::job(view, entry));
     }
     jobs.extend(twins::jobs(view, entry));
     jobs

@@ -344,6 +344,10 @@ collections! {
         ConfirmEmail = 164,
         /// The address that replaces the owner's confirmed one, once it is confirmed too.
         NewEmailAddress = 165,
+        /// Which of the owner's old posts are deleted automatically. It is not exported, so that an import deletes nothing.
+        AutoDelete = 166,
+        /// The time by which the posts of the account with this id age.
+        AutoDeleteClock = 167,
     }
     since gaggle_base::capability::STANDING => {
         /// A decision of the moderators, as its subject reads it.

@@ -61,6 +61,9 @@ pub enum Task {
     /// Notifies the users whose follows a block of a server cuts. Since cluster version 14.
     #[n(172)]
     AnnounceSeverance(#[n(0)] Severance),
+    /// Deletes an account's old posts. It has the timestamp of its cause, and the one to start at. Since cluster version 14.
+    #[n(161)]
+    AutoDelete(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Hlc),
 }
 
 /// What an e-mail to a user says. A job's record is never erased, so it holds no address.
@@ -118,6 +121,7 @@ impl Task {
             // After an upgrade, the scan passes decisions and changes of long ago.
             Self::Letter(_, _, letter) => !matches!(letter, Letter::Text(..)),
             Self::AnnounceSeverance(_) => false,
+            Self::AutoDelete(..) => true,
             Self::Push(..) | Self::Preview(..) | Self::Alert(..) | Self::PushStaff(..) => true,
         }
     }

@@ -3,6 +3,7 @@
 pub mod accounts;
 pub mod admin;
 pub mod auth;
+pub mod auto_delete;
 pub mod entrance;
 pub mod federation;
 pub mod notifications;

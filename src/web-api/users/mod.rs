@@ -1,6 +1,7 @@
 //! Accounts and their profiles.
 
 pub(crate) mod accounts;
+pub(crate) mod auto_delete;
 pub(crate) mod credentials;
 pub(crate) mod migration;
 pub(crate) mod preferences;

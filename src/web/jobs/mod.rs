@@ -1,5 +1,6 @@
 //! Runs background jobs in a gateway. [`gaggle_engine::jobs`] decides which, and [`tasks`] does the work.
 
+pub(crate) mod auto_delete;
 pub mod bulk;
 pub mod domain_block;
 mod page_summary;

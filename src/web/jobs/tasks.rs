@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::auto_delete;
 use super::push::{Message, Pusher};
 use super::slot::Slot;
 use super::{poll_end, preview, publish, severance, twins};
@@ -24,6 +25,7 @@ pub(super) async fn perform(
     match task {
         Task::BlockDomain(user, domain, _) => Ok(super::domain_block::run(&gateway.client(), *user, domain).await?),
         Task::Bulk(id) => Ok(gateway.client().run_bulk(*id).await?),
+        Task::AutoDelete(user, cause, from) => auto_delete::run(&gateway.client(), *user, *cause, *from).await,
         Task::DeleteAccount(user) => Ok(gateway.client().as_account(*user).finish_deletion().await.map(drop)?),
         Task::EndPoll(post, user, end, _) => {
             Ok(poll_end::run(&gateway.client(), post, *user, *end, task.request_id()).await?)

@@ -26,5 +26,5 @@ pub mod staff;
 pub mod state;
 mod status_cache;
 pub(crate) mod tls;
-mod unknown_tokens;
+pub(crate) mod unknown_tokens;
 pub(crate) mod upload_slots;

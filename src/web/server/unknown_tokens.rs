@@ -76,7 +76,7 @@ impl Gateway {
 }
 
 /// The entries that any of the hosts holds; `None` unless all of them serve.
-fn held_by_any(hosts: &[HostStatus]) -> Option<VersionVector> {
+pub(crate) fn held_by_any(hosts: &[HostStatus]) -> Option<VersionVector> {
     let mut all = VersionVector::new();
     hosts.iter().for_each(|host| all.merge(&host.vector));
     hosts.iter().all(|host| host.up && host.serving.is_some()).then_some(all)

@@ -13,6 +13,7 @@ use crate::model::posts::post::{ConversationId, PostId};
 use crate::model::record::RecordKey;
 use crate::model::tagged::positional;
 use crate::model::users::admin::{AccountFilter, ReportFilter};
+use crate::model::users::auto_delete::AutoDeleteQuery;
 use crate::model::users::entrance::EntranceQuery;
 use crate::model::users::metrics::Metric;
 use crate::model::users::personal::PersonalQuery;
@@ -527,6 +528,10 @@ pub enum Query {
     #[n(172)]
     #[doc(hidden)]
     Standing(#[n(0)] StandingQuery),
+    /// A read for the automatic deletion of posts. Only for gateways. Since cluster version 14.
+    #[n(161)]
+    #[doc(hidden)]
+    AutoDelete(#[n(0)] AutoDeleteQuery),
 }
 
 impl Query {
@@ -589,7 +594,7 @@ impl Query {
             Self::Jobs(..) | Self::AccountRecord(..) => false,
             Self::Entrance(query) => matches!(query, EntranceQuery::Holders(_)),
             Self::Standing(query) => query.own_data().map_or(*query != StandingQuery::Strikes, |own| own.is_long()),
-            Self::Invites(_) | Self::Mailboxes(_) => true,
+            Self::Invites(_) | Self::Mailboxes(_) | Self::AutoDelete(_) => true,
             Self::Security | Self::Calendar | Self::Federation(_) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
             Self::Admin(query) => !matches!(query, AdminQuery::Site | AdminQuery::Account(_)),

@@ -3,6 +3,7 @@
 pub mod access;
 pub mod account;
 pub mod admin;
+pub mod auto_delete;
 pub mod browser;
 pub mod bulk;
 pub mod entrance;

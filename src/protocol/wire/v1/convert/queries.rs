@@ -149,7 +149,9 @@ impl Query {
             Self::Totals => Question::Totals,
             Self::Jobs(..) | Self::Standing(_) | Self::AccountRecord(..) => return None,
             Self::MediaFiles(..) | Self::MediaUsage(_) | Self::Admin(_) | Self::SitePictures => return None,
-            Self::Invites(_) | Self::Mailboxes(_) | Self::Entrance(_) | Self::Security => return None,
+            Self::Invites(_) | Self::Mailboxes(_) | Self::Entrance(_) | Self::AutoDelete(_) | Self::Security => {
+                return None;
+            }
             Self::RelatedByTime(..) | Self::FollowedTagsByTime(_) | Self::Directory { .. } | Self::AppToken(_) => {
                 return None;
             }
