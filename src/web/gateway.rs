@@ -264,6 +264,7 @@ async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<
     let mut services = JoinSet::new();
     services.spawn(jobs::run(Arc::clone(&gateway), me));
     services.spawn(jobs::auto_delete::keep_time(gateway.client()));
+    services.spawn(oauth::entrance::maintain(Arc::clone(&gateway)));
     services.spawn(federation::upkeep::run(Arc::clone(&gateway), me));
     services.spawn(alerts::run(gateway, me, certificate));
     while services.join_next().await.is_some() {}

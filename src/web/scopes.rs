@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// Every scope that can be granted. Tokens store positions in this list, so new names go to its end.
-pub const NAMES: [&str; 41] = [
+pub const NAMES: [&str; 47] = [
     "read",
     "write",
     "follow",
@@ -45,6 +45,12 @@ pub const NAMES: [&str; 41] = [
     "admin:read:domain_blocks",
     "admin:write:domain_allows",
     "admin:write:domain_blocks",
+    "admin:read:canonical_email_blocks",
+    "admin:read:email_domain_blocks",
+    "admin:read:ip_blocks",
+    "admin:write:canonical_email_blocks",
+    "admin:write:email_domain_blocks",
+    "admin:write:ip_blocks",
 ];
 
 /// What the `follow` scope may read and write.
@@ -173,7 +179,8 @@ mod tests {
         assert_eq!(allowed("write:media profile crypto"), "profile write:media");
         assert_eq!(
             allowed("admin:read"),
-            "admin:read admin:read:accounts admin:read:reports admin:read:domain_allows admin:read:domain_blocks"
+            "admin:read admin:read:accounts admin:read:reports admin:read:domain_allows admin:read:domain_blocks \
+             admin:read:canonical_email_blocks admin:read:email_domain_blocks admin:read:ip_blocks"
         );
         assert!(allowed("read").split(' ').all(|name| name.starts_with("read")) && allowed("read").contains("search"));
         assert_eq!(Scopes::first_unknown("read admin:write:accounts read:reports crypto"), None);

@@ -24,9 +24,10 @@ const SMTP: &str = "email.smtp";
 const PASSWORD: &str = "email.password";
 
 /// The keys that admins may read and change.
-const EVERYDAY: [&str; 16] = [
+const EVERYDAY: [&str; 17] = [
     "people.registration",
     "people.public",
+    "people.confirm_email",
     "outbound.link_previews",
     "email.from",
     SMTP,

@@ -71,3 +71,24 @@ pub(super) async fn accounts_of(staff: &Staff, posts: &[&PostView]) -> ApiResult
     }
     Ok(accounts)
 }
+
+/// Responds with one page of entities that are all in memory, by the timestamps of their records.
+pub(super) fn respond_from(
+    staff: &Staff,
+    uri: &Uri,
+    mut params: PageParams,
+    all: &[(Hlc, serde_json::Value)],
+) -> ApiResult {
+    let dated = all.iter().map(|(at, entity)| (*at, entity));
+    // The links hold timestamps, but scripts also page by the ids of entities.
+    for cursor in [&mut params.max_id, &mut params.since_id, &mut params.min_id] {
+        let Some(id) = cursor.0.map(|id| id.to_string()) else { continue };
+        if let Some((at, _)) = all.iter().find(|(_, entity)| entity["id"] == id) {
+            cursor.0 = Some(at.0);
+        }
+    }
+    let page = params.page(PAGE);
+    let found = page.range().select(dated.collect(), Some);
+    let entities: Vec<_> = found.iter().map(|(_, entity)| entity).collect();
+    Ok(with_links(json(&entities)?, &staff.caller, uri, page.links(&found)))
+}

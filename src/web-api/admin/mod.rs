@@ -9,6 +9,8 @@ mod appeals;
 mod bulk;
 mod config;
 mod domains;
+mod email_blocks;
+mod ip_blocks;
 mod listing;
 mod log;
 mod measures;
@@ -27,6 +29,8 @@ pub(super) fn routes() -> ApiRoutes {
         .merge(appeals::routes())
         .merge(config::routes())
         .merge(domains::routes())
+        .merge(email_blocks::routes())
+        .merge(ip_blocks::routes())
         .merge(log::routes())
         .merge(measures::routes())
         .merge(posts::routes())

@@ -50,11 +50,13 @@ async fn read(caller: Caller) -> ApiResult {
         json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
     });
     let Security { recovery_codes, email } = caller.client.read(reads::auth::security()).await?;
+    let new_email = caller.gateway.client().read(reads::entrance::new_address(caller.me()?.user)).await?;
     json(&json!({
         "password": has_password,
         "devices": devices.collect::<Vec<_>>(),
         "totp": recovery_codes.map(|left| json!({"recovery_codes": left})),
         "email": email.map(|email| json!({"address": email.address, "confirmed": email.confirmation.is_none()})),
+        "new_email": new_email.map(|email| email.address),
         "can_send_email": caller.gateway.settings.email.is_some(),
     }))
 }

@@ -13,6 +13,7 @@ use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, account};
 use gaggle_web::entities::attachment::original_url;
 use gaggle_web::entities::{emoji, site};
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::oauth::entrance::requires_confirmation;
 use gaggle_web::oauth::login::registration_notice;
 use gaggle_web::oauth::sign_ups::is_approval_required;
 use gaggle_web::response::json;
@@ -204,6 +205,7 @@ async fn version_2(visitor: Visitor) -> ApiResult {
             "reason_required": null,
             "message": registration_notice(registration).filter(|_| !needs_approval),
             "email_enabled": visitor.gateway.settings.email.is_some(),
+            "email_required": requires_confirmation(&visitor.gateway),
             "min_age": null,
             "url": null,
         },

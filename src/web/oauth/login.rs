@@ -7,7 +7,7 @@ use serde::Deserialize;
 use crate::error::{ApiError, ApiResult};
 use crate::oauth::error::oauth_error;
 use crate::oauth::mail::{self, read_address};
-use crate::oauth::sign_ups;
+use crate::oauth::{applicants, entrance, sign_ups};
 use crate::params::required;
 use crate::server::browser::{cookie, is_loopback, is_same_origin};
 use crate::server::caller::{Caller, Visitor};
@@ -22,12 +22,16 @@ use gaggle_base::id::{UserId, UserName};
 use gaggle_base::limits::REASON_CHARS_MAX;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
+use gaggle_client::v2::entrance::IpSeverity;
 use gaggle_client::v2::{Operation, reads};
 use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
 use gaggle_protocol::model::users::browser;
 
 /// The error code of a login that has the right password, and no valid two-factor code.
 pub(super) const MFA_REQUIRED: &str = "mfa_required";
+
+/// A name that no account can register.
+const RESERVED_NAME: &str = "admin";
 
 /// The parameters of a login or a sign-up.
 #[derive(Deserialize)]
@@ -58,25 +62,52 @@ pub(super) async fn session_user(visitor: &Visitor) -> Option<Caller> {
 pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: Token) -> ApiResult<Caller> {
     let Visitor { gateway, addr, .. } = visitor;
     gateway.rate_limits.login(*addr)?;
-    // Apps label this field as an email address, so users may add a domain.
-    let name = required(credentials.username.as_ref(), "username")?.trim().trim_start_matches('@');
-    let name = name.split_once('@').map_or(name, |(name, _)| name);
+    let typed = required(credentials.username.as_ref(), "username")?.trim().trim_start_matches('@');
     let password = credentials.password.as_deref().unwrap_or_default();
     let wrong = "The username, password or code is wrong";
-    if let Some(code) = &credentials.code {
-        // An app's device code cannot be entered here, because it contains a space.
-        return add_device(visitor, token, Operation::add_device(name, read_code(code)?), wrong).await;
-    }
-    for password in password_spellings(password) {
-        let proof = gateway.passwords.proof(Principal::Address(*addr), name, &password).await?;
-        let second_factor = credentials.otp_attempt.as_deref().unwrap_or_default();
-        let op = Operation::add_device_by_password(name, proof).with_second_factor(second_factor);
-        match add_device(visitor, token.clone(), op.map_err(ApiError::bad_request)?, wrong).await {
-            Err(error) if error.has_code("invalid_grant") => {}
-            result => return result,
+    let mut proofs = Vec::new();
+    for name in account_names(gateway, typed).await? {
+        let spellings = if credentials.code.is_some() { vec![String::new()] } else { password_spellings(password) };
+        for password in spellings {
+            let op = if let Some(code) = &credentials.code {
+                // An app's device code cannot be entered here, because it contains a space.
+                Operation::add_device(&name, read_code(code)?)
+            } else {
+                let proof = gateway.passwords.proof(Principal::Address(*addr), &name, &password).await?;
+                proofs.push((name.clone(), proof.clone()));
+                let second_factor = credentials.otp_attempt.as_deref().unwrap_or_default();
+                let op = Operation::add_device_by_password(&name, proof).with_second_factor(second_factor);
+                op.map_err(ApiError::bad_request)?
+            };
+            match add_device(visitor, token.clone(), op, wrong).await {
+                Err(error) if error.has_code("invalid_grant") => {}
+                result => return result,
+            }
         }
     }
+    for (name, proof) in proofs {
+        applicants::check_recent(visitor, &name, proof.as_str()).await?;
+    }
+    applicants::check_queue(visitor, typed, password).await?;
     Err(oauth_error("invalid_grant", wrong))
+}
+
+/// The accounts that a login may mean. An address means those that have confirmed it, and then the one that is named like
+/// its first part: apps label the field as an e-mail address, so users add a domain to their name.
+pub async fn account_names(gateway: &Gateway, typed: &str) -> ApiResult<Vec<String>> {
+    let Some((first_part, _)) = typed.split_once('@') else { return Ok(vec![typed.to_owned()]) };
+    let holders = match read_address(typed) {
+        Ok(address) => gateway.client().read(reads::entrance::holders(&address)).await?,
+        Err(_) => Vec::new(),
+    };
+    let mut names: Vec<String> = holders.into_iter().filter(|one| one.is_confirmed).map(|one| one.name).collect();
+    let named = UserName::of_shown(first_part).is_ok().then(|| first_part.to_owned());
+    // An unknown address costs as many hashes as a member's, so that the time of a failure does not tell them apart.
+    if names.is_empty() {
+        names.push(named.clone().unwrap_or_else(|| RESERVED_NAME.to_owned()));
+    }
+    names.extend(named);
+    Ok(names)
 }
 
 /// Activates a token by writing `op`. Wrong credentials all get the message `wrong`.
@@ -147,7 +178,9 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
     let name: UserName = name.trim().parse().map_err(ApiError::invalid)?;
     let password = credentials.password.as_deref();
     let invite = credentials.invite_code.as_deref().map(read_code).transpose()?;
-    let awaits_approval = invite.is_none() && sign_ups::is_approval_required(gateway).await?;
+    let is_screened = gateway.topology.registration == Registration::Open
+        && gateway.ip_blocks.has(visitor.ip, IpSeverity::SignUpRequiresApproval);
+    let awaits_approval = invite.is_none() && (is_screened || sign_ups::is_approval_required(gateway).await?);
     // The password is optional only for those who try Gaggle on their own machine: the browser keeps the token.
     if password.is_some() || invite.is_some() || awaits_approval || !is_loopback(&visitor.base) {
         check_length(password.unwrap_or_default())?;
@@ -166,25 +199,30 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
         }
         Some(_) | None => gateway.rate_limits.registration(*addr)?,
     }
+    let user = UserId::of(&token.key());
+    entrance::check_sign_up(visitor, user, credentials.email.as_deref()).await?;
     let application = awaits_approval.then(|| application(credentials, token, &name, device)).transpose()?;
     if let Some(application) = &application {
         sign_ups::check(gateway, application).await?;
     }
     let client = gateway.client().on_behalf_of(token.key());
-    let mut set_password = None;
+    let (mut set_password, mut applicant) = (None, None);
     if let Some(password) = password {
         let proof = gateway.passwords.proof(Principal::Address(*addr), name.as_str(), password).await?;
+        applicant = application.as_ref().map(|sign_up| applicants::remember(sign_up, proof.as_str()));
         set_password = Some(Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?);
     }
     if let Some((application, set_password)) = application.zip(set_password.clone()) {
         client.write(set_password).await?;
-        gateway.client().put_record(UserId::of(&application.key), &application).await?;
+        gateway.client().put_record(user, &application).await?;
+        entrance::note_sign_up(visitor, user, applicant).await;
         return Ok(SignedUp::AwaitsApproval);
     }
     let is_first = staff::is_new_site(gateway).await;
     client.sign_up(set_password, Operation::register_with(name, invite)).await?;
+    entrance::note_sign_up(visitor, user, None).await;
     if is_first {
-        staff::offer_admin(gateway, UserId::of(&token.key())).await;
+        staff::offer_admin(gateway, user).await;
     }
     if let Some(address) = email
         && let Err(error) = mail::set_address(gateway, &visitor.base, &client, address, Vec::new()).await

@@ -9,6 +9,7 @@ use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
 use url::{Host, Url};
 
+use crate::compat;
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;
@@ -77,6 +78,7 @@ async fn store_invite(operator: &Client, task: &Task, ops: Vec<Operation>) -> Re
 }
 
 /// Stores the address of the account that `client` acts for, in one transaction with `ops`, and asks its owner to confirm it.
+/// A confirmed address counts until then, because the new one may have a typo.
 pub async fn set_address(
     gateway: &Gateway,
     base: &str,
@@ -85,7 +87,9 @@ pub async fn set_address(
     mut ops: Vec<Operation>,
 ) -> ApiResult<()> {
     let value = Value::of(&EmailAddress { address, confirmation: Some(typed_code()?) });
-    ops.push(Operation::set_own(Collection::EmailAddress, value));
+    let has_confirmed = client.read(reads::auth::security()).await?.email.is_some_and(|old| old.confirmation.is_none());
+    let is_second = has_confirmed && compat::has_entrance(client).await?;
+    ops.push(Operation::set_own(if is_second { Collection::NewEmailAddress } else { Collection::EmailAddress }, value));
     client.write_all(ops).await?;
     let profile = client.profile(None).await?;
     enqueue(gateway, base, Mail::Confirmation(profile.user, profile.name, client.time())).await
@@ -137,9 +141,11 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
         }
         Mail::Confirmation(user, name, _) => {
             let stored = client.account_record(*user, Collection::EmailAddress, RecordKey::Own).await?;
-            let Some(EmailAddress { address, confirmation: Some(code) }) = stored.get() else { return Ok(()) };
+            let first = stored.get::<EmailAddress>().filter(|first| first.confirmation.is_some());
+            let unconfirmed = first.or(client.read(reads::entrance::new_address(*user)).await?);
+            let Some(EmailAddress { address, confirmation: Some(code) }) = unconfirmed else { return Ok(()) };
             let body = format!(
-                "Confirm that this address may receive password resets for @{}:\n\n{base}/settings?confirm={code}\n\n\
+                "Confirm that this is the e-mail address of @{}:\n\n{base}/settings?confirm={code}\n\n\
                  If this is not your account, ignore this message.\n",
                 handle(name)
             );

@@ -4,9 +4,11 @@
 //! a nameless user whose id is derived from its secret. An authorization code is a device code (see `gaggle device add`)
 //! derived from the whole authorization request, so it can only be exchanged together with that request.
 
+mod applicants;
 pub mod apps;
 mod authorize;
 mod codes;
+pub mod entrance;
 mod error;
 pub mod letters;
 pub mod login;

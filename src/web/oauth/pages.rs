@@ -55,7 +55,7 @@ fn credentials(page: &Authorization<'_>) -> Markup {
     let username = page.username.unwrap_or_default();
     html! {
         label {
-            "Username "
+            "Username or e-mail address "
             input name="username" value=(username) autocomplete="username" autocapitalize="none" spellcheck="false"
                 required autofocus;
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
-use crate::oauth::mail;
+use crate::oauth::{entrance, mail};
 use crate::server::caller::Caller;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
@@ -45,6 +45,12 @@ pub(super) async fn check(gateway: &Gateway, sign_up: &SignUp) -> ApiResult<()> 
     let owners = gateway.client().relationships(vec![name.to_string()]).await?;
     if is_wanted || is_reserved || !owners.is_empty() {
         return Err(ApiError::invalid(format!("Username {name} is not available")));
+    }
+    let shares_address = |other: &Stored<SignUp>| {
+        other.value.email.as_ref().zip(sign_up.email.as_ref()).is_some_and(|(one, own)| one.eq_ignore_ascii_case(own))
+    };
+    if entrance::requires_confirmation(gateway) && others.iter().any(shares_address) {
+        return Err(entrance::address_in_use());
     }
     if others.len() >= limits::SIGN_UPS_MAX {
         return Err(ApiError::unprocessable("Too many sign-ups await approval. Try again in a few days"));

@@ -18,7 +18,7 @@ use crate::server::app_tokens::AppToken;
 use crate::server::bearer::explicit_token;
 use crate::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
 use crate::server::exchange::Exchange;
-use crate::server::rate_limits::{LoginMark, Principal, address};
+use crate::server::rate_limits::{LoginMark, Principal, address, exact_address};
 use crate::server::state::Gateway;
 use crate::server::status_cache::StatusJson;
 use crate::token::Token;
@@ -74,7 +74,10 @@ struct Permits {
 pub struct Visitor {
     pub gateway: Arc<Gateway>,
     pub base: Arc<str>,
+    /// The address for rate limits, which for IPv6 is a network.
     pub addr: IpAddr,
+    /// The exact address.
+    pub ip: IpAddr,
     pub method: Method,
     pub headers: HeaderMap,
     /// The access token that the client sent, which has not been checked. A cookie does not count.
@@ -91,7 +94,8 @@ impl FromRequestParts<Arc<Gateway>> for Visitor {
         let _in_flight = gateway.rate_limits.begin(Principal::Address(addr))?;
         let (method, headers) = (parts.method.clone(), parts.headers.clone());
         let bearer = explicit_token(parts).filter(|token| !token.is_empty());
-        Ok(Self { gateway: Arc::clone(gateway), base, addr, method, headers, bearer, _in_flight })
+        let ip = exact_address(&parts.extensions, &parts.headers, &gateway.topology.web);
+        Ok(Self { gateway: Arc::clone(gateway), base, addr, ip, method, headers, bearer, _in_flight })
     }
 }
 

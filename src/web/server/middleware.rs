@@ -22,10 +22,10 @@ use tower_http::compression::predicate::{Predicate, SizeAbove};
 
 use crate::error::{ApiError, ApiResult};
 use crate::server::exchange::Exchange;
-use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, address};
+use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, exact_address};
 use crate::server::state::{Gateway, Routes};
 use crate::server::{bearer, local_gateways, rate_headers};
-use gaggle_base::convert::to_usize;
+use gaggle_base::convert::{network, to_usize};
 use gaggle_client::Place;
 use gaggle_net::tasks::Tracker;
 
@@ -86,7 +86,11 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
     if request.method() == Method::OPTIONS {
         return secured(StatusCode::NO_CONTENT.into_response());
     }
-    let addr = address(request.extensions(), request.headers(), &gateway.topology.web);
+    let ip = exact_address(request.extensions(), request.headers(), &gateway.topology.web);
+    if let Err(error) = gateway.ip_blocks.check_access(ip) {
+        return secured(error.into_response());
+    }
+    let addr = network(ip);
     let (login, (mut parts, body)) = (LoginMark::default(), request.into_parts());
     parts.extensions.insert(login.clone());
     let exchange = Exchange::begin(&parts);

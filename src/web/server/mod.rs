@@ -12,6 +12,7 @@ pub(crate) mod connection;
 mod exchange;
 pub(crate) mod federation;
 pub(crate) mod file_cache;
+pub mod ip_blocks;
 pub(crate) mod listener;
 mod local_gateways;
 pub(crate) mod middleware;

@@ -257,12 +257,17 @@ impl AsRef<[u8]> for Counted {
 
 /// The client's address. `X-Forwarded-For` is trusted only behind a declared proxy, and only its last entry.
 pub(crate) fn address(extensions: &Extensions, headers: &HeaderMap, web: &Web) -> IpAddr {
+    convert::network(exact_address(extensions, headers, web))
+}
+
+/// [`address`] with all bits of an IPv6 address.
+pub(crate) fn exact_address(extensions: &Extensions, headers: &HeaderMap, web: &Web) -> IpAddr {
     let peer = extensions.get::<ConnectInfo<SocketAddr>>().map(|ConnectInfo(addr)| addr.ip());
     let named = || {
         headers.get_all("x-forwarded-for").iter().next_back()?.to_str().ok()?.rsplit(',').next()?.trim().parse().ok()
     };
     let addr = if web.behind_proxy { named().or(peer) } else { peer };
-    convert::network(addr.unwrap_or(IpAddr::from([0, 0, 0, 0])))
+    addr.unwrap_or(IpAddr::from([0, 0, 0, 0])).to_canonical()
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ use crate::server::account_cache::AccountCache;
 use crate::server::act_queue::ActQueues;
 use crate::server::federation::Federation;
 use crate::server::file_cache::{FileCache, SharedLookups};
+use crate::server::ip_blocks::IpBlocks;
 use crate::server::local_gateways::LocalGateways;
 use crate::server::passwords::PasswordHasher;
 use crate::server::rate_limits::{Principal, RateLimits};
@@ -70,6 +71,7 @@ pub struct Gateway {
     pub(super) accounts: AccountCache,
     pub(super) statuses: StatusCache,
     pub rate_limits: RateLimits,
+    pub ip_blocks: IpBlocks,
     /// Background tasks. They end with the process.
     pub tasks: Tracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
@@ -100,6 +102,7 @@ impl Gateway {
             local_gateways: LocalGateways::of(&topology),
             samples: Samples::default(),
             demo: None,
+            ip_blocks: IpBlocks::default(),
             tasks: Tracker::new(),
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
             passwords: PasswordHasher::new(&topology),

@@ -14,6 +14,7 @@ use super::state::Gateway;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::{PublicKey, UserId, VersionVector};
 use gaggle_client::HostStatus;
+use gaggle_client::v2::entrance::Decision;
 use gaggle_client::v2::{Client, reads};
 
 /// A host that still counts as up after this has reported what it held before.
@@ -21,6 +22,10 @@ const REPORT_WAIT: Duration = Duration::from_secs(2);
 /// How often, and how far apart, the lookup is repeated until this host holds that too.
 const LOOKUPS: usize = 10;
 const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
+
+/// What an applicant is told.
+pub(crate) const PENDING: &str = "Your sign-up is awaiting approval. You can log in once it is approved";
+pub(crate) const DECLINED: &str = "Your sign-up was declined";
 
 /// The error for a token that another host may know. Its reason makes the web UI offer a new login.
 pub(super) fn undecided() -> ApiError {
@@ -48,8 +53,10 @@ impl Gateway {
         }
         if let Some(key) = key {
             if let Ok(Some(_)) = client.read(reads::auth::sign_up(UserId::of(&key))).await {
-                let message = "Your sign-up is awaiting approval. You can log in once it is approved";
-                return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+                return Err(ApiError::new(StatusCode::FORBIDDEN, PENDING).with_reason("sign_up_pending"));
+            }
+            if let Ok(Some(Decision::Rejected)) = client.read(reads::entrance::decision(UserId::of(&key))).await {
+                return Err(ApiError::new(StatusCode::UNAUTHORIZED, DECLINED).with_reason("sign_up_declined"));
             }
             if is_revoked(&client, key).await {
                 return Err(invalid);
