@@ -262,6 +262,7 @@ impl CurrentGateway {
 /// Runs the background work that depends on the settings, until it is dropped.
 async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let mut services = JoinSet::new();
+    services.spawn(jobs::waves::run(Arc::clone(&gateway), me));
     services.spawn(jobs::run(Arc::clone(&gateway), me));
     services.spawn(jobs::auto_delete::keep_time(gateway.client()));
     services.spawn(oauth::entrance::maintain(Arc::clone(&gateway)));

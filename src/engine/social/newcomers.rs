@@ -41,10 +41,10 @@ impl<'a> Newcomers<'a> {
         Self { view, calendar: calendar::load(view.rows), now, registered, established, endorsed }
     }
 
-    /// For a query without a time, which takes that of the host's last entry.
-    pub(crate) fn at_last_entry(view: View<'a>) -> Self {
+    /// At the host's time or, in a read that has none, at that of its last entry.
+    pub(crate) fn current(view: View<'a>) -> Self {
         let undated = Self::new(view, Wall(0));
-        Self { now: undated.date(meta::newest_timestamp(view.rows)), ..undated }
+        Self { now: undated.date(meta::newest_timestamp(view.rows)).max(view.now), ..undated }
     }
 
     /// The date of a timestamp.

@@ -15,6 +15,7 @@ mod slot;
 mod staff_push;
 mod tasks;
 mod twins;
+pub(crate) mod waves;
 
 use std::sync::Arc;
 use std::time::Duration;

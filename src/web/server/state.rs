@@ -47,6 +47,7 @@ const TOKENS_MAX: usize = 10_000;
 pub type Routes = Router<Arc<Gateway>>;
 
 /// The shared state of one gateway.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub struct Gateway {
     client: Client,
     pub topology: Topology,
@@ -60,6 +61,8 @@ pub struct Gateway {
     pub federation: Option<Arc<Federation>>,
     /// Whether it fetches the previews of links.
     pub(crate) has_link_previews: bool,
+    /// Whether the posts of spam waves are to be filtered.
+    pub(crate) holds_waves: bool,
     push_key: KeyCache,
     pub(crate) act_queues: ActQueues,
     /// The base URLs under which this gateway may be addressed.
@@ -112,6 +115,7 @@ impl Gateway {
             upload_slots: UploadSlots::new(files.config()),
             slot_claims: Places::new(usize::MAX, 1),
             files,
+            holds_waves: settings.holds_waves,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
             federation: settings.federation.clone().filter(|_| !settings.is_drill).map(Federation::new).map(Arc::new),

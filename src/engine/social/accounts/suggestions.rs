@@ -31,7 +31,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
     let friends = followed_by_followees(viewer, derived);
     let friends_of =
         |user: &UserId| friends.get(user).copied().filter(|_| viewer.may_know_follow([*user; 2])).unwrap_or(0);
-    let newcomers = ranking::unranked(view.rows, Newcomers::at_last_entry(view));
+    let newcomers = ranking::unranked(view.rows, Newcomers::current(view));
     let is_stranger = |user: &UserId| {
         if newcomers.as_ref().is_some_and(|newcomers| newcomers.has(*user)) {
             return false;

@@ -32,8 +32,7 @@ pub(super) fn read(view: View<'_>, user: UserId, query: &WaveQuery) -> Result<Va
     if meta::version(view.rows) < capability::WAVES {
         return Err(Reason::OldCluster.into());
     }
-    let reader =
-        || CaseReader { view, moderator: Moderator::new(view, user), newcomers: Newcomers::at_last_entry(view) };
+    let reader = || CaseReader { view, moderator: Moderator::new(view, user), newcomers: Newcomers::current(view) };
     Ok(match query {
         WaveQuery::Cases(selection) => {
             let reader = reader();

@@ -13,6 +13,7 @@ use crate::social::tables::posts::PostRow;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
 use crate::social::tables::{exclusions, names, posts, records};
+use crate::social::waves::hold::HeldWaves;
 use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -62,6 +63,7 @@ pub struct Viewer<'a> {
     marks: OnceCell<Vec<(Collection, MayHave)>>,
     /// Whether the viewer has a message in each conversation that was looked up.
     pub(super) has_written_in: RefCell<BTreeMap<ConversationId, bool>>,
+    pub(super) held_waves: OnceCell<HeldWaves>,
 }
 
 impl<'a> Viewer<'a> {
@@ -79,6 +81,7 @@ impl<'a> Viewer<'a> {
             trees: RefCell::default(),
             marks,
             has_written_in: RefCell::default(),
+            held_waves: OnceCell::new(),
         }
     }
 

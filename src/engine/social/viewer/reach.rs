@@ -1,7 +1,7 @@
 //! Who may reach a member. Notifications, conversations and their streams ask here, and counts and push read those.
 //!
 //! Nothing stores a verdict. So whatever was held appears as soon as the member accepts or follows its sender, or
-//! moderators lift a silence.
+//! moderators lift a silence or dismiss a wave.
 
 use std::time::Duration;
 
@@ -13,6 +13,7 @@ use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{calendar, records, remote};
+use crate::social::waves::hold::{self, HeldWaves};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -38,7 +39,9 @@ pub(crate) struct Approach<'a> {
 
 /// Whether anything can be held for a user at all.
 pub(crate) fn may_hold(view: View<'_>, user: UserId) -> bool {
-    view.has_written(user, Collection::NotificationPolicy) || records::is_in_use(view.rows, Collection::Silence)
+    view.has_written(user, Collection::NotificationPolicy)
+        || records::is_in_use(view.rows, Collection::Silence)
+        || hold::is_on(view)
 }
 
 /// Whether a post that addresses the viewer is delivered.
@@ -48,7 +51,7 @@ pub(crate) fn delivers(viewer: &Viewer<'_>, at: Timestamp, post: &PostDetails) -
 
 /// Whether an approach is delivered, waits as a request, or is dropped.
 pub(crate) fn verdict(viewer: &Viewer<'_>, approach: &Approach<'_>) -> Verdict {
-    let verdict = by_site(viewer, approach).max(by_policy(viewer, approach));
+    let verdict = by_site(viewer, approach).max(by_waves(viewer, approach)).max(by_policy(viewer, approach));
     if verdict == Verdict::Accept || approach.post.is_some_and(|post| is_exempt(viewer, post)) {
         return Verdict::Accept;
     }
@@ -67,6 +70,18 @@ fn by_site(viewer: &Viewer<'_>, approach: &Approach<'_>) -> Verdict {
         return policy_at(viewer, approach.at).unwrap_or_else(NotificationPolicy::initial).limited_accounts;
     }
     Verdict::Accept
+}
+
+/// A post of a spam wave waits, unless the viewer follows its author.
+fn by_waves(viewer: &Viewer<'_>, approach: &Approach<'_>) -> Verdict {
+    let view = viewer.view;
+    let is_held =
+        approach.post.is_some_and(|post| viewer.held_waves.get_or_init(|| HeldWaves::load(view)).has(view, post));
+    if is_held && !Follows::new(view).is_following(viewer.user, approach.by) {
+        Verdict::Filter
+    } else {
+        Verdict::Accept
+    }
 }
 
 /// The verdict of the policy that the viewer had at the time.

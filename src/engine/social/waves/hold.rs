@@ -6,7 +6,7 @@ use crate::social::newcomers::Newcomers;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::response::PostDetails;
 
 /// Whether the site holds the posts of waves.
 pub(crate) fn is_on(view: View<'_>) -> bool {
@@ -24,9 +24,9 @@ impl HeldWaves {
     }
 
     /// Whether a post belongs to one of them.
-    pub(crate) fn has(&self, view: View<'_>, post: &PostId) -> bool {
+    pub(crate) fn has(&self, view: View<'_>, post: &PostDetails) -> bool {
         !self.0.is_empty()
-            && candidate::of_stored(view, &Newcomers::at_last_entry(view), post)
+            && candidate::at(view, &Newcomers::current(view), (post.created, post.user))
                 .is_some_and(|post| self.0.iter().any(|group| group.covers(post.date, &post.sketch)))
     }
 }

@@ -1,0 +1,65 @@
+//! Runs the [`WaveDetector`] in the first gateway that is up.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use crate::readiness::leader;
+use crate::server::state::Gateway;
+use gaggle_base::id::ProcessId;
+use gaggle_client::v2::{Collection, Operation, Value, reads};
+use gaggle_client::{ClientError, LocalStatus};
+use gaggle_engine::jobs::WaveDetector;
+
+/// The pause between two scans while newcomers post, otherwise, and after an error.
+const PAUSE_BUSY: Duration = Duration::from_millis(250);
+const PAUSE_IDLE: Duration = Duration::from_secs(1);
+const PAUSE_FAILED: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+struct Watch {
+    detector: WaveDetector,
+    /// The transactions of the last scan that are not stored yet.
+    unstored: VecDeque<Vec<Operation>>,
+}
+
+/// Runs until it is dropped.
+pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
+    let mut watch = Watch::default();
+    loop {
+        let pause = match LocalStatus::get().cluster().await.and_then(|health| leader(&health)) {
+            Some(first) if first == me => watch.step(&gateway).await.unwrap_or_else(|error| {
+                tracing::debug!(%error, "cannot look for spam waves");
+                PAUSE_FAILED
+            }),
+            Some(_) => {
+                watch = Watch::default();
+                PAUSE_IDLE
+            }
+            None => PAUSE_IDLE,
+        };
+        sleep(pause).await;
+    }
+}
+
+impl Watch {
+    /// Stores what was found, or else scans. Returns the pause before the next step.
+    async fn step(&mut self, gateway: &Gateway) -> Result<Duration, ClientError> {
+        let client = gateway.client();
+        if let Some(ops) = self.unstored.front() {
+            client.write_all(ops.clone()).await?;
+            self.unstored.pop_front();
+            return Ok(if self.unstored.is_empty() { PAUSE_BUSY } else { Duration::ZERO });
+        }
+        let scan = client.read(reads::waves::scan(self.detector.cursor(), client.cluster_time())).await?;
+        if scan.is_holding != gateway.holds_waves {
+            let value = if gateway.holds_waves { Value::On } else { Value::Off };
+            self.unstored.push_back(vec![Operation::set_own(Collection::HoldingWaves, value)]);
+        }
+        let (has_more, pause) = (scan.has_more, if scan.candidates.is_empty() { PAUSE_IDLE } else { PAUSE_BUSY });
+        self.unstored.extend(self.detector.handle_scan(scan));
+        Ok(if has_more || !self.unstored.is_empty() { Duration::ZERO } else { pause })
+    }
+}
