@@ -18,6 +18,7 @@ mod site;
 mod site_notices;
 mod text;
 mod visibility;
+mod waves;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -137,6 +137,7 @@ const GROUPS: &[Group] = &[
                     entry::<community::invite::Invite>("invite"),
                     entry::<posting::switches::Suspend>("suspend"),
                     entry::<posting::switches::Remove>("remove"),
+                    entry::<community::wave::Wave>("wave"),
                 ],
             },
             Row {

@@ -45,6 +45,7 @@ pub(super) mod read;
 mod records;
 mod stream;
 mod uploads;
+mod waves;
 pub(super) mod write;
 
 #[doc(hidden)]
@@ -116,6 +117,8 @@ pub use gaggle_protocol::model::users::bulk as bulk_model;
 pub use gaggle_protocol::model::users::inbox::InboxState;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::preferences::Preferences;
+#[doc(hidden)]
+pub use gaggle_protocol::model::users::wave;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::{auto_delete, entrance};
 #[doc(hidden)]

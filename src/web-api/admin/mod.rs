@@ -19,6 +19,8 @@ mod reports;
 mod roles;
 mod sanctions;
 mod site;
+mod trends;
+mod waves;
 
 use gaggle_web::server::api_routes::ApiRoutes;
 
@@ -38,4 +40,6 @@ pub(super) fn routes() -> ApiRoutes {
         .merge(roles::routes())
         .merge(sanctions::routes())
         .merge(site::routes())
+        .merge(trends::routes())
+        .merge(waves::routes())
 }

@@ -18,7 +18,7 @@ use gaggle_web::server::api_routes::{ApiRoutes, Public};
 use gaggle_web::server::caller::Caller;
 
 /// For hashtags and links.
-const NAMES: PageSize = PageSize { default: 10, max: 20 };
+pub(crate) const NAMES: PageSize = PageSize { default: 10, max: 20 };
 /// So many of the most popular links have a timeline.
 const LINKS_MAX: u32 = 100;
 
@@ -34,13 +34,13 @@ pub(crate) fn routes() -> ApiRoutes {
 }
 
 #[derive(Deserialize)]
-struct Offset {
+pub(crate) struct Offset {
     #[serde(default)]
     offset: Number,
 }
 
 /// Reads the page of trends that the parameters ask for.
-async fn read<T>(
+pub(crate) async fn read<T>(
     caller: &Caller,
     kind: fn(Wall, u32, u32) -> reads::Read<T>,
     (Offset { offset }, page): (Offset, PageParams),
@@ -56,7 +56,7 @@ fn seconds(time: Wall) -> String {
 }
 
 /// An entity with the daily use of a trend.
-fn with_history(mut entity: Value, trend: &Trend) -> Value {
+pub(crate) fn with_history(mut entity: Value, trend: &Trend) -> Value {
     let day = |day: &Activity| json!({"day": seconds(day.start), "uses": day.posts.to_string(), "accounts": day.authors.to_string()});
     entity["history"] = trend.days.iter().map(day).collect();
     entity
@@ -68,19 +68,21 @@ async fn tags(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> A
     json(&Vec::from_iter(found.iter().map(|trend| with_history(tag::tag(&trend.name, &caller.base, &followed), trend))))
 }
 
-async fn links(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> ApiResult {
-    let card = |trend: &Trend| {
-        let bare =
-            || build!(LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() });
-        let mut card = preview::card(&trend.preview.clone().unwrap_or_else(bare), &caller.base);
-        // The official iOS app drops the whole list if one of these is null, and Ice Cubes if `image` is not a URL.
-        for (key, default) in [("image", format!("{}/header.png", caller.base)), ("blurhash", String::new())] {
-            if card[key].is_null() {
-                card[key] = default.into();
-            }
+/// The entity of a trending link.
+pub(crate) fn link_card(trend: &Trend, base: &str) -> Value {
+    let bare = || build!(LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() });
+    let mut card = preview::card(&trend.preview.clone().unwrap_or_else(bare), base);
+    // The official iOS app drops the whole list if one of these is null, and Ice Cubes if `image` is not a URL.
+    for (key, default) in [("image", format!("{base}/header.png")), ("blurhash", String::new())] {
+        if card[key].is_null() {
+            card[key] = default.into();
         }
-        with_history(card, trend)
-    };
+    }
+    with_history(card, trend)
+}
+
+async fn links(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> ApiResult {
+    let card = |trend: &Trend| link_card(trend, &caller.base);
     json(&Vec::from_iter(read(&caller, reads::trends::links, params, NAMES).await?.iter().map(card)))
 }
 

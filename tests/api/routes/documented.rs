@@ -82,6 +82,7 @@ fn populate(ann: &App, [bob, bobby, gone]: &[App; 3]) -> Names {
         ("{notification}", text(&notification["id"])),
         ("{group}", text(&notification["group_key"])),
         ("{tag}", "tea".to_owned()),
+        ("{kind}", "tags".to_owned()),
         ("{name}", "tea".to_owned()),
     ])
 }

@@ -5,3 +5,4 @@ pub(crate) mod federation;
 pub(crate) mod invite;
 pub(crate) mod report;
 pub(crate) mod site;
+pub(crate) mod wave;

@@ -81,10 +81,10 @@ impl CaseReader<'_> {
         let actions = group.waves.iter().flat_map(|wave| bulk::list(view, Some(subject(wave.id)), since).found);
         let actions = Vec::from_iter(actions.map(|(_, action)| action));
         let (in_force, accounts) = (actions.iter().filter(|action| !action.is_undone), senders.len() as u64);
-        let state = if group.is_dismissed {
-            State::Dismissed
-        } else if in_force.clone().any(|action| u64::from(action.total) >= accounts) {
+        let state = if in_force.clone().any(|action| u64::from(action.total) >= accounts) {
             State::Suspended
+        } else if group.is_dismissed {
+            State::Dismissed
         } else {
             State::Open
         };
