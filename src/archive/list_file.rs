@@ -15,7 +15,7 @@ use gaggle_base::limits;
 /// One row of a list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Row {
-    /// The name of an account, with its domain if the row has one, or the URL of a bookmark.
+    /// The name of an account, with its domain if the row has one, a blocked domain, or the URL of a bookmark.
     pub(super) target: String,
     /// The list that the account is in.
     pub(super) title: String,
@@ -45,9 +45,6 @@ pub(super) fn read(mut file: impl Read + Seek, options: &Options) -> Result<List
 }
 
 fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, Error> {
-    if kind.is_none() && name.to_lowercase().contains("domain") {
-        return Err(Error::Invalid("blocked domains cannot be imported, because only admins block domains".to_owned()));
-    }
     if content.trim().is_empty() {
         return Err(Error::Invalid("the file is empty".to_owned()));
     }
@@ -108,6 +105,7 @@ fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'sta
     let title = if kind == ListKind::Lists { others.next().unwrap_or_default() } else { "" };
     let target = address.or_else(|| others.next()).unwrap_or_default();
     let target = match kind {
+        ListKind::Domains => return domain_row(target, cells),
         ListKind::Bookmarks => is_url(target).then_some(target).ok_or("not the URL of a post")?,
         ListKind::Follows | ListKind::Blocks | ListKind::Mutes | ListKind::Lists => {
             account(target).ok_or("not the address of an account")?
@@ -132,6 +130,16 @@ fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'sta
         hide_notifications: flag("hidenotifications")?,
         languages,
     })
+}
+
+/// A user's block ends follows, so a milder row of an admin's list must not become one.
+fn domain_row(cell: &str, cells: &[String]) -> Result<Row, &'static str> {
+    if cells.iter().any(|cell| ["silence", "limit", "noop"].contains(&title(cell).as_str())) {
+        return Err("a user can only block a domain, not limit it");
+    }
+    let is_domain = cell.contains('.') && cell.chars().all(|char| char.is_alphanumeric() || "._-:".contains(char));
+    let url = url::Url::parse(&format!("https://{cell}")).ok().filter(|_| is_domain).ok_or("not a domain")?;
+    Ok(Row { target: url.authority().trim_matches('.').to_owned(), ..Row::default() })
 }
 
 fn is_address_title(cell: &str) -> bool {
@@ -194,7 +202,7 @@ mod tests {
         assert_eq!(rows("ben@old.example\tNear,\u{a0}dear\nFar\n", "lists.csv"), expected);
         assert!(parse("\n", "lists.csv", None).is_err());
         assert_eq!(rows("ben@old.example\n", "blocked_accounts (1).csv").0, ListKind::Blocks);
-        for name in ["people.csv", "follows and blocks.csv", "followers.csv", "blocked_domains.csv"] {
+        for name in ["people.csv", "follows and blocks.csv", "followers.csv", "allowed_domains.csv"] {
             assert!(parse("ben@old.example\n", name, None).is_err(), "{name}");
         }
     }

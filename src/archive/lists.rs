@@ -17,7 +17,7 @@ use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::personal::{FollowOptions, ListSettings, MuteOptions};
 use gaggle_client::v2::{
-    Action, Client, Collection, FollowState, Operation, PostId, Query, RecordKey, Relationship, Value,
+    Action, Client, Collection, FollowState, Operation, PostId, Query, RecordKey, Relationship, Value, key_of, reads,
 };
 use gaggle_client::{ClientError, ErrorCode};
 
@@ -108,6 +108,9 @@ impl Writer<'_> {
         if kind == ListKind::Bookmarks {
             return self.bookmark(destination, &row.target).await;
         }
+        if kind == ListKind::Domains {
+            return self.block_domain(row.target).await;
+        }
         let names = match if row.target.contains('@') { destination.resolve(&row.target).await } else { None } {
             Some(Ok(found)) => Vec::from_iter(found.into_account().map(|user| format!("~{user}"))),
             Some(Err(error)) => return Ok(Outcome::Skipped(error.to_string())),
@@ -150,10 +153,20 @@ impl Writer<'_> {
                 return or_rejected(self.add_to_list(row.title, other).await, only_followed);
             }
             ListKind::Lists => return self.add_to_list(row.title, other).await,
-            ListKind::Follows | ListKind::Blocks | ListKind::Mutes | ListKind::Bookmarks => {
+            ListKind::Follows | ListKind::Blocks | ListKind::Mutes | ListKind::Bookmarks | ListKind::Domains => {
                 return Ok(Outcome::Existing);
             }
         }
+        Ok(Outcome::Imported)
+    }
+
+    /// The block's job ends the follows with that server.
+    async fn block_domain(&self, domain: String) -> Result<Outcome, ClientError> {
+        let key = key_of(&domain);
+        if self.client.read(reads::records::value(Collection::DomainBlock, RecordKey::Id(key))).await? != Value::Off {
+            return Ok(Outcome::Existing);
+        }
+        self.client.put(Collection::DomainBlock, RecordKey::Id(key), Value::of(&domain)).await?;
         Ok(Outcome::Imported)
     }
 

@@ -28,6 +28,7 @@ pub enum ListKind {
     Mutes,
     Lists,
     Bookmarks,
+    Domains,
 }
 
 impl ListKind {
@@ -38,12 +39,16 @@ impl ListKind {
             Self::Mutes => "mutes",
             Self::Lists => "lists",
             Self::Bookmarks => "bookmarks",
+            Self::Domains => "domains",
         }
     }
 
     /// The kind that the name of a file implies. Mastodon's list of blocks has no header, and looks like any list of names.
     pub fn of_file(name: &str) -> Option<Self> {
         let name = name.to_lowercase();
+        if name.contains("domain") {
+            return name.contains("block").then_some(Self::Domains);
+        }
         let words = [("following", Self::Follows), ("follows", Self::Follows), ("block", Self::Blocks)];
         let words =
             words.into_iter().chain([("mute", Self::Mutes), ("bookmark", Self::Bookmarks), ("lists", Self::Lists)]);

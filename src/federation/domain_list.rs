@@ -140,7 +140,9 @@ fn of_table(text: &str, delimiter: u8) -> DomainList {
     // With valid UTF-8 in memory and rows of any length, the reader has no errors.
     for row in reader.from_reader(text.as_bytes()).records().flatten() {
         let line = row.as_slice();
-        if row.iter().any(|cell| title(cell) == "domain") && !line.contains('.') {
+        // A file that joins several lists has further headers. One title is not enough for those.
+        let titles_min = if header.is_none() && list.blocks.is_empty() { 1 } else { 2 };
+        if is_header(&row) && row.iter().filter(|cell| known.contains(&title(cell))).count() >= titles_min {
             let unknown = row.iter().filter(|cell| !cell.is_empty() && !known.contains(&title(cell)));
             list.ignored_columns = unknown.map(|cell| html::line(cell, DESCRIPTION_CHARS_MAX)).collect();
             header = Some(Vec::from_iter(row.iter().map(title)));
@@ -151,6 +153,20 @@ fn of_table(text: &str, delimiter: u8) -> DomainList {
         }
     }
     list
+}
+
+fn is_header(row: &StringRecord) -> bool {
+    let is_severity = |cell: &str| !cell.is_empty() && severity(cell).is_some();
+    row.iter().any(|cell| title(cell) == "domain") && !row.as_slice().contains('.') && !row.iter().any(is_severity)
+}
+
+fn severity(cell: &str) -> Option<Severity> {
+    match cell.to_ascii_lowercase().as_str() {
+        "suspend" | "" => Some(Severity::Suspend),
+        "silence" | "limit" => Some(Severity::Silence),
+        "noop" => Some(Severity::Noop),
+        _ => None,
+    }
 }
 
 fn is_title(row: &StringRecord) -> bool {
@@ -172,13 +188,11 @@ fn block(row: &StringRecord, columns: &[String]) -> Result<DomainBlock, Skipped>
         return Err(skipped(SkipReason::Obfuscated));
     }
     Ok(DomainBlock {
-        domain: parse_domain(domain).ok_or_else(|| skipped(SkipReason::InvalidDomain))?,
-        severity: match cell("severity").to_ascii_lowercase().as_str() {
-            "suspend" | "" => Severity::Suspend,
-            "silence" | "limit" => Severity::Silence,
-            "noop" => Severity::Noop,
-            _ => return Err(skipped(SkipReason::InvalidSeverity)),
-        },
+        // A site that has imported a header as a row exports a block of `domain`.
+        domain: parse_domain(domain)
+            .filter(|domain| domain != "domain")
+            .ok_or_else(|| skipped(SkipReason::InvalidDomain))?,
+        severity: severity(cell("severity")).ok_or_else(|| skipped(SkipReason::InvalidSeverity))?,
         reject_media: flag("reject_media"),
         reject_reports: flag("reject_reports"),
         public_comment: html::plain(cell("public_comment"), DESCRIPTION_CHARS_MAX),
@@ -222,6 +236,20 @@ mod tests {
         let expected = [("a.example".into(), Severity::Suspend), ("b.example".into(), Severity::Silence)];
         assert_eq!(summary("\u{feff}A.example\r\n\r\n# a comment\r\n b.example ,silence,,,domain\r\n"), expected);
         assert_eq!(summary("\u{feff}severity,domain\nsuspend,a.example\nsilence,b.example"), expected);
+    }
+
+    #[test]
+    fn a_block_of_the_word_domain_is_no_header() {
+        let header = "#domain,#severity,#reject_media,#reject_reports,#public_comment,#obfuscate\n";
+        let [a, b] = ["a", "b"].map(|name| format!("{name}.example,silence,true,false,loud,false\n"));
+        for row in ["domain,suspend,false,false,,false\n", "domain\n"] {
+            for parts in [[header, &a, row, &b], [header, row, &a, &b], ["", &a, row, &b]] {
+                let list = parse(parts.concat().as_bytes());
+                assert_eq!(write(&list.blocks), [header, &a, &b].concat());
+                assert_eq!((list.skipped.len(), list.ignored_columns.len()), (1, 0));
+            }
+        }
+        assert_eq!(summary(&format!("{header}{a}severity,domain\nnoop,b.example"))[1].1, Severity::Noop);
     }
 
     #[test]

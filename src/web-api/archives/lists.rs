@@ -59,6 +59,10 @@ pub(super) async fn csv(caller: &Caller, kind: ListKind) -> ApiResult<Vec<u8>> {
                 rows.extend(members.iter().map(|member| vec![list.title.clone(), address(member)]));
             }
         }
+        ListKind::Domains => {
+            let blocks = caller.client.own_records(Collection::DomainBlock).await?;
+            rows.extend(blocks.into_iter().filter_map(|(_, _, value)| Some(vec![value.get::<String>()?])));
+        }
         ListKind::Bookmarks => {
             rows.extend(marked(caller, Collection::Bookmark).await?.into_iter().map(|uri| vec![uri]))
         }

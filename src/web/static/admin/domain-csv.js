@@ -6,7 +6,7 @@ const PIECE_BYTES_MAX = 30_000;
 /** @type {(text: string) => { header: string, rows: string[] }} A quoted field may span lines. */
 function parse(text) {
   const rows = (text.match(/(?:"[^"]*"|[^\r\n])+/g) ?? []).filter((row) => row.trim());
-  const at = rows.findIndex((row) => /(^|[,;\t|])\s*"?#?domain"?\s*([,;\t|]|$)/i.test(row) && !row.includes("."));
+  const at = rows.findIndex((row) => /(^|[,;\t|])\s*"?#?domain"?\s*([,;\t|]|$)/i.test(row) && !/\.|\b(suspend|silence|limit|noop)\b/i.test(row));
   // A title may precede the header.
   return { header: rows.slice(0, at + 1).join("\n"), rows: rows.slice(at + 1) };
 }

@@ -34,7 +34,7 @@ const ATTEMPTS = 5;
 const STALL = 30_000;
 const INTERRUPTED = t("The connection was lost. Import the file again to continue; nothing is imported twice.");
 
-const LISTS = { follows: t("Follows"), lists: t("Lists"), blocks: t("Blocks"), mutes: t("Mutes"), bookmarks: t("Bookmarks") };
+const LISTS = { follows: t("Follows"), lists: t("Lists"), blocks: t("Blocks"), mutes: t("Mutes"), bookmarks: t("Bookmarks"), domains: t("Blocked domains") };
 
 const DOWNLOADS = [
   ["archive.zip", t("Posts and media")],
