@@ -10,6 +10,7 @@ use crate::admin::listing;
 use crate::common::paging::PageParams;
 use crate::reports::ClassificationParams;
 use gaggle_base::build;
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::admin_model::{Listing, ReportFilter, ReportView, Triage};
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value};
@@ -22,6 +23,9 @@ use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Event, Moderator, Staff};
+
+/// The reports that one transaction resolves.
+const RESOLVED_AT_ONCE: u32 = 16;
 
 pub(super) fn routes() -> ApiRoutes {
     let step = |step: Step| move |moderator, id| advance(moderator, id, step);
@@ -114,6 +118,27 @@ fn decision((id, report): (Hlc, &ReportView), action: &str, triage: &Triage) -> 
 pub(super) fn resolution(staff: &Staff, id: Hlc, report: &ReportView) -> Option<(Event, Operation)> {
     let resolved = report.triage.resolved.or_else(|| Some((staff.user, listing::now())));
     decision((id, report), "resolve_report", &Triage { resolved, ..report.triage.clone() })
+}
+
+/// Resolves the open reports about an account that has been sanctioned.
+pub(super) async fn resolve_all(staff: &Staff, account: UserId) -> ApiResult<()> {
+    let about = Some(format!("~{account}"));
+    let filter = build!(ReportFilter { is_resolved: Some(false), about, ..ReportFilter::default() });
+    let mut range = build!(TimeRange { limit: RESOLVED_AT_ONCE, ..TimeRange::default() });
+    loop {
+        let page = read(staff, filter.clone(), range).await?;
+        let Some((last, _)) = page.found.last() else { return Ok(()) };
+        range.before = Some(*last);
+        let (mut events, ops): (Vec<Event>, _) =
+            page.found.iter().filter_map(|(id, report)| resolution(staff, *id, report)).unzip();
+        events.iter_mut().for_each(|event| event.by = Some(staff.user));
+        // A retry finds other reports, so these writes must not take their ids from the request's key.
+        match staff.caller.client.clone().acting(None).moderate(events, ops).await.map_err(ApiError::from) {
+            // The sanction holds, and the reports can wait.
+            Err(error) if error.is_out_of_space() => return Ok(()),
+            result => result?,
+        };
+    }
 }
 
 /// Stores a decision, if there is one.

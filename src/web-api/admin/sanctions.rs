@@ -53,7 +53,7 @@ struct ActionParams {
     send_email_notification: Option<bool>,
 }
 
-/// Acts against an account, and resolves the report that led to it.
+/// Acts against an account, and resolves the report that led to it. A sanction resolves all of its reports.
 async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params): Params<ActionParams>) -> ApiResult {
     let profile = find_account(&staff, &id).await?.profile;
     let report = match &params.report_id {
@@ -109,6 +109,9 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     staff.caller.gateway.forget(&profile.name);
     staff.caller.gateway.forget_site().await;
     reports::decide(&staff, resolution).await?;
+    if !matches!(params.r#type, Action::None) {
+        reports::resolve_all(&staff, profile.user).await?;
+    }
     Ok(empty_object())
 }
 
