@@ -126,6 +126,7 @@ function End({ hasPassword }) {
 const bringIntoView = (element) => element?.scrollIntoView({ block: "center" });
 
 const Archives = onDemand(() => import("./archives/view.js"));
+const DomainBlocks = onDemand(() => import("./personal/domain-blocks.js"));
 const Migration = onDemand(() => import("./federation/migration.js"));
 const Push = onDemand(() => import("./settings/push.js"));
 const Security = onDemand(() => import("./settings/security.js"));
@@ -173,6 +174,7 @@ export function Settings() {
       <${PrivacySettings} />
       <${Silenced} title=${t("Muted users")} list="mutes" action="unmute" text=${t("Unmute")} />
       <${Silenced} title=${t("Blocked users")} list="blocks" action="unblock" text=${t("Unblock")} />
+      ${canMove && html`<${DomainBlocks} />`}
     <//>
     <${Group} name="notifications">
       <${Push} />

@@ -18,7 +18,7 @@ import { me, setMe } from "./me.js";
 import { chatWith } from "./messages/conversations.js";
 import { pins } from "./outbox.js";
 import { Avatar, BotMark, FollowButton, LockMark, PersonOf, confirmBlock, nameOf, relate, richNameOf, useRelations } from "./people.js";
-import { Featured, accountItems, timedMuteItem } from "./personal/actions.js";
+import { Featured, accountItems, domainItems, timedMuteItem } from "./personal/actions.js";
 import { RequestButtons } from "./personal/requests.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf, signalOf } from "./posts.js";
@@ -129,6 +129,7 @@ function menuOf(account, relation) {
     ...(relation.followed_by ? [["user", t("Remove follower"), removeFollower]] : []),
     ...(relation.muting ? [["mute", t("Unmute"), () => change("unmute")]] : [["mute", t("Mute"), () => change("mute")], timedMuteItem(account, relation)]),
     relation.blocking ? ["block", t("Unblock"), () => change("unblock")] : ["block", t("Block"), block],
+    ...domainItems(account, relation),
     ...moderationItems(account),
   ];
 }

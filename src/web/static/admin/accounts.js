@@ -1,25 +1,29 @@
-// The list of accounts: warning, silencing, suspending and deleting them, and changing their roles.
+// An account as staff see it: its history, its sanctions and its role.
 
-import { html, useState } from "../vendor/preact-htm.js";
-import { post, put, query, remove } from "../api.js";
+import { html } from "../vendor/preact-htm.js";
+import { post, put, remove } from "../api.js";
 import { Menu, closeDialog, openDialog, useForm } from "../dialog.js";
-import { isRemote, serverIn } from "../lib/federation.js";
+import { isRemote, serverOf } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { Avatar, richNameOf } from "../people.js";
 import { notice } from "../posts.js";
-import { place } from "../router.js";
 import { focusTitle, isAdmin } from "../site/site.js";
-import { monthOf } from "../time.js";
-import { Choice } from "../top.js";
+import { shortTime } from "../time.js";
 import { askForResetLink } from "./invites.js";
-import { Listing, attempt, useLoaded } from "./parts.js";
+import { renderEvent } from "./log.js";
+import { Listing, ServerLink, attempt } from "./parts.js";
 
 /**
  * @typedef {object} AdminAccount
  * @property {string} id
  * @property {string} username
  * @property {string} created_at
+ * @property {string} email
+ * @property {string | null} ip
+ * @property {string} [invite_id]
+ * @property {string | null} invite_request
+ * @property {boolean} approved
  * @property {boolean} silenced
  * @property {boolean} suspended
  * @property {{ name: string }} role
@@ -41,7 +45,7 @@ const rankOf = ({ role }) => ["", "Moderator", "Admin"].indexOf(role.name);
  * @property {(text?: unknown, resolves?: boolean) => Promise<unknown>} send
  * @property {string} [effect] The explanation in the dialog. A measure without one applies at once.
  * @property {string} [field] The label of the dialog's text.
- * @property {boolean} [resolves] Whether it resolves the open report, unless the moderator chooses otherwise. Absent without a report.
+ * @property {boolean} [resolves] Whether it resolves the open report, unless the moderator chooses otherwise. A sanction always does.
  */
 
 /** @type {(account: AdminAccount) => boolean} */
@@ -70,7 +74,6 @@ function measuresFor({ of, reportId }) {
     effect: t("The account's posts leave the public timelines. Its followers still see them. You can undo this."),
     field: t("Message to the user"),
     done: t("@{name} is silenced.", { name }),
-    resolves: reportId ? true : undefined,
     send: action("silence"),
   };
   const suspend = {
@@ -78,9 +81,8 @@ function measuresFor({ of, reportId }) {
     sign: "block",
     label: t("Suspend @{name}", { name }),
     effect: t("The account can no longer be used, and its posts are hidden. You can undo this. An admin can then delete it."),
-    field: t("Reason for the log (optional)"),
+    field: t("Message to the user"),
     done: t("@{name} is suspended.", { name }),
-    resolves: reportId ? true : undefined,
     send: action("suspend"),
   };
   const erase = {
@@ -147,15 +149,31 @@ function itemsOf(account, reload) {
   const { id, acct: username } = account.account;
   const isLocal = !isRemote(account.account);
   const askRole = () => openDialog(t("Role of @{name}", { name: username }), () => html`<${RoleForm} of=${account} onChange=${reload} />`);
+  const title = t("History of @{name}", { name: username });
+  const history = () => html`<${Listing} path="/api/gaggle/admin/log?limit=50&account_id=${id}" empty=${t("Nothing has been logged yet.")} render=${renderEvent} />`;
+  if (!account.approved) return [["check", t("Approve"), () => attempt(post(`/api/v1/admin/accounts/${id}/approve`), t("Sign-up approved.")).then(reload)]];
   return [
+    ["list", title, () => openDialog(title, history)],
     isAdmin() && isLocal && id !== me.value.id && ["shield", t("Change role"), askRole],
     isAdmin() && isLocal && outranks(account) && ["link", t("Reset link"), () => askForResetLink(account)],
     ...measuresFor({ of: account, onChange: reload }).map((measure) => [measure.sign, measure.label, take(measure, reload)]),
   ].filter(Boolean);
 }
 
+/** @type {(account: AdminAccount) => unknown[]} Links to the accounts that have come the same way. */
+function sourcesOf({ account, approved, email, ip, invite_id: invite }) {
+  /** @type {(name: string, value: string, text: string) => unknown} */
+  const link = (name, value, text) => html`<a dir="auto" href="/admin/accounts?${name}=${encodeURIComponent(value)}${approved ? "" : "&status=pending"}">${text}</a>`;
+  return [
+    isRemote(account) && html`<${ServerLink} domain=${serverOf(account)} />`,
+    email && link("email", email.slice(email.lastIndexOf("@")), email),
+    ip && link("ip", ip, ip),
+    invite && link("invite_id", invite, t("Same invite")),
+  ];
+}
+
 /** @type {(account: AdminAccount, reload: () => unknown) => unknown} */
-function render(account, reload) {
+export function renderAccount(account, reload) {
   const { role, silenced, suspended } = account;
   const username = account.account.acct;
   const items = itemsOf(account, reload);
@@ -163,40 +181,14 @@ function render(account, reload) {
     <${Avatar} of=${account.account} size=${40} />
     <div>
       <p>
-        <b><bdi>${richNameOf(account.account)}</bdi></b> ${suspended ? `@${username}` : html`<a href="/@${username}">@${username}</a>`}${" "}
+        <b><bdi>${richNameOf(account.account)}</bdi></b> ${suspended || !account.approved ? `@${username}` : html`<a href="/@${username}">@${username}</a>`}${" "}
         ${role.name && html`<span class="tag">${role.name}</span>`} ${suspended && html`<span class="tag">${t("Suspended")}</span>`}${" "}
         ${silenced && html`<span class="tag">${t("Silenced")}</span>`}
       </p>
-      <p class="acct">${t("Joined {date}", { date: monthOf(account.created_at) })} · ${t("Posts: {count}", { count: account.account.statuses_count })}</p>
+      <p class="acct">${t("Joined {date}", { date: shortTime(account.created_at) })} · ${t("Posts: {count}", { count: account.account.statuses_count })}</p>
+      <p class="hint admin-actions">${sourcesOf(account).filter(Boolean)}</p>
+      ${account.invite_request && html`<p dir="auto">${account.invite_request}</p>`}
     </div>
     ${items.length > 0 && html`<${Menu} label=${t("Actions for @{name}", { name: username })} items=${items} />`}
   </div>`;
-}
-
-/** @param {{ id: string }} props */
-function OneAccount({ id }) {
-  const [account, reload] = useLoaded(`/api/v1/admin/accounts/${id}`);
-  return account && html`<ul class="admin-list"><li>${render(account, reload)}</li></ul>`;
-}
-
-/** @param {{ handle: string }} props The list has only local accounts. */
-function RemoteAccount({ handle }) {
-  const [found, , error] = useLoaded(`/api/v1/accounts/lookup?${query({ acct: handle })}`);
-  return error ? html`<p class="empty">${t("No accounts match.")}</p>` : found && html`<${OneAccount} id=${found.id} />`;
-}
-
-const FILTERS = { [t("All")]: "", [t("Staff")]: "staff", [t("Silenced")]: "silenced", [t("Suspended")]: "suspended" };
-
-export default function Accounts() {
-  const [name, setName] = useState(place.value.query.get("q") ?? "");
-  const [filter, setFilter] = useState("");
-  const path = `/api/v1/admin/accounts?${query({ limit: 40, username: name, [filter]: filter && true })}`;
-  return html`<div class="form admin-search">
-      <label>${t("Find by username")} <input type="search" name="account" value=${name} autocapitalize="none" onInput=${(/** @type {any} */ event) => setName(event.target.value)} /></label>
-    </div>
-    ${
-      serverIn(name.trim())
-        ? html`<${RemoteAccount} handle=${name.trim()} />`
-        : html`<${Choice} options=${FILTERS} chosen=${filter} onChoose=${setFilter} /><${Listing} path=${path} empty=${t("No accounts match.")} render=${render} />`
-    }`;
 }

@@ -7,7 +7,7 @@ import { gateway } from "../lib/gateways.js";
 import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { domainsIn, pieces } from "./domain-csv.js";
-import { Action, Listing, attempt } from "./parts.js";
+import { Action, Listing, ServerLink, attempt } from "./parts.js";
 
 const BLOCKS = "/api/v1/admin/domain_blocks";
 const ALLOWS = "/api/v1/admin/domain_allows";
@@ -94,7 +94,7 @@ function ImportForm({ split, send, onChange }) {
 
 /** @type {(block: Block, reload: () => unknown) => unknown} */
 const blockRow = (block, reload) =>
-  html`<h3 dir="ltr">${block.domain}</h3>
+  html`<h3 dir="ltr"><${ServerLink} domain=${block.domain} /></h3>
     <p class="hint">${SEVERITIES[block.severity]}${block.reject_media && ` · ${t("Reject its media")}`}</p>
     ${block.private_comment && html`<p dir="auto">${block.private_comment}</p>`}
     <div class="admin-actions">

@@ -8,7 +8,7 @@ import { repeatWhileVisible } from "../lib/refresh.js";
 import { shortTime } from "../time.js";
 import { causeOf } from "./causes.js";
 import { Allows, Blocks, editBlock } from "./domains.js";
-import { Action, useLoaded } from "./parts.js";
+import { Action, ServerLink, useLoaded } from "./parts.js";
 
 const REREAD_EVERY = 10_000;
 /** The gateway that delivers needs about this long to notice a retry and to store its result. */
@@ -31,7 +31,7 @@ const byUrgency = (one, other) => Number(!one.failing_since) - Number(!other.fai
 /** @type {(server: Server, onBlock: () => void, onRetry: () => void) => unknown} */
 const row = ({ origin, queued, last_success: success, last_error: error, last_error_at: errorAt, failing_since: failing }, onBlock, onRetry) =>
   html`<li key=${origin} data-server=${origin}>
-    <h3 dir="ltr">${origin.replace("https://", "")}</h3>
+    <h3 dir="ltr"><${ServerLink} domain=${new URL(origin).host} /></h3>
     ${failing && html`<p class="admin-failing">${t("Failing since {date}", { date: shortTime(failing) })}</p>`}
     <p class="hint">${t("Queued: {count}", { count: queued })} · ${success ? t("Last success: {date}", { date: shortTime(success) }) : t("Nothing delivered yet")}</p>
     ${

@@ -42,7 +42,7 @@ export function askForResetLink({ id, username }) {
 
 /** Comes before the invites, because these people are waiting. */
 function SignUps() {
-  const [pending, reload] = useLoaded("/api/v2/admin/accounts?status=pending");
+  const [pending, reload, , more] = useLoaded("/api/v2/admin/accounts?status=pending");
   const [instance, reloadInstance] = useLoaded("/api/v2/instance");
   if (!pending || !instance) return null;
   /** @param {{ target: HTMLInputElement }} event */
@@ -70,7 +70,9 @@ function SignUps() {
         ${t("People without an invite may apply, and need approval")}
       </label>
     </div>
+    ${pending.length > 1 && html`<p class="choices"><a class="quiet-button" href="/admin/accounts?status=pending">${t("Filter and select")}</a></p>`}
     ${pending.length > 0 ? html`<ul class="admin-list">${pending.map(row)}</ul>` : html`<p>${t("No sign-ups await approval.")}</p>`}
+    ${more && html`<p class="empty"><button class="quiet-button" onClick=${more}>${t("Show more")}</button></p>`}
   </section>`;
 }
 
@@ -114,7 +116,7 @@ export default function Invites() {
         <b dir="auto">${name}</b>
         <p class="acct">${t("Used {count} of {total}", { count: uses, total: max_uses })} · ${t("Expires {date}", { date: shortTime(expires_at) })}</p>
       </div>
-      <div class="admin-actions"><button class="quiet-button" data-action="revoke" aria-label=${t("Revoke {name}", { name })} onClick=${revoke}>${t("Revoke")}</button></div>
+      <div class="admin-actions">${uses > 0 && html`<a href="/admin/accounts?invite_id=${id}">${t("Accounts")}</a>`}<button class="quiet-button" data-action="revoke" aria-label=${t("Revoke {name}", { name })} onClick=${revoke}>${t("Revoke")}</button></div>
     </li>`;
   };
   return html`<${SignUps} />

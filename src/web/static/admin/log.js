@@ -27,6 +27,7 @@ const ACTIONS = {
   grant_role: (names) => rich("{by} gave a role to {name}", names),
   import_domain_blocks: (names) => rich("{by} imported domain blocks", names),
   reject_account: (names) => rich("{by} rejected a sign-up", names),
+  reject_accounts: (names) => rich("{by} rejected sign-ups", names),
   remove_emoji: (names) => rich("{by} removed an emoji", names),
   remove_icon: (names) => rich("{by} restored the built-in icon", names),
   remove_post: (names) => rich("{by} removed a post by {name}", names),
@@ -39,24 +40,29 @@ const ACTIONS = {
   revoke_role: (names) => rich("{by} revoked the role of {name}", names),
   send_invite: (names) => rich("{by} e-mailed an invite", names),
   silence_account: (names) => rich("{by} silenced {name}", names),
+  silence_accounts: (names) => rich("{by} silenced accounts", names),
   suspend_account: (names) => rich("{by} suspended {name}", names),
+  suspend_accounts: (names) => rich("{by} suspended accounts", names),
   unassign_report: (names) => rich("{by} unassigned a report about {name}", names),
+  undo_bulk_action: (names) => rich("{by} undid a bulk action", names),
   unsilence_account: (names) => rich("{by} unsilenced {name}", names),
+  unsilence_accounts: (names) => rich("{by} unsilenced accounts", names),
   unsuspend_account: (names) => rich("{by} unsuspended {name}", names),
+  unsuspend_accounts: (names) => rich("{by} unsuspended accounts", names),
   update_domain_block: (names) => rich("{by} changed a domain block", names),
   warn_account: (names) => rich("{by} warned {name}", names),
 };
 
 /** @param {{ created_at: string, by: string | null, action: string, account: string | null, detail: string | null }} event */
-function render({ created_at: at, by, action, account, detail }) {
+export function renderEvent({ created_at: at, by, action, account, detail }) {
   // The log does not name the author of a post that is not public.
   const names = { by: by ? html`<${Handle} name=${by} />` : t("An operator"), name: account ? html`<${Handle} name=${account} />` : t("an unnamed account") };
   const shown = ACTIONS[action]?.(names) ?? html`${names.by} ${action.replaceAll("_", " ")} ${account && names.name}`;
-  const isId = /_(post|report)$/.test(action);
+  const isId = /_(action|post|report)$/.test(action);
   return html`<p>${shown}${detail && !isId && html`: <bdi>${detail}</bdi>`}</p>
     <p class="hint"><time datetime=${at}>${shortTime(at)}</time>${detail && isId && ` · ${detail}`}</p>`;
 }
 
 export default function Log() {
-  return html`<${Listing} path="/api/gaggle/admin/log?limit=50" empty=${t("Nothing has been logged yet.")} render=${render} />`;
+  return html`<${Listing} path="/api/gaggle/admin/log?limit=50" empty=${t("Nothing has been logged yet.")} render=${renderEvent} />`;
 }

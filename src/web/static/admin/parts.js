@@ -84,3 +84,6 @@ export function Listing({ path, empty, render }) {
 
 /** @param {{ name: string }} props */
 export const Handle = ({ name }) => html`<a dir="ltr" href="/admin/accounts?q=${encodeURIComponent(name)}">@${name}</a>`;
+
+/** @param {{ domain: string }} props */
+export const ServerLink = ({ domain }) => html`<a dir="ltr" href="/admin/accounts?server=${encodeURIComponent(domain)}">${domain}</a>`;

@@ -14,7 +14,7 @@ import "./parts.js";
 /** @type {Record<string, { title: string, View: Function, isForAdmins?: boolean }>} */
 const SECTIONS = {
   reports: { title: t("Reports"), View: onDemand(() => import("./reports.js")) },
-  accounts: { title: t("Accounts"), View: onDemand(() => import("./accounts.js")) },
+  accounts: { title: t("Accounts"), View: onDemand(() => import("./account-list.js")) },
   invites: { title: t("Invites"), View: onDemand(() => import("./invites.js")) },
   removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },
   site: { title: t("Site"), View: onDemand(() => import("./site.js")), isForAdmins: true },

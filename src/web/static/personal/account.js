@@ -3,16 +3,18 @@
 import { html } from "../vendor/preact-htm.js";
 import { get, post, remove } from "../api.js";
 import { openAnswer, openDialog } from "../dialog.js";
+import { serverOf } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { invalidateListsOf } from "../lists.js";
 import { act } from "../outbox.js";
-import { changed } from "../people.js";
+import { changed, readRelations } from "../people.js";
 import { forgetPostsOf, notice } from "../posts.js";
+import { blockDomain, unblockDomain } from "./domain-blocks.js";
 import { Check, DURATIONS, Form, Select, report } from "./forms.js";
 
 /**
  * @typedef {{ id: string, acct: string }} Account
- * @typedef {{ following: boolean, showing_reblogs: boolean, notifying: boolean, endorsed: boolean, languages: string[] | null, note: string }} Relation
+ * @typedef {{ following: boolean, showing_reblogs: boolean, notifying: boolean, endorsed: boolean, domain_blocking?: boolean, languages: string[] | null, note: string }} Relation
  */
 
 /** @type {(account: Account, action: string, body?: any) => Promise<void>} It uses the outbox, where an unfollow or an unmute may still wait. */
@@ -91,4 +93,10 @@ export function editMute(account) {
       <${Check} name="notifications" label=${t("Mute their notifications too")} checked />
     <//>`,
   );
+}
+
+/** @type {(account: Account, relation: Relation) => void} */
+export function toggleDomainBlock(account, relation) {
+  const reread = () => readRelations([account.id]).then(([now]) => now && changed.set(now), () => {});
+  (relation.domain_blocking ? unblockDomain : blockDomain)(serverOf(account), reread);
 }

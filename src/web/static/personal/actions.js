@@ -2,6 +2,7 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get } from "../api.js";
+import { serverOf } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { NOT_LOADED, loadModule } from "../lib/on-demand.js";
 import { act } from "../outbox.js";
@@ -15,7 +16,7 @@ import { place } from "../router.js";
  * @typedef {import("./account.js").Relation} Relation
  */
 
-/** @type {(name: "editLists" | "editFollow" | "editNote" | "editMute" | "toggleFeatured", account: Account, relation: Relation) => () => void} */
+/** @type {(name: "editLists" | "editFollow" | "editNote" | "editMute" | "toggleFeatured" | "toggleDomainBlock", account: Account, relation: Relation) => () => void} */
 const open = (name, account, relation) => () =>
   loadModule(() => import("./account.js")).then((actions) => actions[name](account, relation), () => notice.set(NOT_LOADED));
 
@@ -33,6 +34,13 @@ export const accountItems = (account, relation) => [
 
 /** @type {(account: Account, relation: Relation) => unknown[]} */
 export const timedMuteItem = (account, relation) => ["moon", t("Mute with options"), open("editMute", account, relation)];
+
+/** @type {(account: Account, relation: Relation) => unknown[]} */
+export function domainItems(account, relation) {
+  const domain = serverOf(account);
+  const label = relation.domain_blocking ? t("Unblock {domain}", { domain }) : t("Block {domain}", { domain });
+  return domain ? [["globe", label, open("toggleDomainBlock", account, relation)]] : [];
+}
 
 /** @param {{ id: string, muted: boolean }} status */
 export function threadItem({ id, muted }) {

@@ -338,4 +338,6 @@ export default {
   "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "حذف هذا المنشور وتحريره كمنشور جديد؟ سيفقد إعجاباته وتعزيزاته وردوده.",
   "Draft of a deleted post": "مسودة منشور محذوف",
   "Show media": "إظهار الوسائط",
+  "Block {domain}": "حظر {domain}",
+  "Unblock {domain}": "إلغاء حظر {domain}",
 };

@@ -338,4 +338,6 @@ export default {
   "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "Diesen Beitrag löschen und als neuen bearbeiten? Er verliert seine Likes, Boosts und Antworten.",
   "Draft of a deleted post": "Entwurf eines gelöschten Beitrags",
   "Show media": "Medien anzeigen",
+  "Block {domain}": "{domain} blockieren",
+  "Unblock {domain}": "{domain} nicht mehr blockieren",
 };

@@ -338,4 +338,6 @@ export default {
   "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "¿Eliminar esta publicación y editarla como nueva? Perderá sus me gusta, impulsos y respuestas.",
   "Draft of a deleted post": "Borrador de una publicación eliminada",
   "Show media": "Mostrar multimedia",
+  "Block {domain}": "Bloquear {domain}",
+  "Unblock {domain}": "Desbloquear {domain}",
 };

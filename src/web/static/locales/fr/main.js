@@ -338,4 +338,6 @@ export default {
   "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "Supprimer cette publication et la réécrire ? Elle perd ses mentions J’aime, ses partages et ses réponses.",
   "Draft of a deleted post": "Brouillon d’une publication supprimée",
   "Show media": "Afficher les médias",
+  "Block {domain}": "Bloquer {domain}",
+  "Unblock {domain}": "Débloquer {domain}",
 };

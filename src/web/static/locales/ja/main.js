@@ -338,4 +338,6 @@ export default {
   "Delete this post and edit it as a new one? It loses its likes, boosts and replies.": "この投稿を削除し、新しい投稿として編集しますか？いいね、ブースト、返信は失われます。",
   "Draft of a deleted post": "削除した投稿の下書き",
   "Show media": "メディアを表示",
+  "Block {domain}": "{domain} をブロック",
+  "Unblock {domain}": "{domain} のブロックを解除",
 };

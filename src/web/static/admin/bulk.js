@@ -1,0 +1,119 @@
+// A list of accounts with a selection, the actions on that, and their undo.
+
+import { html, useEffect, useRef, useState } from "../vendor/preact-htm.js";
+import { get, post } from "../api.js";
+import { Placeholders } from "../components/placeholders.js";
+import { confirm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
+import { repeatWhileVisible } from "../lib/refresh.js";
+import { focusTitle } from "../site/site.js";
+import { shortTime } from "../time.js";
+import { renderAccount } from "./accounts.js";
+import { Action, attempt, useLoaded } from "./parts.js";
+
+const ACTIONS = "/api/gaggle/admin/bulk_actions";
+const REREAD_EVERY = 1_000;
+
+/** @typedef {{ id: string, type: string, text: string, created_at: string, total: number, done: number, undone: boolean, finished: boolean }} BulkAction */
+
+/**
+ * @typedef {object} Selection
+ * @property {{ count: number, max_id: string } | null} all Set if every match is selected. Its `max_id` keeps later accounts out.
+ * @property {string[]} ids The selected accounts or, with `all`, the exceptions.
+ */
+
+/** @type {Selection} */
+const NOTHING = { all: null, ids: [] };
+
+/** @type {Record<string, string>} */
+const LABELS = { suspend: t("Suspend"), silence: t("Silence"), unsuspend: t("Unsuspend"), unsilence: t("Unsilence"), reject: t("Reject") };
+
+/** @type {Record<string, string[]>} The actions for the accounts in each state. */
+const TYPES = { "": ["silence", "suspend"], pending: ["reject"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
+
+/** @type {(action: BulkAction, onChange: () => unknown) => unknown} */
+function actionRow({ id, type, text, created_at: at, total, done, undone, finished }, onChange) {
+  const end = undone ? "undone" : "finished";
+  return html`<div class="admin-bulk" key=${id} data-bulk=${finished ? end : "running"}>
+    <p>
+      <b>${LABELS[type]}</b> · ${t("Accounts: {count}", { count: total })} ${undone && finished && html`<span class="tag">${t("Undone")}</span>`}<br />
+      <span class="acct">${shortTime(at)}${text && html` · <bdi>${text}</bdi>`}</span>
+    </p>
+    ${!finished && html`<progress aria-label=${undone ? t("Undo") : LABELS[type]} value=${done} max=${total} />`}
+    ${!undone && html`<${Action} name="undo-bulk" send=${() => post(`${ACTIONS}/${id}/undo`)} done=${t("Saved.")} onDone=${onChange}>${t("Undo")}<//>`}
+  </div>`;
+}
+
+/** @param {{ actions: BulkAction[], more: (() => unknown) | null, onChange: () => unknown }} props */
+const PastActions = ({ actions: [latest, ...earlier], more, onChange }) =>
+  html`<section class="admin-bar" aria-label=${t("Bulk actions")}>
+    ${actionRow(latest, onChange)}
+    ${
+      earlier.length > 0 &&
+      html`<details>
+        <summary>${t("Earlier bulk actions")}</summary>
+        ${earlier.map((action) => actionRow(action, onChange))} ${more && html`<button class="quiet-button" onClick=${more}>${t("Show more")}</button>`}
+      </details>`
+    }
+  </section>`;
+
+/** @param {{ parameters: string, selection: Selection, select: (selection: Selection) => void, onChange: () => unknown }} props */
+function Toolbar({ parameters, selection: { all, ids }, select, onChange }) {
+  const [isBusy, setBusy] = useState(false);
+  const message = useRef(null);
+  const count = all ? all.count - ids.length : ids.length;
+  const selectAll = () => attempt(get(`/api/gaggle/admin/selection?${parameters}`).then((found) => select({ all: found, ids: [] })), "");
+  /** @param {string} type */
+  const send = async (type) => {
+    const accounts = all ? { all: true, max_id: all.max_id, except_ids: ids } : { account_ids: ids };
+    setBusy(true);
+    if (await attempt(post(`${ACTIONS}?${parameters}`, { type, text: message.current?.value, ...accounts }), t("Saved."))) select(NOTHING);
+    setBusy(false);
+    focusTitle();
+    onChange();
+  };
+  /** @param {string} type */
+  const act = (type) => (all && !parameters ? confirm(t("No filter is set. Apply this to every account?"), LABELS[type], () => send(type)) : send(type));
+  const types = TYPES[new URLSearchParams(parameters).get("status") ?? ""] ?? TYPES[""];
+  return html`<div class="form admin-bar">
+    <div class="admin-actions">
+      <button class="quiet-button" data-action="select-all" onClick=${all ? () => select(NOTHING) : selectAll}>${all ? t("Select none") : t("Select all that match")}</button>
+      <span role="status">${count > 0 && t("Selected: {count}", { count })}</span>
+    </div>
+    ${count > 0 && types.includes("suspend") && html`<label>${t("Message to the users (optional)")} <input ref=${message} name="bulk-reason" maxlength="500" dir="auto" /></label>`}
+    ${count > 0 && html`<div class="admin-actions">${types.map((type) => html`<button class="button danger" data-action="bulk-${type}" disabled=${isBusy} onClick=${() => act(type)}>${LABELS[type]}</button>`)}</div>`}
+  </div>`;
+}
+
+/** @param {{ parameters: string }} props The query string of the filter. */
+export function Selectable({ parameters }) {
+  const [accounts, reload, error, more] = useLoaded(`/api/v2/admin/accounts?limit=40&${parameters}`);
+  const [actions = [], reloadActions, , moreActions] = useLoaded(`${ACTIONS}?limit=10`);
+  const [selection, select] = useState(NOTHING);
+  const isRunning = actions.some((/** @type {BulkAction} */ action) => !action.finished);
+  useEffect(() => {
+    if (!isRunning) return undefined;
+    const stop = repeatWhileVisible(REREAD_EVERY, reloadActions);
+    return () => (stop(), reload());
+  }, [isRunning]);
+  const onChange = () => Promise.all([reload(), reloadActions()]);
+  /** @param {import("./accounts.js").AdminAccount} account */
+  const row = (account) => {
+    const { all, ids } = /** @type {Selection} */ (selection);
+    const isListed = ids.includes(account.id);
+    const toggle = () => select({ all, ids: isListed ? ids.filter((id) => id !== account.id) : [...ids, account.id] });
+    return html`<li key=${account.id}>
+      <input type="checkbox" aria-label=${t("Select @{name}", { name: account.account.acct })} checked=${isListed !== Boolean(all)} onChange=${toggle} />
+      ${renderAccount(account, reload)}
+    </li>`;
+  };
+  if (error) return html`<p class="empty" role="alert">${error}</p>`;
+  if (!accounts) return html`<${Placeholders} rows=${3} />`;
+  return html`${actions.length > 0 && html`<${PastActions} actions=${actions} more=${moreActions} onChange=${onChange} />`}
+    ${
+      accounts.length === 0
+        ? html`<p class="empty">${t("No accounts match.")}</p>`
+        : html`<${Toolbar} parameters=${parameters} selection=${selection} select=${select} onChange=${onChange} /><ul class="admin-list admin-selectable">${accounts.map(row)}</ul>`
+    }
+    ${more && html`<p class="empty"><button class="quiet-button" onClick=${more}>${t("Show more")}</button></p>`}`;
+}
