@@ -7,11 +7,13 @@ mod content;
 mod conversations;
 mod drill;
 mod everyday;
+mod followers;
 mod identity;
 mod media;
 mod moves;
 mod outages;
 mod peer;
+mod sending;
 
 use std::fmt::Debug;
 use std::thread::sleep;

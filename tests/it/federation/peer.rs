@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::IntoResponse;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::{id_of, resolve, send, until};
 use gaggle_federation::PUBLIC;
-use gaggle_federation::signature::{SigningKey, sign};
+use gaggle_federation::signature::{SigningKey, sign, sign_with};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 
@@ -32,7 +32,10 @@ pub(super) enum Served {
 struct State {
     served: BTreeMap<String, Served>,
     inbox: Vec<Value>,
-    is_unavailable: bool,
+    /// The status with which it rejects all deliveries.
+    refusal: Option<StatusCode>,
+    /// The headers of each delivery, by the id of its activity.
+    headers: BTreeMap<String, HeaderMap>,
 }
 
 pub(super) struct Peer {
@@ -65,13 +68,22 @@ pub(super) fn path(status: &Value, end: &str) -> String {
     format!("/api/v1/statuses/{}{end}", text(&status["id"]))
 }
 
-async fn respond(state: Arc<Mutex<State>>, method: Method, uri: Uri, body: String) -> axum::response::Response {
+async fn respond(
+    state: Arc<Mutex<State>>,
+    method: Method,
+    uri: Uri,
+    headers: HeaderMap,
+    body: String,
+) -> axum::response::Response {
     if method == Method::POST {
         let mut state = state.lock().unwrap();
-        if state.is_unavailable {
-            return StatusCode::SERVICE_UNAVAILABLE.into_response();
+        if let Some(status) = state.refusal {
+            let pause = if status == StatusCode::TOO_MANY_REQUESTS { "3600" } else { "0" };
+            return (status, [("retry-after", pause)]).into_response();
         }
-        state.inbox.push(serde_json::from_str(&body).unwrap());
+        let activity: Value = serde_json::from_str(&body).unwrap();
+        state.headers.insert(text(&activity["id"]), headers);
+        state.inbox.push(activity);
         return StatusCode::ACCEPTED.into_response();
     }
     loop {
@@ -94,7 +106,8 @@ impl Peer {
         let (domain, state, mut server) =
             (listener.local_addr().unwrap().to_string(), Arc::<Mutex<State>>::default(), JoinSet::new());
         let shared = Arc::clone(&state);
-        let routes = axum::Router::new().fallback(move |method, uri, body| respond(shared, method, uri, body));
+        let routes =
+            axum::Router::new().fallback(move |method, uri, headers, body| respond(shared, method, uri, headers, body));
         server.spawn(axum::serve(listener, routes).into_future());
         Self { domain, site: App::at(vec![gateway], ""), state, ids: AtomicU32::new(0), _server: server }
     }
@@ -118,9 +131,14 @@ impl Peer {
 
     /// Rejects all deliveries with 503 until `outage` returns.
     pub(super) fn unavailable_during(&self, outage: impl FnOnce()) {
-        self.state.lock().unwrap().is_unavailable = true;
+        self.refusing_during(503, outage);
+    }
+
+    /// Rejects all deliveries with a status until `outage` returns. With 429, it asks for a pause of an hour.
+    pub(super) fn refusing_during(&self, status: u16, outage: impl FnOnce()) {
+        self.state.lock().unwrap().refusal = StatusCode::from_u16(status).ok();
         outage();
-        self.state.lock().unwrap().is_unavailable = false;
+        self.state.lock().unwrap().refusal = None;
     }
 
     /// Serves a document at its id.
@@ -171,11 +189,23 @@ impl Peer {
 
     /// Completes, signs and delivers an activity.
     pub(super) fn deliver(&self, name: &str, activity: Value) -> Value {
+        self.deliver_with(name, activity, None)
+    }
+
+    /// [`Self::deliver`], perhaps with a further signed header.
+    pub(super) fn deliver_with(&self, name: &str, activity: Value, further: Option<(&'static str, String)>) -> Value {
         let activity = with(json!({"id": self.new_id(name), "actor": self.url(name), "to": PUBLIC}), activity);
         let (inbox, body) = (format!("http://{}/inbox", self.site.gateways[0]), activity.to_string());
         let now = jiff::Timestamp::now().as_second().unsigned_abs();
-        let headers =
-            sign(&KEY, &self.url(&format!("{name}#key")), "POST", &inbox.parse().unwrap(), Some(body.as_bytes()), now);
+        let headers = sign_with(
+            &KEY,
+            &self.url(&format!("{name}#key")),
+            "POST",
+            &inbox.parse().unwrap(),
+            Some(body.as_bytes()),
+            now,
+            further,
+        );
         let request =
             headers.into_iter().fold(self.site.agent.post(inbox), |request, (name, value)| request.header(name, value));
         let mut response = request.send(body).unwrap();
@@ -190,6 +220,26 @@ impl Peer {
         until(Some(kind), || position().map(|_| kind));
         let at = position().unwrap();
         self.state.lock().unwrap().inbox.drain(..=at).next_back().unwrap()
+    }
+
+    /// The types of the activities in the inbox, the oldest first.
+    pub(super) fn received(&self) -> Vec<String> {
+        self.state.lock().unwrap().inbox.iter().map(|activity| text(&activity["type"])).collect()
+    }
+
+    /// A header of the request that has delivered an activity.
+    pub(super) fn header(&self, activity: &Value, name: &str) -> Option<String> {
+        Some(self.state.lock().unwrap().headers[&text(&activity["id"])].get(name)?.to_str().unwrap().to_owned())
+    }
+
+    /// A document of the site, fetched with an account's signature.
+    pub(super) fn fetch_as(&self, name: &str, url: &str) -> Value {
+        let now = jiff::Timestamp::now().as_second().unsigned_abs();
+        let headers = sign(&KEY, &self.url(&format!("{name}#key")), "GET", &url.parse().unwrap(), None, now);
+        let request = self.site.agent.get(url).header("accept", "application/activity+json");
+        let mut response =
+            headers.into_iter().fold(request, |request, (name, value)| request.header(name, value)).call().unwrap();
+        serde_json::from_str(&response.body_mut().read_to_string().unwrap()).unwrap()
     }
 
     /// A document of the site.

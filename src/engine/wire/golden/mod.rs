@@ -13,6 +13,7 @@ mod v12;
 mod v13;
 mod v13_federation;
 mod v14;
+mod v14_delivery;
 mod v5;
 mod v6;
 mod v7;

@@ -1,0 +1,31 @@
+//! Golden bytes of what version 14 adds to delivery.
+
+use super::{check, sample};
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::delivery::{DeliveryRetry, Follower, Recipient};
+use gaggle_protocol::model::federation::{Activity, FederationQuery, Outgoing, ServerId};
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::relay::{Relay, RelayState};
+
+#[test]
+fn delivery_in_version_14_has_its_golden_bytes() {
+    let user = UserId([7; 16]);
+    let outgoing = || Box::new(Outgoing::new(user, Activity::Move, Vec::new(), Wall(5)));
+    let (state, publish_to) = (RelayState::Accepted, Some("i".into()));
+    let samples = vec![
+        sample("Collections", [Collection::DeliveryRetry, Collection::Fetched]),
+        sample("DeliveryRetry", Value::of(&DeliveryRetry { server: ServerId(1), id: user })),
+        sample("Follower", Value::of(&Follower { user, uri: "u".into(), requested_at: Hlc(5), is_pending: true })),
+        sample("Recipient", Value::of(&Recipient { inbox: "i".into(), blocked: Some(("u".into(), "h".into())) })),
+        sample(
+            "Relay",
+            Value::of(&Relay { url: "u".into(), follow: user, state, actor: None, error: None, publish_to }),
+        ),
+        sample("Query.Recipients", Value::of(&FederationQuery::Recipients(outgoing(), Some(user)))),
+        sample("Query.Current", Value::of(&FederationQuery::Current(outgoing()))),
+        sample("Query.Followers", Value::of(&FederationQuery::Followers(user, Some(user)))),
+    ];
+    check("wire-14-delivery.txt", samples);
+}
