@@ -175,6 +175,8 @@ export function Settings() {
       <${Silenced} title=${t("Muted users")} list="mutes" action="unmute" text=${t("Unmute")} />
       <${Silenced} title=${t("Blocked users")} list="blocks" action="unblock" text=${t("Unblock")} />
       ${canMove && html`<${DomainBlocks} />`}
+      <a class="view-link" href="/settings/severed">${icon("block")} ${t("Cut follows")}</a>
+      <a class="view-link" href="/settings/standing">${icon("shield")} ${t("Moderation decisions")}</a>
     <//>
     <${Group} name="notifications">
       <${Push} />

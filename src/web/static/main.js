@@ -21,7 +21,7 @@ import { keepPostsCurrent } from "./lib/refresh.js";
 import { Feed, listAt, useList, useOwnPosts } from "./lists.js";
 import { follow, isLive } from "./live.js";
 import { Login, findService, isPublic, service } from "./login.js";
-import { findMe, leaving, me, setMe } from "./me.js";
+import { findMe, leaving, me, setMe, suspension } from "./me.js";
 import { loadReading } from "./lib/reading.js";
 import { useUnreadConversations, watchConversations } from "./messages/conversations.js";
 import { deliver, useOutbox } from "./outbox.js";
@@ -43,6 +43,7 @@ const view = (load, name) => onDemand(load, name, ViewPlaceholder);
 
 const About = view(() => import("./site/about.js"));
 const Administration = view(() => import("./admin/view.js"));
+const Decisions = view(() => import("./standing/view.js"));
 const Explore = view(() => import("./explore/view.js"));
 const Filters = view(() => import("./personal/filters.js"));
 const Interaction = view(() => import("./federation/visitors.js"), "Interaction");
@@ -57,6 +58,8 @@ const Search = view(() => import("./search.js"), "Search");
 const Settings = view(() => import("./access.js"), "Settings");
 const Policy = view(() => import("./site/about.js"), "Policy");
 const Share = view(() => import("./federation/visitors.js"), "Share");
+const Severed = view(() => import("./standing/severed.js"));
+const Suspended = view(() => import("./standing/view.js"), "Suspended");
 const Tag = view(() => import("./tag.js"), "Tag");
 const Thread = view(() => import("./thread.js"), "Thread");
 const Incidents = onDemand(() => import("./status/banner.js"));
@@ -109,6 +112,12 @@ function Everybody() {
   <//>`;
 }
 
+/** @param {{ children?: unknown }} props The login form, or the page of a suspended user. */
+function Entry({ children }) {
+  const standing = useSignal(suspension);
+  return standing ? html`<${Suspended} of=${standing} />` : html`<${Login}>${children}<//>`;
+}
+
 const never = () => false;
 
 /** What one has marked. */
@@ -126,7 +135,7 @@ function open({ path, query, key }, account, mayRead, isKnown) {
   if (!isKnown) return [t("Welcome"), html`<${ViewPlaceholder} />`];
   if (path === "/about") return [t("About"), html`<${About} />`];
   if (path === "/privacy-policy" || path === "/terms-of-service") return [t("About"), html`<${Policy} key=${path} path=${path} />`];
-  if (!mayRead) return [t("Welcome"), html`<${Login} />`];
+  if (!mayRead) return [t("Welcome"), html`<${Entry} />`];
   const [, name, part] = /^\/@([^/]+)(?:\/(.+))?$/.exec(path.toLowerCase()) ?? [];
   // A permanent link has a case-sensitive slug instead of a numeric id.
   const [, slug] = /^\/@[^/]+\/([0-9a-f]{32}[-_][\w-]+)$/.exec(path) ?? [];
@@ -143,7 +152,7 @@ function open({ path, query, key }, account, mayRead, isKnown) {
     case "/search":
       return [t("Search"), html`<${Search} key=${key} text=${query.get("q") ?? ""} />`];
   }
-  if (!account) return [t("Welcome"), html`<${Login}><${Everybody} /><//>`];
+  if (!account) return [t("Welcome"), html`<${Entry}><${Everybody} /><//>`];
   if (/^\/admin(\/|$)/.test(path)) return [t("Administration"), html`<${Administration} />`];
   const marked = MARKED[path];
   if (marked) return [marked.title, html`<${Timeline} key=${path} isMine=${never} ...${marked} />`];
@@ -170,6 +179,10 @@ function open({ path, query, key }, account, mayRead, isKnown) {
       return [t("Cluster status"), html`<${Mesh} />`];
     case "/settings":
       return [t("Settings"), html`<${Settings} />`];
+    case "/settings/standing":
+      return [t("Settings"), html`<${Decisions} />`];
+    case "/settings/severed":
+      return [t("Settings"), html`<${Severed} />`];
     case "/":
     case "/signup":
       return [t("Home"), html`<${Home} />`];

@@ -32,6 +32,9 @@ export function setLeaving(state) {
 /** Why this browser was logged out. */
 export const loggedOut = new Signal("");
 
+/** The standing of the suspended account whose session this browser has, or `null`. */
+export const suspension = new Signal(null);
+
 /** Whether only an unreachable host can know the cookie. The user may log in again meanwhile, and the session may still resume. */
 let isUndecided = false;
 const RECHECK = 3_000;
@@ -76,6 +79,7 @@ export async function findMe(reason = t("You have been logged out.")) {
     const account = await fetchMe();
     isUndecided = false;
     loggedOut.set("");
+    suspension.set(null);
     setMe(account);
   } catch (error) {
     if (check !== checks && error.reason === "unknown_token") return;
@@ -86,6 +90,9 @@ export async function findMe(reason = t("You have been logged out.")) {
       return setMe(null);
     }
     if (me.value && error.status !== 401 && error.status !== 403) return;
+    const standing = error.status === 403 && (await get("/api/gaggle/standing", { "X-Account": "" }).catch(() => null));
+    if (standing !== false && check !== checks) return;
+    suspension.set(standing?.suspended ? standing : null);
     // The browser keeps its token: whoever has no password and was suspended by mistake has nothing else to come back with.
     loggedOut.set(error.status === 401 ? reason : error.message);
     setMe(null);
@@ -101,7 +108,11 @@ function enter(username, proof) {
 
 /** `proof` is a password, or a code from another device. */
 export async function logIn(name, proof) {
-  await enter(name, proof);
+  await enter(name, proof).catch(async (error) => {
+    // A suspended user is rejected, but gets a session.
+    if (error.status === 403) await findMe("");
+    throw error;
+  });
   setLeaving(null);
   await findMe();
 }

@@ -244,6 +244,10 @@ function Posts({ account, withReplies, onlyMedia, tagged }) {
   `;
 }
 
+/** @param {{ acct: string }} props It has no profile, so its row leads to the page where it can be removed. */
+const SuspendedFollower = ({ acct }) =>
+  html`<article tabindex="-1" aria-label="@${acct}"><a class="view-link" href="/settings/severed"><b dir="ltr">@${acct}</b> ${t("Account suspended")}</a></article>`;
+
 function Related({ account, kind }) {
   const list = useList(`/api/v1/accounts/${account.id}/${kind}`, { keep: keepPerson });
   const empty = kind === "followers" ? t("No followers yet.") : t("Not following anyone yet.");
@@ -252,7 +256,7 @@ function Related({ account, kind }) {
     list=${list}
     label=${kind === "followers" ? t("Followers") : t("Follows")}
     noun="account"
-    render=${(acct) => html`<${PersonOf} acct=${acct} />`}
+    render=${(acct) => html`<${personOf(acct).suspended ? SuspendedFollower : PersonOf} acct=${acct} />`}
     empty=${empty}
   />`;
 }

@@ -82,6 +82,8 @@ const UI_PATHS: &[&str] = &[
     "/scheduled",
     "/search",
     "/settings",
+    "/settings/severed",
+    "/settings/standing",
     "/share",
     "/signup",
     "/terms-of-service",

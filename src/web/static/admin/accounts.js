@@ -56,7 +56,7 @@ function measuresFor({ of, reportId }) {
   if (!outranks(of)) return [];
   const [path, name] = [`/api/v1/admin/accounts/${of.id}`, of.account.acct];
   /** @type {(type: string) => Measure["send"]} */
-  const action = (type) => (text, resolves) => post(`${path}/action`, { type, text, warn: type === "none", report_id: resolves ? reportId : undefined });
+  const action = (type) => (text, resolves) => post(`${path}/action`, { type, text, warn: type === "none", send_email_notification: true, report_id: resolves ? reportId : undefined });
   const warn = {
     name: "warn",
     sign: "warning",

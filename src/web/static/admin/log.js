@@ -9,6 +9,7 @@ import { Handle, Listing } from "./parts.js";
 const ACTIONS = {
   add_emoji: (names) => rich("{by} added an emoji", names),
   approve_account: (names) => rich("{by} approved the sign-up of {name}", names),
+  approve_appeal: (names) => rich("{by} approved an appeal by {name}", names),
   assign_report: (names) => rich("{by} took a report about {name}", names),
   change_icon: (names) => rich("{by} changed the icon", names),
   change_setting: (names) => rich("{by} changed a setting", names),
@@ -28,6 +29,7 @@ const ACTIONS = {
   import_domain_blocks: (names) => rich("{by} imported domain blocks", names),
   reject_account: (names) => rich("{by} rejected a sign-up", names),
   reject_accounts: (names) => rich("{by} rejected sign-ups", names),
+  reject_appeal: (names) => rich("{by} rejected an appeal by {name}", names),
   remove_emoji: (names) => rich("{by} removed an emoji", names),
   remove_icon: (names) => rich("{by} restored the built-in icon", names),
   remove_post: (names) => rich("{by} removed a post by {name}", names),

@@ -21,7 +21,7 @@ export function ModeratedPost({ status, isRemoved, isHidden = isRemoved, onChang
   const actions = html`<div class="admin-actions">
     <${Action}
       name=${isRemoved ? "restore" : "remove"}
-      send=${() => (isRemoved ? remove(path) : put(path, {}))}
+      send=${() => (isRemoved ? remove(path) : put(path, { send_email_notification: true }))}
       done=${isRemoved ? t("Post restored.") : t("Post removed.")}
       onDone=${onChange}
     >

@@ -40,6 +40,13 @@ function Texts({ saved }) {
       ([name, label, attributes]) =>
         html`<label>${label} <${attributes.rows ? "textarea" : "input"} name=${name} dir="auto" defaultValue=${saved[name]} ...${attributes} /></label>`,
     )}
+    <label>
+      ${t("The list of blocked servers")}
+      <select name="publish_blocks">
+        <option value="">${t("Only admins see it")}</option>
+        <option value="true" defaultSelected=${Boolean(saved.publish_blocks)}>${t("Public, with full domains and public comments")}</option>
+      </select>
+    </label>
     ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
     <button class="button" data-action="save-site" disabled=${isBusy}>${t("Save")}</button>
   </form>`;

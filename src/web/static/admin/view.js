@@ -14,6 +14,7 @@ import "./parts.js";
 /** @type {Record<string, { title: string, View: Function, isForAdmins?: boolean }>} */
 const SECTIONS = {
   reports: { title: t("Reports"), View: onDemand(() => import("./reports.js")) },
+  appeals: { title: t("Appeals"), View: onDemand(() => import("./appeals.js")) },
   accounts: { title: t("Accounts"), View: onDemand(() => import("./account-list.js")) },
   invites: { title: t("Invites"), View: onDemand(() => import("./invites.js")) },
   removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },

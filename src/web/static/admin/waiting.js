@@ -12,6 +12,7 @@ const COUNT_MAX = 10;
 const QUEUES = [
   [`/api/v1/admin/reports?resolved=false&limit=${COUNT_MAX}`, (count) => t("{count} open report|{count} open reports", { count }), "/admin/reports"],
   ["/api/v2/admin/accounts?status=pending", (count) => t("{count} pending sign-up|{count} pending sign-ups", { count }), "/admin/invites"],
+  [`/api/gaggle/admin/appeals?limit=${COUNT_MAX}`, (count) => t("Open appeals: {count}", { count }), "/admin/appeals"],
 ];
 
 /** Links to the queues that are not empty. No stream reports them, so they are read again when the window gets the focus. */

@@ -37,7 +37,7 @@ const INTERRUPTED = t("The connection was lost. Import the file again to continu
 const LISTS = { follows: t("Follows"), lists: t("Lists"), blocks: t("Blocks"), mutes: t("Mutes"), bookmarks: t("Bookmarks"), domains: t("Blocked domains") };
 
 const DOWNLOADS = [
-  ["archive.zip", t("Posts and media")],
+  ["archive.zip", t("Download everything")],
   ["following_accounts.csv", t("Follows")],
   ["lists.csv", t("Lists")],
   ["blocked_accounts.csv", t("Blocks")],

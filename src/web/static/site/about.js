@@ -33,6 +33,15 @@ export const Policy = ({ path }) =>
   html`<${Top} title=${t("About")} hasBack />
     <${Document} title=${path === "/privacy-policy" ? t("Privacy") : t("Terms of service")} name=${path.slice(1).replaceAll("-", "_")} />`;
 
+/** The servers that the site blocks, if it publishes them. */
+function Blocks() {
+  const [blocks = []] = useLoaded("/api/v1/instance/domain_blocks");
+  /** @param {{ domain: string, severity: string, comment: string | null }} block */
+  const row = ({ domain, severity, comment }) =>
+    html`<li key=${domain}><b dir="ltr">${domain}</b> <span class="tag">${severity === "silence" ? t("Silenced") : t("Suspended")}</span> <span dir="auto">${comment}</span></li>`;
+  return blocks.length > 0 && html`<details><summary>${t("The list of blocked servers")}</summary><ul>${blocks.map(row)}</ul></details>`;
+}
+
 export default function About() {
   const [instance, , error] = useLoaded("/api/v2/instance");
   /** @type {import("./announcements.js").Announcement[]} */
@@ -51,6 +60,7 @@ export default function About() {
       html`<section class="settings prose" data-about="federation">
         <h2>${t("Federation")}</h2>
         <p>${t("This site exchanges posts with other servers through ActivityPub. They receive profiles and the posts that their users may see, direct messages included, and can keep copies. Local-only posts are not sent.")}</p>
+        <${Blocks} />
       </section>`
     }
     ${rules.length > 0 && html`<section class="settings prose"><h2>${t("Rules")}</h2><ol>${rules.map(({ text }) => html`<li dir="auto">${text}</li>`)}</ol></section>`}

@@ -65,8 +65,8 @@ export function ReportForm({ account, status }) {
 
 /** @param {{ status: Status }} props */
 export function RemoveForm({ status }) {
-  const { onSubmit, isBusy, error } = useForm(async () => {
-    await put(`/api/gaggle/admin/removed/${status.id}`, {});
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
+    await put(`/api/gaggle/admin/removed/${status.id}`, { text: new FormData(form).get("reason"), send_email_notification: true });
     closeDialog();
     forgetPost(status.id);
     focusTitle();
@@ -74,6 +74,7 @@ export function RemoveForm({ status }) {
   });
   return html`<form class="form" onSubmit=${onSubmit}>
     <p>${t("It will be hidden from everybody. You can restore it under Administration.")}</p>
+    ${!status.account.acct.includes("@") && html`<label>${t("Message to the user")} <input name="reason" maxlength="500" dir="auto" /></label>`}
     ${error && html`<p role="alert">${error}</p>`}
     <button class="button danger" data-action="confirm" disabled=${isBusy}>${t("Remove")}</button>
   </form>`;
