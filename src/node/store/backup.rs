@@ -35,7 +35,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_engine::replica::log::missing_entries;
 use gaggle_engine::service::commit::{self, StoreState};
-use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_engine::service::rows::{Rows, Table, Walk};
 use gaggle_engine::service::tables::Tables;
 use gaggle_engine::service::{DigestSum, digest_of, search_index};
 use gaggle_engine::social::uploads;
@@ -174,6 +174,26 @@ impl<W: Write> Writer<W> {
         Ok(())
     }
 
+    /// Writes a table without its derived rows. It seeks past those, because they take a fifth of the store.
+    fn table(&mut self, rows: &dyn Rows, table: Table, is_cancelled: &dyn Fn() -> bool) -> Result<(), CreateError> {
+        let (mut next, mut result) = (Some(Vec::new()), Ok(()));
+        while let Some(from) = next.take() {
+            rows.ascend(table, &from, &[], &mut |key, value| {
+                if let Some(first) = key.first().filter(|first| search_index::has_row(table, &[**first])) {
+                    next = first.checked_add(1).map(|after| vec![after]);
+                    return Walk::Stop;
+                }
+                if is_cancelled() {
+                    result = Err(CreateError::Cancelled);
+                } else if !search_index::has_row(table, key) {
+                    result = self.row(table, key, value).map_err(CreateError::Io);
+                }
+                if result.is_ok() { Walk::On } else { Walk::Stop }
+            });
+        }
+        result
+    }
+
     fn end(mut self) -> io::Result<W> {
         self.flush()?;
         let body = [&[END][..], &self.rows.to_be_bytes()].concat();
@@ -228,18 +248,7 @@ pub(crate) fn write_backup_with_files<W: Write>(
             }
             let mut writer = Writer::begin(out, &head, if needed.is_empty() { VERSION_ROWS_ONLY } else { VERSION })?;
             for table in Table::ALL {
-                let mut step = Ok(());
-                rows.ascend(table, &[], &[], &mut |key, value| {
-                    if search_index::has_row(table, key) {
-                        return Walk::On;
-                    }
-                    step = match is_cancelled() {
-                        true => Err(CreateError::Cancelled),
-                        false => writer.row(table, key, value).map_err(CreateError::Io),
-                    };
-                    if step.is_ok() { Walk::On } else { Walk::Stop }
-                });
-                step?;
+                writer.table(rows, table, is_cancelled)?;
             }
             Ok(writer)
         })();

@@ -43,6 +43,11 @@ pub(super) fn request(pages: &[Page]) {
     advise(pages, libc::MADV_WILLNEED);
 }
 
+/// Waits until sorted pages are read. Before Linux 5.14, it does nothing.
+pub(super) fn wait_for(pages: &[Page]) {
+    advise(pages, libc::MADV_POPULATE_READ);
+}
+
 /// Removes those of the sorted pages from the page cache that this process has read and no other has.
 pub(super) fn release(pages: &[Page]) {
     advise(pages, libc::MADV_PAGEOUT);
@@ -50,7 +55,7 @@ pub(super) fn release(pages: &[Page]) {
 
 fn advise(pages: &[Page], advice: c_int) {
     for run in pages.chunk_by(|one, next| one.0 + 1 == next.0).flat_map(|run| run.chunks(RUN_PAGES_MAX)) {
-        // SAFETY: The kernel checks the range, and neither of the two kinds of advice changes the contents of any memory.
+        // SAFETY: The kernel checks the range, and none of these kinds of advice changes the contents of any memory.
         unsafe { libc::madvise(run[0].address(), run.len() * page_size(), advice) };
     }
 }

@@ -6,6 +6,8 @@
 //!   fewer requests. After a reboot, that scan is the scrub.
 //! - Otherwise a walk towards the end of a table releases what it has requested, so that a backup does not evict the pages
 //!   that users need. Pages that were in memory before stay there.
+//! - Such a walk also widens its window, and reads across small gaps. A table's blocks are scattered, but among thousands of
+//!   them most have close neighbours, and rented disks limit requests more tightly than bytes.
 
 use std::cmp::Ordering;
 use std::collections::VecDeque;
@@ -24,6 +26,10 @@ use super::pages::{self, Page, RUN_PAGES_MAX};
 const SCAN_STEPS_MIN: usize = 4;
 /// The steps between two requests of a long scan. It stays one to two strides ahead.
 const STRIDE_MAX: usize = 64;
+/// The same for a walk over a whole table of a store on disk, if the machine has the memory.
+const WIDE_STRIDE_MAX: usize = 4_096;
+/// A wide stride reads two pages with one request if they are at most so far apart.
+const GAP_PAGES_MAX: usize = 12;
 /// The bytes of the file that are requested at once while it is loaded. A user's read may have to wait behind them.
 const LOAD_BYTES: u64 = 1 << 20;
 
@@ -50,6 +56,12 @@ impl Pager {
         (self.env.info().last_page_number as u64) < self.cached_pages
     }
 
+    /// The longest stride of a walk over a whole table.
+    fn wide_stride(&self) -> usize {
+        let pages = if self.fits() { 0 } else { self.cached_pages / 6 };
+        usize::try_from(pages).unwrap_or(usize::MAX).clamp(STRIDE_MAX, WIDE_STRIDE_MAX).next_power_of_two()
+    }
+
     fn start_loading(&self) {
         self.loader.get_or_init(|| {
             let file = self.env.try_clone_inner_file().ok()?;
@@ -72,11 +84,37 @@ fn load(file: &File) {
 }
 
 /// Requests those of the pages that are not in memory, and returns them in order.
-pub(super) fn fetch(mut wanted: Vec<Page>) -> Vec<Page> {
+pub(super) fn fetch(wanted: Vec<Page>) -> Vec<Page> {
+    let wanted = missing(wanted);
+    pages::request(&wanted);
+    wanted
+}
+
+/// [`fetch`] with fewer and larger requests. It waits for each batch, so that users' reads never queue behind many, and
+/// releases the pages of the gaps at once.
+fn fetch_across_gaps(wanted: Vec<Page>) -> Vec<Page> {
+    let wanted = missing(wanted);
+    for batch in wanted.chunks(2 * STRIDE_MAX) {
+        let gaps = missing(gaps_in(batch));
+        let mut all = [batch, &gaps].concat();
+        all.sort_unstable();
+        pages::request(&all);
+        pages::wait_for(&all);
+        pages::release(&gaps);
+    }
+    wanted
+}
+
+/// The pages between close neighbours among sorted ones.
+fn gaps_in(wanted: &[Page]) -> Vec<Page> {
+    let close = wanted.iter().zip(wanted.iter().skip(1)).filter(|(one, next)| next.0 - one.0 <= GAP_PAGES_MAX);
+    close.flat_map(|(one, next)| one.0 + 1..next.0).map(Page).collect()
+}
+
+fn missing(mut wanted: Vec<Page>) -> Vec<Page> {
     wanted.sort_unstable();
     wanted.dedup();
     wanted.retain(|page| page.is_on_disk());
-    pages::request(&wanted);
     wanted
 }
 
@@ -107,7 +145,8 @@ impl<'p> ReadAhead<'p> {
         start: &[u8],
         following: impl FnOnce() -> heed::Result<I>,
     ) -> heed::Result<()> {
-        let Some(steps) = self.advance(Page::of(start)) else { return Ok(()) };
+        let wide = self.pager.filter(|_| self.is_unbounded && self.step > STRIDE_MAX).map(Pager::wide_stride);
+        let Some(steps) = self.advance(Page::of(start), wide.unwrap_or(STRIDE_MAX)) else { return Ok(()) };
         let mut wanted = Vec::new();
         for (step, block) in (self.step + 1..=self.step + steps).zip(following()?) {
             // An error must end the walk, because LMDB rejects any further use of the transaction.
@@ -120,7 +159,7 @@ impl<'p> ReadAhead<'p> {
     /// The walk is at the plain row with this key.
     pub(super) fn at_row(&mut self, key: &[u8]) {
         let (before, page) = (self.page, Page::of(key));
-        let Some(steps) = self.advance(page) else { return };
+        let Some(steps) = self.advance(page, STRIDE_MAX) else { return };
         // Branch pages lie between consecutive leaves.
         let is_in_order = (before.0..before.0 + 4).contains(&page.0);
         if is_in_order || self.pager.is_some_and(Pager::fits) {
@@ -129,7 +168,7 @@ impl<'p> ReadAhead<'p> {
     }
 
     /// Moves to a page. If a request is due, returns the number of steps that it should cover.
-    fn advance(&mut self, page: Page) -> Option<usize> {
+    fn advance(&mut self, page: Page, stride_max: usize) -> Option<usize> {
         if std::mem::replace(&mut self.page, page) == page || self.pager.is_none() {
             return None;
         }
@@ -139,13 +178,13 @@ impl<'p> ReadAhead<'p> {
             self.borrowed.pop_front();
         }
         // The window grows with the walk, so one that stops early has requested at most twice what it has read.
-        let stride = (1_usize << self.step.ilog2()).clamp(SCAN_STEPS_MIN, 2 * STRIDE_MAX) / 2;
+        let stride = (1_usize << self.step.ilog2()).clamp(SCAN_STEPS_MIN, 2 * stride_max) / 2;
         (self.step >= SCAN_STEPS_MIN && self.step.is_multiple_of(stride)).then_some(2 * stride)
     }
 
     fn request(&mut self, steps: usize, wanted: Vec<Page>) {
         self.requested = self.step + steps;
-        let missing = fetch(wanted);
+        let missing = if steps > 2 * STRIDE_MAX { fetch_across_gaps(wanted) } else { fetch(wanted) };
         match self.pager.filter(|_| !missing.is_empty()) {
             Some(pager) if pager.fits() => pager.start_loading(),
             Some(_) if self.is_unbounded => self.borrowed.push_back((self.requested, missing)),
@@ -157,5 +196,16 @@ impl<'p> ReadAhead<'p> {
 impl Drop for ReadAhead<'_> {
     fn drop(&mut self) {
         self.borrowed.iter().for_each(|(_, borrowed)| pages::release(borrowed));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_small_gaps_are_read() {
+        assert_eq!(gaps_in(&[1, 2, 5, 6 + GAP_PAGES_MAX].map(Page)), [3, 4].map(Page));
+        assert_eq!(gaps_in(&[0, GAP_PAGES_MAX].map(Page)).len(), GAP_PAGES_MAX - 1);
     }
 }

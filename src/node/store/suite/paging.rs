@@ -78,8 +78,9 @@ fn a_scan_of_a_large_store_leaves_the_page_cache_as_it_was() {
     let mut core = rustix::thread::CpuSet::new();
     core.set(rustix::thread::sched_getcpu());
     rustix::thread::sched_setaffinity(None, &core).unwrap();
-    for plain_rows in [PACKED, PLAIN] {
-        let Some((store, _folder)) = cold(plain_rows, 0) else { return };
+    // With some memory, the strides are wide.
+    for (plain_rows, cached_bytes) in [(PACKED, 0), (PACKED, 2 << 20), (PLAIN, 0)] {
+        let Some((store, _folder)) = cold(plain_rows, cached_bytes) else { return };
         (3_000..3_300).for_each(|number| get(&store, number));
         let before = store.cached_pages();
         store.read(&mut |rows| assert_eq!(ascending(rows, Table::Posts, &[], &[]).len(), usize::from(ROWS))).unwrap();
