@@ -18,6 +18,10 @@ use gaggle_engine::service::rows::Table;
 /// The bytes of older rows that a transaction moves in each table.
 const STEP_BYTES: usize = 128 << 10;
 
+/// Records and derived rows stay plain up to so many times the usual number, which is some tens of megabytes. Their writes
+/// are scattered, so once they are packed, nearly each one compresses a group again.
+const SCATTERED_FACTOR: u64 = 64;
+
 /// The free space that packing needs. A long read, such as a backup, keeps the pages that a step frees, so the file can grow.
 pub(super) const PACKING_FREE_BYTES: u64 = 4 * gaggle_base::limits::DISK_RESERVE;
 
@@ -69,6 +73,8 @@ impl Dbs {
 impl Places {
     fn should_begin(self, txn: &RoTxn<'_>, plain_rows: Option<u64>, changes: usize) -> heed::Result<bool> {
         let max = plain_rows.filter(|_| self.stage == Stage::Unpacked && packed_prefix(self.table).is_some());
+        let is_scattered = matches!(self.table, Table::Meta | Table::Settings | Table::SettingsBySubject);
+        let max = max.map(|max| if is_scattered { max.saturating_mul(SCATTERED_FACTOR) } else { max });
         max.map_or(Ok(false), |max| Ok(self.count(txn)?.max(changes as u64) > max))
     }
 

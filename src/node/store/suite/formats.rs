@@ -207,7 +207,7 @@ fn format_1_can_be_read_and_written() {
 #[test]
 fn packed_rows_are_written_byte_for_byte() {
     let folder = tempfile::tempdir().unwrap();
-    let options = Options { journal: 0, packed_since: 0, plain_rows: 1, ..Options::default() };
+    let options = Options { journal: 0, packed_since: 0, plain_rows: 0, ..Options::default() };
     let store = LmdbStore::open_with(folder.path(), &identity(), options).unwrap();
     fill(&store);
     let line =

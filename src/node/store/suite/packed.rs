@@ -324,3 +324,17 @@ fn packed_rows_are_carved_out_of_the_file() {
     });
     assert!(found == rows);
 }
+
+#[test]
+fn records_stay_plain_for_longer_than_posts() {
+    let folder = tempfile::tempdir().unwrap();
+    let (store, tables) = (packing(folder.path(), 1), [Table::Posts, Table::Settings]);
+    for (count, plain) in [(64, [0, 64]), (65_u8, [0, 0])] {
+        let written = store.write(|rows| {
+            (0..count).for_each(|key| tables.iter().for_each(|table| rows.put(*table, &[key], b"row")));
+            Ok(())
+        });
+        written.unwrap();
+        assert_eq!(tables.map(|table| store.plain_rows(table)), plain);
+    }
+}
