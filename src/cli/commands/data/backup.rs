@@ -3,7 +3,9 @@
 mod automatic;
 mod place;
 
+use std::convert::Infallible;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value, json};
@@ -95,7 +97,13 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         }
     };
     let ours = work.clone();
-    let contents = cancellable(move |cancel| Ok(ours.perform(bucket.as_ref(), cancel).map_err(Error::from)?)).await?;
+    let working = cancellable(move |cancel| Ok(ours.perform(bucket.as_ref(), cancel).map_err(Error::from)?));
+    let contents = tokio::select! {
+        contents = working => contents,
+        never = show_progress(context) => match never {},
+    };
+    context.output.progress("");
+    let contents = contents?;
     if contents.missing_files > 0 {
         let message = format!("the backup lacks {} media files, which no reachable host had", contents.missing_files);
         context.output.notice("missing-media", &message);
@@ -107,6 +115,19 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         context.output.notice("restore", message);
     }
     context.output.print(work.to_json(&contents), &work.to_text(&contents))
+}
+
+/// Shows the bytes that this process has written and read. The store is mapped, so only the backup counts as read.
+async fn show_progress(context: &Context) -> Infallible {
+    loop {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let counters = std::fs::read_to_string("/proc/self/io").unwrap_or_default();
+        let bytes =
+            |name: &str| counters.lines().find_map(|line| line.strip_prefix(name)?.parse().ok()).map(bytes_text);
+        if let Some((written, read)) = bytes("wchar: ").zip(bytes("rchar: ")) {
+            context.output.progress(&format!("{written} written, {read} read and verified"));
+        }
+    }
 }
 
 /// An operation on a single backup file.

@@ -1,5 +1,5 @@
 //! The routine checks of a host's store, which its writer runs once a second: the scrub, the probe write, the size and the
-//! number of origins. They also advance the packing of older rows, and erase the journal.
+//! number of origins. They also advance the packing of older rows, erase the journal, and log the progress of long work.
 
 use std::io::{self, ErrorKind};
 use std::process::Stdio;
@@ -19,7 +19,8 @@ use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_engine::core::damage::Upkeep;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::service::commit;
-use gaggle_engine::service::rows::Walk;
+use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_engine::social::tables::build_progress;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_engine::wire::health::Alarm;
 use gaggle_net::LocalStatus;
@@ -27,6 +28,8 @@ use gaggle_net::tasks::spawn_blocking;
 
 /// Rounds between two passes of the scrub, and between two checks of the size and the history.
 const SLOW_ROUNDS: u64 = 5;
+/// Rounds between two reports of progress.
+const PROGRESS_ROUNDS: u64 = 10;
 /// The share of its size limit from which a store raises an alarm, and below which the alarm ends.
 const ALARM_PERCENT: (u64, u64) = (75, 70);
 
@@ -46,6 +49,8 @@ pub(in crate::runtime) struct Checks {
     is_nearly_full: bool,
     /// Whether the last round has left rows to pack.
     is_packing: bool,
+    /// The last report of progress. Work that has stalled is not reported again.
+    progress: Vec<String>,
     /// When the journal was last erased, and how far the log was truncated then.
     erased: (Wall, VersionVector),
     /// The last child that compared all rows with the digest.
@@ -63,6 +68,7 @@ impl Checks {
             next_pass: 0,
             is_nearly_full: false,
             is_packing: false,
+            progress: Vec::new(),
             erased: (Wall(0), VersionVector::new()),
             verifier: None,
         }
@@ -132,8 +138,26 @@ impl Checks {
             LocalStatus::get().set_alarms("origins", origins_alarm(scrub.held.len()).into_iter().collect());
             self.history.notify_one();
         }
+        if is_intact && (self.round + 1).is_multiple_of(PROGRESS_ROUNDS) {
+            self.log_progress();
+        }
         (self.scrub, self.round) = (Some(scrub), self.round + 1);
         Ok(())
+    }
+
+    fn log_progress(&mut self) {
+        let mut work = None;
+        let _ = self.store.read(&mut |rows| {
+            work = match commit::store_state(rows).snapshot {
+                Some(_) => Some(format!("receiving a snapshot: {} writes are stored", rows.count(Table::Requests))),
+                None => build_progress(rows).map(|reached| format!("building counts and indexes: {reached}")),
+            };
+        });
+        let packed = self.is_packing.then(|| self.store.packed_percent()).flatten();
+        let lines =
+            Vec::from_iter(work.into_iter().chain(packed.map(|percent| format!("packing the store: {percent} %"))));
+        lines.iter().filter(|line| !self.progress.contains(line)).for_each(|line| tracing::info!("{line}"));
+        self.progress = lines;
     }
 
     /// Checksums do not show that a row is missing or outdated. The digest does, but needs one long transaction. A child

@@ -348,6 +348,17 @@ impl LmdbStore {
         Ok(if self.dbs.layout(&txn).ok() == before { Packing::Stalled } else { Packing::Advanced })
     }
 
+    /// The share of the rows that are packed, in percent, among the tables whose packing has begun.
+    pub(crate) fn packed_percent(&self) -> Option<u64> {
+        let _in_store = InStore::enter();
+        let txn = self.read_txn().ok()?;
+        let (layout, mut packed, mut all) = (self.dbs.layout(&txn).ok()?, 0, 0);
+        for places in Table::ALL.map(|table| self.dbs.places(&layout, table)).iter().filter(|one| one.packed_rows > 0) {
+            (packed, all) = (packed + places.packed_rows, all + places.count(&txn).ok()?);
+        }
+        u64::checked_div(packed * 100, all)
+    }
+
     /// A killed backup leaves a reader slot behind, and is no process of the host whose death anybody reports.
     fn clear_dead_readers_after_growth(&self, bytes: u64) {
         if bytes.saturating_sub(self.cleared_at.load(Ordering::Relaxed)) > limits::STALE_READER_GROWTH_MAX {
