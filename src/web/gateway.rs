@@ -24,6 +24,7 @@ use tower::Service;
 
 use crate::acme::{self, AcmeService};
 use crate::entities::dates;
+use crate::outbound::SimulatedNetwork;
 use crate::readiness::{Readiness, no_primary};
 use crate::server::act_queue::ActQueues;
 use crate::server::listener::{Port, bind, bind_problem, limited};
@@ -41,6 +42,7 @@ use gaggle_client::{
     Alarm, ClientError, ClientOptions, GatewayReport, Handover, Identity, Keyring, LocalStatus, MemoryBackend,
     ServerAddr, Standby,
 };
+use gaggle_net::ClientEndpoint;
 use gaggle_node::certificate::Certificate;
 use gaggle_node::demo::DemoFolder;
 use gaggle_node::files::Files;
@@ -145,6 +147,8 @@ struct Opened {
     certificate: Option<Arc<CurrentCertificate>>,
     /// Set if it reaches its own engine without QUIC.
     backend: Option<MemoryBackend>,
+    /// In a simulation, how it reaches other servers and the other hosts.
+    network: Option<(SimulatedNetwork, ClientEndpoint)>,
     current: CurrentGateway,
 }
 
@@ -167,14 +171,15 @@ fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<
         (error, problem)
     })?;
     Handover::get().keep(&listener);
-    Ok(Opened { listener, certificate, backend: None, current: CurrentGateway::default() })
+    Ok(Opened { listener, certificate, backend: None, network: None, current: CurrentGateway::default() })
 }
 
 async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: Api) -> std::io::Result<()> {
-    let Opened { listener, certificate, backend, current } = opened;
+    let Opened { listener, certificate, backend, network, current } = opened;
     // `floating` sends from this port. Allowing that only after the bind keeps a second gateway from sharing it.
     SockRef::from(&listener).set_reuse_port(settings.floating_address.is_some())?;
-    let (client, servers) = connect(options, backend).await;
+    let (network, endpoint) = network.unzip();
+    let (client, servers) = connect(options, backend, endpoint).await;
     let addr = listener.local_addr()?;
     tracing::info!(%addr, "gateway is listening");
     let files = Files::new(&options.topology, options.base(), options.id, settings);
@@ -184,6 +189,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let build = |topology, settings: &Settings| {
         let mut gateway = Gateway::new(client.clone(), topology, settings, options.file.clone(), files.clone(), addr);
         (gateway.demo, gateway.samples, gateway.act_queues) = (demo.clone(), samples.clone(), queues.clone());
+        gateway.outbound.simulated.clone_from(&network);
         Arc::new(gateway)
     };
     // What starts here reads no setting that can change without a restart.
@@ -296,10 +302,14 @@ where
 }
 
 /// Retries until the cluster is reachable, because it may start after its gateways.
-async fn connect(options: &DoorOptions, backend: Option<MemoryBackend>) -> (Client, Vec<ServerAddr>) {
+async fn connect(
+    options: &DoorOptions,
+    backend: Option<MemoryBackend>,
+    endpoint: Option<ClientEndpoint>,
+) -> (Client, Vec<ServerAddr>) {
     let mut connecting = pin!(async {
         loop {
-            match try_connect(options, backend.clone()).await {
+            match try_connect(options, backend.clone(), endpoint.clone()).await {
                 Ok(connected) => return connected,
                 Err(error) => tracing::debug!(%error, "gateway is waiting for the cluster"),
             }
@@ -317,12 +327,13 @@ async fn connect(options: &DoorOptions, backend: Option<MemoryBackend>) -> (Clie
 async fn try_connect(
     options: &DoorOptions,
     backend: Option<MemoryBackend>,
+    endpoint: Option<ClientEndpoint>,
 ) -> Result<(Client, Vec<ServerAddr>), ClientError> {
     let key = Keyring::private_key(&options.base().join(&options.topology.certs), options.id);
     // The process creates its key after it has bound its own address.
     let identity = Identity::load(&key).map_err(|error| ClientError::Invalid(error.to_string()))?;
     let mut servers = ClientOptions::from_topology(&options.file)?;
-    servers.backend = backend;
+    (servers.backend, servers.endpoint) = (backend, endpoint);
     let known = servers.servers().to_vec();
     // Prefer the primary on this host, so that reads do not cross the network.
     let own = options.topology.process(options.id).and_then(|me| options.topology.host(me.host));

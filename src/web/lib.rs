@@ -63,4 +63,5 @@ pub use dns::delegation;
 pub use entities::attachment::original_url;
 pub use gateway::embedded::EmbeddedGateway;
 pub use gateway::{Api, DoorOptions, check, run, run_forever};
+pub use outbound::SimulatedNetwork;
 pub use reachability::floating_holders;

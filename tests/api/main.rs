@@ -1,4 +1,5 @@
-//! Features as apps and commands see them. Each test has its own [`site::Site`] in this process, and injects no fault.
+//! Features as apps and commands see them. Each test has its own [`site::Site`] in this process. Only `two_sites`
+//! injects faults.
 
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "test code: a failure here fails the test")]
 
@@ -17,6 +18,7 @@ mod routes;
 mod site;
 mod site_notices;
 mod text;
+mod two_sites;
 mod visibility;
 mod waves;
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gaggle_base::id::ProcessId;
-use gaggle_base::time::micros;
+use gaggle_base::time::{Wall, micros};
 use gaggle_base::topology;
 use gaggle_client::MemoryBackend;
 use gaggle_net::{Identity, Keyring, NodeEndpoint, certs};
@@ -37,7 +37,7 @@ pub struct Engine {
     pub backend: MemoryBackend,
     pub store: Arc<MemoryStore>,
     pub options: NodeOptions,
-    identity: Identity,
+    pub identity: Identity,
     gateway: GatewayResources,
 }
 
@@ -52,14 +52,21 @@ impl Engine {
             .unwrap();
         let (backend, connections) = MemoryBackend::new(id);
         let files = Files::new(&topology, &base, id, &settings).unwrap();
-        let gateway = GatewayResources { connections, files, skipped_us: clock.0 };
+        let gateway = GatewayResources { connections, files, skipped_us: clock.0, virtual_start: None };
         Self { backend, store: Arc::default(), options: NodeOptions { topology, base, id }, identity, gateway }
     }
 
     /// Runs until it is dropped.
     pub async fn run(self) {
-        let NodeOptions { topology, base, id } = &self.options;
-        let endpoint = NodeEndpoint::bind(topology.process(*id).unwrap().addr, self.identity).unwrap();
+        let addr = self.options.topology.process(self.options.id).unwrap().addr;
+        let endpoint = NodeEndpoint::bind(addr, self.identity.clone()).unwrap();
+        self.run_at(endpoint, None).await;
+    }
+
+    /// [`Self::run`] at an endpoint with its identity. A paused runtime needs the date at which its time starts.
+    pub async fn run_at(mut self, endpoint: NodeEndpoint, virtual_start: Option<Wall>) {
+        self.gateway.virtual_start = virtual_start;
+        let NodeOptions { topology, base, .. } = &self.options;
         let keyring = Keyring::load(&base.join(&topology.certs)).unwrap();
         let resources = Resources { endpoint, store: self.store, keyring };
         run_embedded_with(&self.options, resources, Some(self.gateway)).await.unwrap();

@@ -14,6 +14,8 @@ pub(crate) struct Clock {
     start: TokioInstant,
     /// The microseconds that a test has let pass, as if the machine had been suspended.
     pub(super) skipped_us: Option<&'static AtomicU64>,
+    /// In virtual time, the date of the start. All clocks then follow tokio's.
+    pub(super) virtual_start: Option<Wall>,
 }
 
 /// Sleeps until the next shared tick of this interval, so that the periodic tasks of a host wake up together.
@@ -24,7 +26,7 @@ pub(super) async fn sleep_until_beat(interval: Duration) {
 impl Clock {
     /// A clock that starts now.
     pub(crate) fn start() -> Self {
-        Self { start: TokioInstant::now(), skipped_us: None }
+        Self { start: TokioInstant::now(), skipped_us: None, virtual_start: None }
     }
 
     /// Reads the monotonic, boot-time and wall clocks.
@@ -35,6 +37,8 @@ impl Clock {
         let wall = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(Wall(0), |age| Wall(micros(age)));
         let boot = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
         let boot = Duration::try_from(boot).map_or(0, micros);
+        let (boot, wall) =
+            self.virtual_start.map_or((boot, wall), |start| (mono.as_micros(), Wall(start.0 + mono.as_micros())));
         let skipped = self.skipped_us.map_or(0, |skipped| skipped.load(Ordering::Relaxed));
         Now { mono, boot: Instant::from_micros(boot + skipped), wall: Wall(wall.0 + skipped) }
     }

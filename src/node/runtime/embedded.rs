@@ -17,6 +17,7 @@ use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::files::{FileServer, Files};
 use crate::store::Store;
+use gaggle_base::time::Wall;
 use gaggle_client::MemoryConnection;
 use gaggle_net::{CloseCode, Keyring, NodeEndpoint};
 
@@ -39,6 +40,8 @@ pub struct GatewayResources {
     pub files: Files,
     /// How far its wall clock is ahead of the machine's, in microseconds.
     pub skipped_us: &'static AtomicU64,
+    /// On a paused runtime, the date at which it starts. It then uses no thread, and serves no media.
+    pub virtual_start: Option<Wall>,
 }
 
 /// Runs a process that is alone on its host, until it shuts down or fails. Dropping the future is a crash.
@@ -66,12 +69,15 @@ pub async fn run_embedded_with(
         memory: None,
     };
     let has_gateway = gateway.is_some();
-    if let Some(GatewayResources { connections, files, skipped_us }) = gateway {
-        setup.files = Some(FileServer::new(files, &setup.store));
-        // In real time, a large batch must not delay the responses to probes.
-        setup.writer = RunIn::Thread;
+    if let Some(GatewayResources { connections, files, skipped_us, virtual_start }) = gateway {
+        if virtual_start.is_none() {
+            setup.files = Some(FileServer::new(files, &setup.store));
+            // In real time, a large batch must not delay the responses to probes.
+            setup.writer = RunIn::Thread;
+        }
         setup.memory = Some(connections);
         setup.clock.skipped_us = Some(skipped_us);
+        setup.clock.virtual_start = virtual_start;
     }
     let tasks = tasks::start(setup, &process.host, &process.data, std::iter::empty()).map_err(start_error)?;
     let Tasks { driver, first, cancel, tracker, events } = tasks;

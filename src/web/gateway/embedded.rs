@@ -10,21 +10,35 @@ use futures_util::future::{BoxFuture, FutureExt as _, LocalBoxFuture};
 use tokio::runtime::{Builder, Runtime};
 
 use super::{Api, CurrentGateway, DoorOptions, Opened, build_runtime, respond, serve};
+use crate::outbound::SimulatedNetwork;
 use crate::server::connection::Connection;
 use crate::server::listener::{Port, bind};
+use crate::server::state::Gateway;
 use gaggle_base::topology::Settings;
 use gaggle_client::MemoryBackend;
+use gaggle_net::ClientEndpoint;
 
 /// A gateway whose engine is in the same process. It also serves plain HTTP, for WebSockets and other programs.
 #[derive(Clone)]
 pub struct EmbeddedGateway {
     addr: SocketAddr,
+    network: Option<(SimulatedNetwork, ClientEndpoint)>,
     current: CurrentGateway,
 }
 
 impl EmbeddedGateway {
     pub fn new(addr: SocketAddr) -> Self {
-        Self { addr, current: CurrentGateway::default() }
+        Self { addr, network: None, current: CurrentGateway::default() }
+    }
+
+    /// A gateway whose requests to other servers go to a simulation, and that reaches other hosts through an endpoint.
+    pub fn simulated(addr: SocketAddr, network: SimulatedNetwork, endpoint: ClientEndpoint) -> Self {
+        Self { network: Some((network, endpoint)), ..Self::new(addr) }
+    }
+
+    /// Its state, once it has connected to its engine.
+    pub fn state(&self) -> Option<Arc<Gateway>> {
+        self.current.states.borrow().last()?.upgrade()
     }
 
     /// A runtime for one gateway, which the calling thread must run.
@@ -42,7 +56,13 @@ impl EmbeddedGateway {
     ) -> LocalBoxFuture<'static, io::Result<()>> {
         Box::pin(async move {
             let listener = bind(self.addr, Port::Exclusive)?;
-            let opened = Opened { listener, certificate: None, backend: Some(backend), current: self.current };
+            let opened = Opened {
+                listener,
+                certificate: None,
+                backend: Some(backend),
+                network: self.network,
+                current: self.current,
+            };
             serve(&options, &settings, opened, api).await
         })
     }

@@ -17,6 +17,7 @@ use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body_util::BodyExt;
 use rustls::RootCertStore;
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::error::Elapsed;
 use url::{Host, Position, Url};
 
@@ -91,6 +92,9 @@ pub(crate) fn redirect(url: &Url, status: StatusCode, headers: &HeaderMap) -> Op
     url.join(std::str::from_utf8(location.as_bytes()).ok()?).ok()
 }
 
+/// Takes the place of the network in a simulation: gets each request, with the channel for its response.
+pub type SimulatedNetwork = mpsc::Sender<(Request<Vec<u8>>, oneshot::Sender<Response<Body>>)>;
+
 /// The client.
 #[derive(Debug)]
 pub struct Outbound {
@@ -98,12 +102,13 @@ pub struct Outbound {
     time_max: Duration,
     /// The root certificates. Unless they are given, the machine's are loaded for the first request.
     roots: OnceLock<Arc<RootCertStore>>,
+    pub(crate) simulated: Option<SimulatedNetwork>,
 }
 
 impl Outbound {
     /// A client that reaches only public addresses.
     pub(crate) fn public() -> Self {
-        Self { is_allowed: guard::is_public, time_max: TIME_MAX, roots: OnceLock::new() }
+        Self { is_allowed: guard::is_public, time_max: TIME_MAX, roots: OnceLock::new(), simulated: None }
     }
 
     /// A client that reaches every address.
@@ -189,7 +194,6 @@ impl Outbound {
 
     /// The addresses of a URL's host. One forbidden address rejects all.
     async fn resolve(&self, url: &Url) -> Result<Vec<SocketAddr>, OutboundError> {
-        self.check(url)?;
         let port = url.port_or_known_default().unwrap_or_default();
         match literal(url) {
             Some(ip) => Ok(vec![SocketAddr::new(ip, port)]),
@@ -211,14 +215,20 @@ impl Outbound {
         url: &Url,
         (mut headers, body): (HeaderMap, Vec<u8>),
     ) -> Result<Response<Body>, OutboundError> {
-        let addrs = self.resolve(url).await?;
-        let roots = Arc::clone(self.roots.get_or_init(|| Arc::new(machine_roots())));
-        let client = HttpClientBuilder::new(roots, CONNECT_MAX).build_for_addresses(addrs).map_err(failed)?;
-        let request = Request::builder().method(method).uri(&url[..Position::AfterQuery]).body(Body::from(body));
+        self.check(url)?;
+        let request = Request::builder().method(method).uri(&url[..Position::AfterQuery]).body(body);
         let mut request = request.map_err(|error| OutboundError::Forbidden(error.to_string()))?;
         headers.insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
         *request.headers_mut() = headers;
-        Ok(client.request(request).await.map_err(failed)?.map(Body::new))
+        if let Some(network) = &self.simulated {
+            let (responder, response) = oneshot::channel();
+            network.send((request, responder)).await.map_err(failed)?;
+            return response.await.map_err(failed);
+        }
+        let addrs = self.resolve(url).await?;
+        let roots = Arc::clone(self.roots.get_or_init(|| Arc::new(machine_roots())));
+        let client = HttpClientBuilder::new(roots, CONNECT_MAX).build_for_addresses(addrs).map_err(failed)?;
+        Ok(client.request(request.map(Body::from)).await.map_err(failed)?.map(Body::new))
     }
 
     /// One hop, with up to `bytes_max` of its body.

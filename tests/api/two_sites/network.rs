@@ -1,0 +1,135 @@
+//! The network between the sites, which delays, repeats and refuses requests.
+
+use axum::body::{Body, Bytes};
+use axum::http::{Method, Request, Response};
+use serde_json::Value;
+use tokio::sync::{mpsc, oneshot};
+
+use super::host::{DOMAINS, Host};
+use super::options::{Dice, Fault, Trace};
+use gaggle_web::SimulatedNetwork;
+
+/// The longest delay of a request, and of its repeat.
+const DELAY_MS: usize = 3_000;
+
+type Responder = oneshot::Sender<Response<Body>>;
+
+/// An attempt to deliver an activity.
+pub(super) struct Delivery {
+    pub(super) activity: Value,
+    pub(super) sent_ms: usize,
+    /// When the inbox gave a response after which other servers do not retry.
+    pub(super) answered_ms: Option<usize>,
+}
+
+/// A request on its way.
+struct Flight {
+    label: String,
+    request: Option<Request<Vec<u8>>>,
+    to: usize,
+    due_ms: usize,
+    response: Option<oneshot::Receiver<Response<Bytes>>>,
+    /// `None` if the sender gets no response.
+    responder: Option<Responder>,
+    /// Its place among the deliveries, unless it is a fetch.
+    delivery: Option<usize>,
+}
+
+pub(super) struct Network {
+    pub(super) faults: Vec<Fault>,
+    pub(super) deliveries: Vec<Delivery>,
+    dice: Dice,
+    /// The requests of each host.
+    sources: Vec<mpsc::Receiver<(Request<Vec<u8>>, Responder)>>,
+    flights: Vec<Flight>,
+}
+
+/// An activity in a few words, with the ends of its ids.
+fn summary(value: &Value) -> String {
+    let id = value.as_str().or(value["id"].as_str()).unwrap_or_default();
+    let (Some(actor), Some(kind)) = (value["actor"].as_str(), value["type"].as_str()) else { return id.to_owned() };
+    format!("{kind}#{}({actor}, {})", &id[id.len().saturating_sub(3)..], summary(&value["object"]))
+}
+
+impl Network {
+    pub(super) fn new(dice: Dice) -> Self {
+        Self { faults: Vec::new(), deliveries: Vec::new(), dice, sources: Vec::new(), flights: Vec::new() }
+    }
+
+    /// Connects the next host.
+    pub(super) fn connect(&mut self) -> SimulatedNetwork {
+        let (sender, source) = mpsc::channel(64);
+        self.sources.push(source);
+        sender
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.flights.is_empty()
+    }
+
+    fn strikes(&mut self, fault: Fault, one_in: usize) -> bool {
+        self.faults.contains(&fault) && self.dice.one_in(one_in)
+    }
+
+    /// Takes new requests, starts those that are due, and returns their responses.
+    pub(super) fn step(&mut self, hosts: &[Host], trace: &mut Trace) {
+        for (index, host) in hosts.iter().enumerate() {
+            while let Ok((request, responder)) = self.sources[index].try_recv() {
+                self.send(hosts, host, request, responder, trace);
+            }
+        }
+        self.flights.retain_mut(|flight| {
+            if let Some(request) = flight.request.take_if(|_| flight.due_ms <= trace.now_ms) {
+                flight.response = Some(hosts[flight.to].request(request));
+            }
+            let Some(response) = flight.response.as_mut().and_then(|one| one.try_recv().ok()) else { return true };
+            let status = response.status().as_u16();
+            let error = if status >= 400 { String::from_utf8_lossy(response.body()) } else { "".into() };
+            trace.note(format!("    {} at {}: {status} {error}", flight.label, hosts[flight.to].name));
+            if let Some(index) = flight.delivery.filter(|_| matches!(status, 202 | 403)) {
+                self.deliveries[index].answered_ms.get_or_insert(trace.now_ms);
+            }
+            if let Some(responder) = flight.responder.take() {
+                drop(responder.send(response.map(Body::from)));
+            }
+            false
+        });
+    }
+
+    fn send(
+        &mut self,
+        hosts: &[Host],
+        from: &Host,
+        request: Request<Vec<u8>>,
+        responder: Responder,
+        trace: &mut Trace,
+    ) {
+        assert_eq!(request.uri().host(), Some(DOMAINS[1 - from.site]));
+        let (is_delivery, now) = (request.method() == Method::POST, trace.now_ms);
+        let activity: Value = serde_json::from_slice(request.body()).unwrap_or_default();
+        let what = if is_delivery { summary(&activity) } else { format!("GET {}", request.uri()) };
+        let (label, delivery) = (format!("{}@{now} {what}", from.name), is_delivery.then_some(self.deliveries.len()));
+        // A 403 for a new post means that it is not wanted.
+        let refusals = [401, 404, 429, 500, 503, if activity["type"] == "Create" { 503 } else { 403 }];
+        self.deliveries.extend(is_delivery.then_some(Delivery { activity, sent_ms: now, answered_ms: None }));
+        let (fault, one_in, statuses): (_, _, &[u16]) =
+            if is_delivery { (Fault::Refuse, 8, &refusals) } else { (Fault::Fetch, 3, &[404, 503]) };
+        if self.strikes(fault, one_in) {
+            let status = statuses[self.dice.below(statuses.len())];
+            trace.note(format!("    {label}: {status} from a proxy"));
+            return drop(responder.send(Response::builder().status(status).body(Body::empty()).unwrap()));
+        }
+        let delay = if self.strikes(Fault::Delay, 8) { self.dice.below(DELAY_MS) } else { 0 };
+        let is_lost = is_delivery && self.strikes(Fault::Repeat, 12);
+        let mut copies = vec![if is_lost { (" (no response)", delay, None) } else { ("", delay, Some(responder)) }];
+        if is_delivery && self.strikes(Fault::Repeat, 5) {
+            copies.push((" (repeat)", delay + self.dice.below(DELAY_MS), None));
+        }
+        let targets = Vec::from_iter((0..hosts.len()).filter(|index| hosts[*index].site != from.site));
+        for (remark, delay, responder) in copies {
+            let (label, request) = (format!("{label}{remark}"), Some(request.clone()));
+            let to = targets[self.dice.below(targets.len())];
+            self.flights.push(Flight { label, request, to, due_ms: now + delay, response: None, responder, delivery });
+        }
+    }
+}
