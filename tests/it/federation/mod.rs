@@ -13,6 +13,7 @@ mod media;
 mod moves;
 mod outages;
 mod peer;
+mod recovery;
 mod sending;
 
 use std::fmt::Debug;

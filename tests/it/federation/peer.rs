@@ -24,6 +24,7 @@ pub(super) enum Served {
     Page(String),
     Redirect(String),
     Missing,
+    Error(u16),
     /// The request waits until the test serves something else.
     Later,
 }
@@ -95,6 +96,7 @@ async fn respond(
             Served::Page(html) => return axum::response::Html(html).into_response(),
             Served::Redirect(url) => return axum::response::Redirect::to(&url).into_response(),
             Served::Missing => return StatusCode::NOT_FOUND.into_response(),
+            Served::Error(status) => return StatusCode::from_u16(status).unwrap().into_response(),
             Served::Later => tokio::time::sleep(gaggle_testkit::processes::LOOK).await,
         }
     }
