@@ -5,6 +5,7 @@
 
 mod access;
 mod archives;
+mod bulk;
 mod cli;
 mod domain_blocks;
 mod hardening;

@@ -17,6 +17,7 @@ use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Ups};
 
 mod admin;
 mod axe;
+mod bulk;
 mod config;
 mod demo;
 mod drafts;

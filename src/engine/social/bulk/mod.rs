@@ -6,6 +6,8 @@
 
 pub(crate) mod state;
 pub(crate) mod step;
+#[cfg(test)]
+mod tests;
 
 use crate::replica::meta;
 use crate::replica::rows::Walk;

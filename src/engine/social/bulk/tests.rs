@@ -1,0 +1,143 @@
+//! Bulk actions beside other decisions, after the death of a host, and across a partition.
+
+use crate::service::commit::Write;
+use crate::service::testing::club::{ANN, BOB, CAT, merge};
+use crate::service::testing::federation::{EVE, FAY, Remote, connected_at_13, current};
+use crate::service::testing::host::{Host, user};
+use crate::social::moderation;
+use crate::social::tables::view::View;
+use gaggle_base::id::UserId;
+use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{DomainRule, Severity};
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_key};
+use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::users::bulk::{BulkAction, BulkOrder, BulkUndo, Measure, part_key};
+
+fn site() -> Host {
+    let mut host = connected_at_13();
+    host.write(Write::RaiseVersion(limits::VERSION_14));
+    host
+}
+
+fn order(host: &mut Host, measure: Measure, accounts: &[UserId]) -> UserId {
+    let id = key_of(host.fresh_id());
+    for (start, part) in (0..).step_by(100).zip(accounts.chunks(100)) {
+        let key = RecordKey::Id(part_key(id, start));
+        host.run_as_operator(Operation::set(Collection::BulkPart, key, Value::of(&part.to_vec())));
+    }
+    let order = BulkOrder { measure, by: None, text: String::new(), subject: None };
+    let action = BulkAction { order, total: accounts.len().try_into().unwrap() };
+    host.run_as_operator(Operation::set(Collection::BulkAction, RecordKey::Id(id), Value::of(&action)));
+    id
+}
+
+fn step(host: &mut Host, id: UserId) {
+    assert!(host.perform(operator_key(), Action::AdvanceBulk(id)).unwrap().outcome.has_more);
+}
+
+/// Runs the jobs that a gateway would find.
+fn finish(host: &mut Host) {
+    while let Some(Task::Bulk(id)) = super::jobs(View::of_all(&host.rows)).pop().map(|job| job.task) {
+        step(host, id);
+    }
+}
+
+fn undo(host: &mut Host, id: UserId) {
+    host.run_as_operator(Operation::set(Collection::BulkUndo, RecordKey::Id(id), Value::of(&BulkUndo { by: None })));
+    finish(host);
+}
+
+fn suspend(host: &mut Host, account: UserId, value: Value) {
+    host.run_as_operator(Operation::set_account(Collection::Suspend, format!("~{account}"), value));
+}
+
+fn suspended(host: &Host, accounts: &[UserId]) -> Vec<UserId> {
+    accounts.iter().copied().filter(|user| moderation::is_suspended(&host.rows, *user)).collect()
+}
+
+/// Two hosts that hold the order to suspend three parts of accounts, of which the first is done.
+fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
+    let (mut first, mut second) = (site(), current("b", None));
+    let accounts = Vec::from_iter((0..210).map(|number| {
+        let name = format!("spam{number}");
+        first.meet(Remote(&name));
+        Remote(&name).id()
+    }));
+    let id = order(&mut first, Measure::Suspend, &accounts);
+    step(&mut first, id);
+    second.write(Write::RaiseVersion(limits::VERSION_14));
+    second.pull(&first);
+    assert_eq!(suspended(&second, &accounts).len(), 100);
+    ([first, second], id, accounts)
+}
+
+#[test]
+fn an_undo_leaves_earlier_and_later_sanctions() {
+    let (mut host, all) = (site(), [user(ANN), user(BOB), EVE.id(), user(CAT), FAY.id()]);
+    suspend(&mut host, user(ANN), Value::On);
+    let first = order(&mut host, Measure::Suspend, &all);
+    finish(&mut host);
+    assert_eq!(suspended(&host, &all), all);
+    suspend(&mut host, user(BOB), Value::On);
+    let rule = DomainRule {
+        domain: "eve.example".into(),
+        severity: Severity::Suspend,
+        rejects_media: false,
+        rejects_reports: false,
+        public_comment: String::new(),
+        private_comment: String::new(),
+    };
+    host.run_as_operator(Operation::set(Collection::DomainRule, RecordKey::Id(key_of(&rule.domain)), Value::of(&rule)));
+    let second = order(&mut host, Measure::Suspend, &[user(CAT)]);
+    finish(&mut host);
+    undo(&mut host, first);
+    assert_eq!(suspended(&host, &all), all[..4]);
+    undo(&mut host, second);
+    assert_eq!(suspended(&host, &all), all[..3]);
+
+    let pardon = order(&mut host, Measure::Unsuspend, &all);
+    finish(&mut host);
+    assert_eq!(suspended(&host, &all), [EVE.id()], "her domain is blocked");
+    undo(&mut host, pardon);
+    assert_eq!(suspended(&host, &all), all[..3]);
+}
+
+#[test]
+fn both_sides_finish_an_action_and_keep_a_later_exception() {
+    let ([mut first, mut second], _, accounts) = midway();
+    finish(&mut first);
+    suspend(&mut first, accounts[209], Value::Off);
+    second.wall.0 = first.wall.0 + 60_000_000;
+    finish(&mut second);
+    assert_eq!(suspended(&second, &accounts), accounts);
+    merge(&mut first, &mut second);
+    assert_eq!(suspended(&second, &accounts), accounts[..209]);
+}
+
+#[test]
+fn an_undo_covers_what_the_other_side_applied_meanwhile() {
+    let ([mut first, mut second], id, accounts) = midway();
+    undo(&mut first, id);
+    assert_eq!(suspended(&first, &accounts), []);
+    finish(&mut second);
+    merge(&mut first, &mut second);
+    finish(&mut first);
+    finish(&mut second);
+    merge(&mut first, &mut second);
+    assert_eq!(suspended(&second, &accounts), []);
+}
+
+#[test]
+fn an_undo_covers_half_a_part_from_a_dead_host() {
+    let ([mut first, mut second], id, accounts) = midway();
+    step(&mut first, id);
+    let Some(Write::Batch(mut batch)) = second.missing_batches(&first).pop() else { panic!("no batch") };
+    batch.entries.truncate(50);
+    second.write(Write::Batch(batch));
+    assert!((101..200).contains(&suspended(&second, &accounts).len()));
+    undo(&mut second, id);
+    assert_eq!(suspended(&second, &accounts), []);
+}
