@@ -1,6 +1,7 @@
 // The cluster's everyday settings, and the tests of e-mail and alerts.
 
 import { html, useState } from "../vendor/preact-htm.js";
+import { HoldOffer } from "./hold-offer.js";
 import { useLoaded } from "./parts.js";
 import { patch } from "../api.js";
 import { useForm } from "../dialog.js";
@@ -29,6 +30,7 @@ const GROUPS = [
         choices: { open: t("Anyone"), invite: t("People with an invite"), closed: t("No one") },
       },
       { name: "people.public", label: t("Visitors can read public posts"), choices: YES_OR_NO },
+      { name: "moderation.hold_waves", label: t("Hold spam waves"), choices: YES_OR_NO },
       { name: "outbound.link_previews", label: t("Fetch previews of links"), choices: YES_OR_NO },
     ],
   },
@@ -116,6 +118,7 @@ function Group({ id, fields, loaded }) {
     ${missing.map(({ label }) => html`<p role="status">${t("Still missing: {setting}", { setting: label })}</p>`)}
     ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
     <button class="button" data-action=${`save-${id}`} disabled=${isBusy}>${t("Save")}</button>
+    ${id === "access" && html`<${HoldOffer} settings=${saved} onChange=${setSaved} />`}
   </form>`;
 }
 

@@ -9,14 +9,17 @@ import { place } from "../router.js";
 import { useSignal } from "../signal.js";
 import { isAdmin, isStaff } from "../site/site.js";
 import { Top } from "../top.js";
+import { LoadedHoldOffer } from "./hold-offer.js";
 import "./parts.js";
 
 /** @type {Record<string, { title: string, View: Function, isForAdmins?: boolean }>} */
 const SECTIONS = {
   reports: { title: t("Reports"), View: onDemand(() => import("./reports.js")) },
   appeals: { title: t("Appeals"), View: onDemand(() => import("./appeals.js")) },
+  waves: { title: t("Spam waves"), View: onDemand(() => import("./waves.js")) },
   accounts: { title: t("Accounts"), View: onDemand(() => import("./account-list.js")) },
   invites: { title: t("Invites"), View: onDemand(() => import("./invites.js")) },
+  trends: { title: t("Trends"), View: onDemand(() => import("./trends.js")) },
   removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },
   site: { title: t("Site"), View: onDemand(() => import("./site.js")), isForAdmins: true },
   config: { title: t("Settings"), View: onDemand(() => import("./config.js")), isForAdmins: true },
@@ -39,5 +42,6 @@ export default function Administration() {
     <nav class="sections" aria-label=${t("Administration")}>
       ${sections.map(([name, { title }]) => html`<a href="/admin/${name}" aria-current=${name === open ? "page" : undefined}>${title}</a>`)}
     </nav>
+    ${isAdmin() && ["waves", "federation"].includes(open) && html`<${LoadedHoldOffer} />`}
     <${View} key=${`${open} ${key}`} />`;
 }

@@ -13,6 +13,7 @@ const QUEUES = [
   [`/api/v1/admin/reports?resolved=false&limit=${COUNT_MAX}`, (count) => t("{count} open report|{count} open reports", { count }), "/admin/reports"],
   ["/api/v2/admin/accounts?status=pending", (count) => t("{count} pending sign-up|{count} pending sign-ups", { count }), "/admin/invites"],
   [`/api/gaggle/admin/appeals?limit=${COUNT_MAX}`, (count) => t("Open appeals: {count}", { count }), "/admin/appeals"],
+  ["/api/gaggle/admin/waves", (count) => t("Possible spam waves: {count}", { count }), "/admin/waves"],
 ];
 
 /** Links to the queues that are not empty. No stream reports them, so they are read again when the window gets the focus. */
