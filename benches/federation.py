@@ -54,7 +54,7 @@ def spread(ours: Iterable[float], theirs: Iterable[float]) -> str:
     return f"ratio {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
 
 
-def deliver(cluster: Cluster, requests: Iterable[bytes]) -> None:
+def deliver(cluster: Cluster, requests: Iterable[bytes], connections: int = 16) -> None:
     def send(request: bytes) -> None:
         with socket.create_connection(("127.0.0.1", cluster.port), timeout=120) as connection:
             connection.sendall(request)
@@ -66,7 +66,7 @@ def deliver(cluster: Cluster, requests: Iterable[bytes]) -> None:
         elif not response.startswith(b"HTTP/1.1 202"):
             sys.exit(f"the inbox returned {response!r}")
 
-    with ThreadPoolExecutor(16) as pool:
+    with ThreadPoolExecutor(connections) as pool:
         list(pool.map(send, requests))
 
 
@@ -280,4 +280,5 @@ def main() -> None:
                 measure_thread(cluster, peers)
 
 
-main()
+if __name__ == "__main__":
+    main()

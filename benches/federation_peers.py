@@ -104,9 +104,9 @@ class Peers:
         key = {"id": f"{uri}#main-key", "owner": uri, "publicKeyPem": self.key.public_pem}
         return {"id": uri, "type": "Person", "preferredUsername": "peer", "inbox": f"{uri}/inbox", "publicKey": key}
 
-    def signed(self, port: int, kind: str, subject: str | dict[str, Any]) -> bytes:
-        """A whole HTTP request with an activity of the account at this port."""
-        actor = actor_at(port)
+    def signed(self, port: int, kind: str, subject: str | dict[str, Any], actor: str = "") -> bytes:
+        """A whole HTTP request with an activity of an account, by default the one at this port."""
+        actor = actor or actor_at(port)
         body = json.dumps({"id": f"{actor}/{uuid.uuid4()}", "type": kind, "actor": actor, "object": subject})
         digest = base64.b64encode(hashlib.sha256(body.encode()).digest()).decode()
         lines = [f"host: {self.site}", f"date: {formatdate(usegmt=True)}", f"digest: SHA-256={digest}"]
@@ -122,12 +122,17 @@ class Peers:
         note = {"id": f"{actor}/{name}", "type": "Note", "attributedTo": actor, "to": [PUBLIC]}
         return self.signed(port, "Create", note | {"content": f"<p>{name:0>70}</p>"})
 
-    def serve_post(self, port: int, more: dict[str, Any]) -> str:
-        """Serves a post by a new account, with counts and a policy as Mastodon states them. Returns its URI."""
-        name = uuid.uuid4().hex
+    def serve_actor(self, port: int, name: str) -> str:
+        """Serves a further account, whose name no other server has. Returns its URI."""
         actor = f"http://127.0.0.1:{port}/{name}"
         key = {"id": f"{actor}#main-key", "publicKeyPem": self.key.public_pem}
         self.documents[f"/{name}"] = self.actor(port) | {"id": actor, "preferredUsername": name, "publicKey": key}
+        return actor
+
+    def serve_post(self, port: int, more: dict[str, Any]) -> str:
+        """Serves a post by a new account, with counts and a policy as Mastodon states them. Returns its URI."""
+        name = uuid.uuid4().hex
+        actor = self.serve_actor(port, name)
         note = {"id": f"{actor}/1", "type": "Note", "attributedTo": actor, "to": PUBLIC, "content": f"{name} #bench"}
         state = {"likes": {"totalItems": 3}, "interactionPolicy": {"canQuote": {"automaticApproval": PUBLIC}}}
         self.documents[f"/{name}/1"] = note | state | more

@@ -53,4 +53,5 @@ mod terminal;
 mod topology;
 mod tutorial;
 mod upgrade;
+mod waves;
 mod web;
