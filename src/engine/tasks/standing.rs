@@ -10,7 +10,7 @@ use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{DOMAIN_SANCTION, DomainRule};
+use gaggle_protocol::model::federation::DomainRule;
 use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
@@ -30,7 +30,7 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
             Task::AnnounceSeverance(Severance { cause: Cause::OwnBlock, account: entry.user, domain, at: entry.hlc })
         }
         (Collection::Suspend, RecordKey::Account(account))
-            if record.value == Value::On && entry.request.as_str().starts_with(DOMAIN_SANCTION) =>
+            if record.value == Value::On && severance::is_site_block(&entry.request) =>
         {
             Task::AnnounceSeverance(site_block(view, *account, entry.hlc)?)
         }

@@ -10,9 +10,9 @@ use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
 use crate::social::{domain_blocks, moderation};
-use gaggle_base::id::UserId;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{DOMAIN_SANCTION, Page};
+use gaggle_protocol::model::federation::{DOMAIN_SANCTION, ORIGIN_SANCTION, Page};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::users::site_notice::{Addressee, SiteNotice, Subject};
@@ -22,6 +22,11 @@ use gaggle_protocol::model::users::standing::{Cause, Severance, SeveredTie, Tie}
 const PAGE_ACCOUNTS: usize = 1_000;
 /// The notices in one response. Each costs a pass over one user's follows.
 const NOTICES_MAX: usize = 20;
+
+/// Whether the suspension with this request id comes from the site's block of a server.
+pub(crate) fn is_site_block(suspension: &RequestId) -> bool {
+    suspension.as_str().starts_with(DOMAIN_SANCTION) && !suspension.as_str().starts_with(ORIGIN_SANCTION)
+}
 
 /// The follows and follow requests that are stored now.
 fn current(view: View<'_>, user: UserId, other: UserId) -> Tie {
@@ -72,8 +77,7 @@ pub(super) fn list(view: View<'_>, user: UserId, after: Option<UserId>) -> Page<
         let lost = Tie { following: before.following && !now.following, follower: before.follower && !now.follower };
         let suspension = records::last(rows, operator_id(), Collection::Suspend, &RecordKey::Account(account));
         let paused = suspension.filter(|(_, row)| row.is_on()).map(|(_, row)| {
-            let is_by_domain = row.cause.request.as_str().starts_with(DOMAIN_SANCTION);
-            (if is_by_domain { Cause::SiteBlock } else { Cause::Suspension }, now)
+            (if is_site_block(&row.cause.request) { Cause::SiteBlock } else { Cause::Suspension }, now)
         });
         let ties = paused.into_iter().chain([(Cause::OwnBlock, lost)]).filter(|(_, tie)| *tie != Tie::default());
         items.extend(ties.map(|(cause, tie)| SeveredTie {
