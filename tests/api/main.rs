@@ -18,6 +18,7 @@ mod retries;
 mod routes;
 mod site;
 mod site_notices;
+mod standing;
 mod text;
 mod two_sites;
 mod visibility;

@@ -41,6 +41,7 @@ mod readers;
 mod retries;
 mod second_thoughts;
 mod silence;
+mod standing;
 mod waves;
 
 const PASSWORD: &str = "correct horse";

@@ -248,3 +248,26 @@ async fn a_password_reset_revokes_more_devices_than_one_command_holds() {
     ann.log_in("ann", "battery staple", "").ok();
     assert_eq!(ann.get("/api/gaggle/access").ok()["devices"].as_array().unwrap().len(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
+async fn a_suspension_and_the_decision_on_its_appeal_arrive_by_e_mail() {
+    let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
+    let single = start_with_mail(&port).await;
+    let (mut ann, mut eve) = (admin(&single).await, Browser::at(&single.gateway()));
+    let invite = single.gaggle(&["invite", "--json"], b"").await.json();
+    eve.sign_up("eve", json!({"invite_code": invite["invite"], "email": "eve@example.org"})).ok();
+    let code = parameter(&smtp.next("eve@example.org").await, "confirm");
+    eve.post("/api/gaggle/email/confirm", json!({"code": code})).ok();
+
+    let action = format!("/api/v1/admin/accounts/{}/action", text(&eve.me().ok()["id"]));
+    ann.post(&action, json!({"type": "none", "text": "A private note", "send_email_notification": true})).ok();
+    ann.post(&action, json!({"type": "silence", "text": "Without an e-mail"})).ok();
+    ann.post(&action, json!({"type": "suspend", "text": "Threats", "send_email_notification": true})).ok();
+    let body = smtp.next("eve@example.org").await;
+    assert!(body.contains("Threats") && body.contains("/settings/standing"), "{body}");
+    let strike = text(&eve.get("/api/gaggle/standing").ok()["strikes"][0]["id"]);
+    eve.post(&format!("/api/gaggle/strikes/{strike}/appeal"), json!({"text": "A mistake"})).ok();
+    ann.post(&format!("/api/gaggle/admin/appeals/{strike}/reject"), json!({})).ok();
+    assert!(smtp.next("eve@example.org").await.contains("rejected"));
+}

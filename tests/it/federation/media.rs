@@ -1,5 +1,7 @@
 //! The cache of other servers' files.
 
+use std::path::Path;
+
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
@@ -87,4 +89,38 @@ async fn remote_media_is_cached_while_its_post_and_the_rules_allow_it() {
         assert_eq!(ann.get("/api/v2/instance")["federation"]["enabled"], false);
         assert_eq!([status(&cached), status(&unseen)], [200, 404]);
     });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_files_of_removed_and_deleted_posts_leave_the_cache() {
+    let (mut here, there) = tokio::join!(site(""), site(""));
+    let (ann, bob) = block_in_place(|| (admin(&here, "ann"), user(&there, "bob")));
+    let view = || {
+        let (post, copy) = share(&bob, &ann, &samples::photo());
+        assert_eq!(status(&copy["url"]), 200);
+        (text(&post["id"]), copy)
+    };
+    block_in_place(|| follow(&ann, &handle(&bob)));
+    let [_kept, (deleted, copy), _removed] = block_in_place(|| [view(), view(), view()]);
+    let entries = |folder: &Path| Vec::from_iter(std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()));
+    let cache =
+        entries(&here.path("data")).iter().map(|host| host.join("remote-media")).find(|path| path.exists()).unwrap();
+    let before = entries(&cache);
+    block_in_place(|| {
+        let removed = text(&list(&ann, "timelines/home")[0]["id"]);
+        ann.call("PUT", &format!("/api/gaggle/admin/removed/{removed}"), "", &json!({}));
+        until(2, || entries(&cache).len());
+    });
+    let entry = before.iter().find(|entry| !entry.exists()).unwrap();
+    block_in_place(|| {
+        bob.call("DELETE", &format!("/api/v1/statuses/{deleted}"), "", &Value::Null);
+        until(404, || status(&copy["url"]));
+    });
+
+    // A host that was down during the removal still has the entry, here in the form of an earlier release.
+    here.stop();
+    std::fs::create_dir(entry).unwrap();
+    std::fs::write(entry.join("original.image.jpeg"), samples::photo()).unwrap();
+    here.start().await;
+    block_in_place(|| until(1, || entries(&cache).len()));
 }

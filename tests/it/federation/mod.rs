@@ -15,6 +15,7 @@ mod outages;
 mod peer;
 mod recovery;
 mod sending;
+mod severed;
 pub(crate) mod waves;
 
 use std::fmt::Debug;

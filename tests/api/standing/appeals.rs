@@ -1,0 +1,78 @@
+//! Notices of sanctions, and appeals against them.
+
+use serde_json::{Value, json};
+
+use super::{STANDING, id, members, notifications, sanction, unsuspend};
+use crate::site::Site;
+use gaggle_testkit::http::browser::{Browser, Reply, post};
+use gaggle_testkit::processes::app::text;
+
+const APPEALS: &str = "/api/gaggle/admin/appeals";
+
+fn newest(user: &mut Browser) -> Value {
+    user.get(STANDING).ok()["strikes"][0].take()
+}
+
+fn appeal(user: &mut Browser, strike: &Value, words: &str) -> Reply {
+    user.post(&format!("/api/gaggle/strikes/{}/appeal", text(&strike["id"])), json!({"text": words}))
+}
+
+fn decide(staff: &mut Browser, strike: &Value, verdict: &str) -> u16 {
+    staff.post(&format!("{APPEALS}/{}/{verdict}", text(&strike["id"])), json!({})).status
+}
+
+#[test]
+fn staff_decide_one_appeal_for_each_suspension() {
+    let site = Site::start();
+    let [mut ann, mut eve, mut bob] = members(&site, ["ann", "eve", "bob"]);
+    let eve_id = id(&mut eve);
+    sanction(&mut ann, &eve_id, "suspend", &"🪿".repeat(2_000));
+    let (first, longest) = (newest(&mut eve), "🪿".repeat(1_000));
+    assert_eq!(appeal(&mut bob, &first, "Not mine").status, 404);
+    let attempts = [" ", &"a".repeat(1_001), &longest, &longest, "Another"];
+    assert_eq!(attempts.map(|words| appeal(&mut eve, &first, words).status), [422, 422, 200, 200, 422]);
+    assert_eq!(notifications(&mut ann, "admin.appeal").len(), 1);
+    assert_eq!(ann.get(APPEALS).ok()[0]["appeal"]["text"], longest);
+    assert_eq!(
+        [bob.get(APPEALS).status, decide(&mut bob, &first, "approve"), decide(&mut ann, &first, "reject")],
+        [403, 403, 200]
+    );
+    assert_eq!(newest(&mut eve)["appeal"]["state"], "rejected");
+    assert_eq!(ann.get(APPEALS).ok(), json!([]));
+    ann.get(&format!("{APPEALS}?resolved=true")).is(200, "rejected");
+
+    unsuspend(&mut ann, &eve_id);
+    sanction(&mut ann, &eve_id, "suspend", "Again");
+    assert_eq!(decide(&mut ann, &first, "approve"), 200);
+    assert!(!eve.is_logged_in(), "an old appeal lifts no later suspension");
+    let second = newest(&mut eve);
+    appeal(&mut eve, &second, "A mistake").ok();
+    assert_eq!(["approve", "approve", "reject"].map(|verdict| decide(&mut ann, &second, verdict)), [200, 200, 422]);
+    assert!(eve.is_logged_in());
+    ann.get("/api/gaggle/admin/log?limit=1").is(200, "approve_appeal");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_author_learns_of_a_removal_and_can_appeal() {
+    let site = Site::start();
+    let [mut ann, mut moe] = members(&site, ["ann", "moe"]);
+    site.gaggle(&["admin", "grant", "moe", "--moderator", "--json"]).await.json();
+    let rude = post(&mut moe, json!({"status": "rude"}));
+    for _ in 0..2 {
+        ann.send("PUT", &format!("/api/gaggle/admin/removed/{}", text(&rude["id"])), &json!({"text": "Be kind"})).ok();
+    }
+    let found = notifications(&mut moe, "moderation_warning");
+    let warning = &found[0]["moderation_warning"];
+    let shown = json!([found.len(), warning["action"], warning["text"], warning["status_ids"]]);
+    assert_eq!(shown, json!([1, "delete_statuses", "Be kind", [rude["id"]]]));
+
+    let strike = newest(&mut moe);
+    assert_eq!(strike["status_text"], "rude");
+    appeal(&mut moe, &strike, "It was a joke").ok();
+    assert_eq!(moe.get(APPEALS).ok(), json!([]), "moderators do not decide their own appeals");
+    assert_eq!([decide(&mut moe, &strike, "approve"), decide(&mut ann, &strike, "approve")], [404, 200]);
+    ann.get(&format!("/api/v1/statuses/{}", text(&rude["id"]))).is(200, "rude");
+
+    site.gaggle(&["remove", &text(&rude["url"]), "--json"]).await.json();
+    assert_eq!(notifications(&mut moe, "moderation_warning").len(), 2);
+}
