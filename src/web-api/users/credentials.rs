@@ -9,13 +9,14 @@ use crate::users::profile_extras::ExtraParams;
 use gaggle_base::convert;
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::QuotePolicy;
-use gaggle_client::v2::{Collection, Operation, ProfileUpdate, Value, Visibility, reads};
+use gaggle_client::v2::{Collection, Operation, Profile, ProfileUpdate, Value, Visibility, reads};
 use gaggle_media::Purpose;
 use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, PREFERENCE_FIELDS_MAX, own_account};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::links;
 use gaggle_web::media::{form, uploads};
 use gaggle_web::oauth::apps::{App, find_app};
+use gaggle_web::oauth::entrance::requires_confirmation;
 use gaggle_web::oauth::login::{Credentials, SignedUp, name_device, sign_up};
 use gaggle_web::oauth::tokens::token_response;
 use gaggle_web::params::rules::{Only, Rule};
@@ -89,7 +90,16 @@ async fn verify(User(caller): User, headers: HeaderMap) -> ApiResult {
 
 /// Responds with the user's account, bypassing the cache.
 async fn own(caller: &Caller) -> ApiResult {
-    json(&own_account(&caller.client.profile(None).await?, &caller.base, &*caller.gateway.site().await))
+    respond(caller, &caller.client.profile(None).await?).await
+}
+
+async fn respond(caller: &Caller, profile: &Profile) -> ApiResult {
+    let gateway = &caller.gateway;
+    let mut account = own_account(profile, &caller.base, &*gateway.site().await);
+    if requires_confirmation(gateway) && gateway.client().read(reads::entrance::must_confirm(profile.user)).await? {
+        account["must_confirm_email"] = true.into();
+    }
+    json(&account)
 }
 
 #[derive(Default, Deserialize)]
@@ -171,7 +181,7 @@ async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>
     caller.gateway.forget(&caller.me()?.name);
     let profile = caller.client.read_after(outcome?, reads::accounts::profile(None)).await?;
     links::verify_local(&caller.gateway, profile.clone());
-    json(&own_account(&profile, &caller.base, &*caller.gateway.site().await))
+    respond(caller, &profile).await
 }
 
 /// The preferences that an update replaces, as JSON.

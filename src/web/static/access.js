@@ -127,6 +127,7 @@ const bringIntoView = (element) => element?.scrollIntoView({ block: "center" });
 
 const Archives = onDemand(() => import("./archives/view.js"));
 const DomainBlocks = onDemand(() => import("./personal/domain-blocks.js"));
+const AutoDelete = onDemand(() => import("./settings/auto-delete.js"));
 const Migration = onDemand(() => import("./federation/migration.js"));
 const Push = onDemand(() => import("./settings/push.js"));
 const Security = onDemand(() => import("./settings/security.js"));
@@ -156,7 +157,7 @@ export function Settings() {
     read();
   };
   const onPassword = () => {
-    notice.set(t("Password saved. The sessions and apps listed below stay logged in."));
+    notice.set(access.password ? t("Password saved. Your other browsers are logged out, and apps keep their access.") : t("Password saved. The sessions and apps listed below stay logged in."));
     read();
   };
   const others = access?.devices.filter((device) => !device.this) ?? [];
@@ -172,6 +173,7 @@ export function Settings() {
     <section class="settings"><h2>${t("Avatar and header")}</h2><${ProfilePictures} /></section>
     <${Group} name="privacy">
       <${PrivacySettings} />
+      <${AutoDelete} />
       <${Silenced} title=${t("Muted users")} list="mutes" action="unmute" text=${t("Unmute")} />
       <${Silenced} title=${t("Blocked users")} list="blocks" action="unblock" text=${t("Unblock")} />
       ${canMove && html`<${DomainBlocks} />`}

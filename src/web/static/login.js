@@ -1,11 +1,11 @@
 // Logging in and registering.
 
-import { html, useState } from "./vendor/preact-htm.js";
+import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { PasswordField } from "./components/password.js";
 import { federates } from "./lib/federation.js";
 import { rich, t } from "./lib/i18n.js";
-import { logIn, loggedOut, signUp } from "./me.js";
+import { SIGN_UP_STATES, findMe, logIn, loggedOut, signUp } from "./me.js";
 import { go, place } from "./router.js";
 import { showAppearance } from "./settings/appearance.js";
 import { Signal, useSignal } from "./signal.js";
@@ -33,9 +33,14 @@ export function Login({ children }) {
   const isOldLink = place.value.query.has("old-link");
   const [error, setError] = useState(isOldLink ? t("This login link has expired or was already used. Log in below, or request a new link.") : "");
   const [needsSecondFactor, setNeedsSecondFactor] = useState(false);
-  const [hasApplied, setApplied] = useState(false);
   const instance = useSignal(service);
   const reason = useSignal(loggedOut);
+  const isPending = reason === SIGN_UP_STATES.sign_up_pending;
+  // An applicant's cookie becomes valid with the approval.
+  useEffect(() => {
+    const timer = isPending && setInterval(() => document.hidden || findMe(""), 10_000);
+    return () => clearInterval(timer);
+  }, [isPending]);
   const privacy = useSignal(federates)
     ? t("Log in to read here. Profiles and posts are also shared with other servers, unless a post is local-only.")
     : t("This site is private. Only its members can see posts and profiles.");
@@ -58,12 +63,11 @@ export function Login({ children }) {
       if (isNew) await signUp(name, form.get("password"), form.get("invite") || invite, { email: form.get("email"), reason: form.get("reason") });
       else await logIn(name, { password: form.get("password"), code: form.get("code") || undefined, otp_attempt: form.get("otp_attempt") });
       // A sign-up that awaits approval stays on this page.
-      setApplied(isNew && needsApproval);
-      if (isNew && needsApproval) choose(false);
+      if (isNew) choose(false);
       setBusy(false);
       if (place.value.path === "/signup" || isOldLink) go("/", { replace: true });
     } catch (refusal) {
-      setError(refusal.message.replace(/^Validation failed: /, ""));
+      setError(SIGN_UP_STATES[refusal.reason] ?? refusal.message.replace(/^Validation failed: /, ""));
       setBusy(false);
       if (refusal.code === "mfa_required") setNeedsSecondFactor(true);
       else event.target.elements[isNew ? "username" : "password"].focus();
@@ -96,7 +100,7 @@ export function Login({ children }) {
         html`<label>${t("Invite code")} <input name="invite" required defaultValue=${invite} autocapitalize="none" spellcheck=${false} /></label>`
       }
       <label>
-        ${isNew ? t("Username (no spaces or accents)") : t("Username")}
+        ${isNew ? t("Username (no spaces or accents)") : rules?.email_enabled ? t("Username or e-mail address") : t("Username")}
         <input name="username" required autocomplete="username" autocapitalize="none" spellcheck=${false} />
       </label>
       <${PasswordField}
@@ -107,7 +111,7 @@ export function Login({ children }) {
       ${
         isNew &&
         (rules?.email_enabled || needsApproval) &&
-        html`<label>${t("E-mail address (optional, not shown to other users)")} <input name="email" type="email" autocomplete="email" /></label>`
+        html`<label>${rules.email_required ? t("E-mail address (not shown to other users)") : t("E-mail address (optional, not shown to other users)")} <input name="email" required=${rules.email_required} type="email" autocomplete="email" /></label>`
       }
       ${
         isNew &&
@@ -123,7 +127,7 @@ export function Login({ children }) {
       ${!isNew && html`<button type="button" class="link forgot" data-action="forgot" onClick=${() => location.assign("/forgot")}>${t("Forgot password?")}</button>`}
       ${
         !isNew &&
-        html`<details open=${(Boolean(error) && !needsSecondFactor) || undefined}>
+        html`<details open=${(Boolean(error) && !needsSecondFactor && !Object.values(SIGN_UP_STATES).includes(error)) || undefined}>
           <summary>${t("Log in without a password")}</summary>
           <label>
             <span>${rich("Login code from {command}", { command: html`<code>gaggle device add</code>` })}</span>
@@ -134,7 +138,7 @@ export function Login({ children }) {
           </p>
         </details>`
       }
-      ${(error || reason) && html`<p role="alert" class=${hasApplied && !error ? "hint" : undefined}>${error || reason}</p>`}
+      ${(error || reason) && html`<p role="alert" class=${(error || reason) === SIGN_UP_STATES.sign_up_pending ? "hint" : undefined}>${error || reason}</p>`}
       <button class="button" data-action=${isNew ? "register" : "log-in"} disabled=${isBusy}>
         ${isNew ? t("Create account") : t("Log in")}
       </button>

@@ -59,10 +59,11 @@ const Settings = view(() => import("./access.js"), "Settings");
 const Policy = view(() => import("./site/about.js"), "Policy");
 const Share = view(() => import("./federation/visitors.js"), "Share");
 const Severed = view(() => import("./standing/severed.js"));
-const Suspended = view(() => import("./standing/view.js"), "Suspended");
+const Suspended = view(() => import("./standing/view.js"), "SuspensionPage");
 const Tag = view(() => import("./tag.js"), "Tag");
 const Thread = view(() => import("./thread.js"), "Thread");
 const Incidents = onDemand(() => import("./status/banner.js"));
+const Unconfirmed = onDemand(() => import("./settings/unconfirmed.js"));
 const Waiting = onDemand(() => import("./admin/waiting.js"));
 
 /** A list of posts with a title. */
@@ -91,6 +92,7 @@ function Home() {
       ${SHORTCUTS.map(([to, sign, text]) => html`<a class="icon-button shortcut" href=${to} aria-label=${text} title=${text}>${icon(sign)}</a>`)}
     <//>
     <${AdminOffer} />${isStaff() && html`<${Waiting} />`}<${Announcements} />
+    ${me.value?.must_confirm_email && html`<${Unconfirmed} />`}
     <div class="compose-here"><${Compose} /></div>
     <${HomeSwitches} /><${HomeTimeline} />
   `;

@@ -29,6 +29,12 @@ export function setLeaving(state) {
   else localStorage.removeItem(LEAVING);
 }
 
+/** @type {Record<string, string>} What an applicant is told, by the reason of an error. */
+export const SIGN_UP_STATES = {
+  sign_up_pending: t("Your sign-up is awaiting approval. You can log in once it is approved."),
+  sign_up_declined: t("Your sign-up was declined."),
+};
+
 /** Why this browser was logged out. */
 export const loggedOut = new Signal("");
 
@@ -94,7 +100,7 @@ export async function findMe(reason = t("You have been logged out.")) {
     if (standing !== false && check !== checks) return;
     suspension.set(standing?.suspended ? standing : null);
     // The browser keeps its token: whoever has no password and was suspended by mistake has nothing else to come back with.
-    loggedOut.set(error.status === 401 ? reason : error.message);
+    loggedOut.set(SIGN_UP_STATES[error.reason] ?? (error.status === 401 ? reason : error.message));
     setMe(null);
   }
 }

@@ -29,6 +29,7 @@ const GROUPS = [
         label: t("Who can sign up"),
         choices: { open: t("Anyone"), invite: t("People with an invite"), closed: t("No one") },
       },
+      { name: "people.confirm_email", label: t("New accounts confirm an address before they post (needs outgoing e-mail)"), choices: YES_OR_NO },
       { name: "people.public", label: t("Visitors can read public posts"), choices: YES_OR_NO },
       { name: "moderation.hold_waves", label: t("Hold spam waves"), choices: YES_OR_NO },
       { name: "outbound.link_previews", label: t("Fetch previews of links"), choices: YES_OR_NO },

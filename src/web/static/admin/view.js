@@ -20,6 +20,7 @@ const SECTIONS = {
   accounts: { title: t("Accounts"), View: onDemand(() => import("./account-list.js")) },
   invites: { title: t("Invites"), View: onDemand(() => import("./invites.js")) },
   trends: { title: t("Trends"), View: onDemand(() => import("./trends.js")) },
+  "sign-up-blocks": { title: t("Sign-up blocks"), View: onDemand(() => import("./sign-up-blocks.js")), isForAdmins: true },
   removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },
   site: { title: t("Site"), View: onDemand(() => import("./site.js")), isForAdmins: true },
   config: { title: t("Settings"), View: onDemand(() => import("./config.js")), isForAdmins: true },

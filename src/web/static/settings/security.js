@@ -5,6 +5,7 @@ import { post, put, remove } from "../api.js";
 import { PasswordField } from "../components/password.js";
 import { closeDialog, openDialog, useForm } from "../dialog.js";
 import { rich, t } from "../lib/i18n.js";
+import { findMe } from "../me.js";
 import { notice } from "../posts.js";
 import { go, place } from "../router.js";
 
@@ -63,14 +64,19 @@ async function turnOn(onChange) {
 
 /** @param {{ access: Record<string, any>, onChange: () => void }} props */
 export default function Security({ access, onChange }) {
-  const { totp, email, password: hasPassword } = access;
+  const { totp, email, new_email: newEmail, password: hasPassword } = access;
   /** @param {string} text */
   const done = (text) => {
     closeDialog();
     notice.set(text);
     onChange();
+    findMe();
   };
   useEffect(() => {
+    if (place.value.query.has("email")) {
+      go("/settings", { replace: true });
+      setTimeout(editAddress);
+    }
     const code = place.value.query.get("confirm");
     if (!code) return;
     go("/settings", { replace: true });
@@ -83,13 +89,13 @@ export default function Security({ access, onChange }) {
     openDialog(title, () => html`<${Guarded} action=${action} hasPassword=${hasPassword} send=${send} />`);
   };
   /** @type {(fields: Fields, until?: AbortSignal) => Promise<void>} */
-  const saveAddress = (fields, until) => put("/api/gaggle/email", fields, until).then(() => done(t("Open the link that was sent to this address.")));
+  const saveAddress = (fields, until) => put("/api/gaggle/email", fields, until).then(() => done(newEmail && fields.email === email?.address ? "" : t("Open the link that was sent to this address.")));
   const editAddress = () =>
     openDialog(
       t("E-mail address"),
       () =>
         html`<${Guarded} action=${t("Send confirmation")} hasPassword=${hasPassword} send=${saveAddress}>
-          <label>${t("E-mail address")} <input name="email" type="email" required autofocus autocomplete="email" defaultValue=${email?.address} /></label>
+          <label>${t("E-mail address")} <input name="email" type="email" required autofocus autocomplete="email" defaultValue=${newEmail ?? email?.address} /></label>
         <//>`,
     );
   const turnOff = askToRemove(t("Turn off two-factor authentication?"), t("Turn off"), "/api/gaggle/totp", t("Two-factor authentication is off."));
@@ -101,6 +107,7 @@ export default function Security({ access, onChange }) {
         <p>
           ${!email && t("Add an address to reset a forgotten password. Other users cannot see it.")}
           ${email && (email.confirmed ? t("Password resets go to {address}.", { address: email.address }) : t("{address} is not confirmed yet. Open the link that was sent to it.", { address: email.address }))}
+          ${newEmail && ` ${t("{address} is not confirmed yet. Open the link that was sent to it.", { address: newEmail })}`}
         </p>
         <p class="choices">
           ${email && html`<button class="quiet-button" onClick=${removeAddress}>${t("Remove address")}</button>`}

@@ -340,4 +340,8 @@ export default {
   "Show media": "إظهار الوسائط",
   "Block {domain}": "حظر {domain}",
   "Unblock {domain}": "إلغاء حظر {domain}",
+  "Your sign-up is awaiting approval. You can log in once it is approved.": "تسجيلك بانتظار الموافقة. يمكنك تسجيل الدخول بعدها.",
+  "Your sign-up was declined.": "رُفض تسجيلك.",
+  "Username or e-mail address": "اسم المستخدم أو البريد الإلكتروني",
+  "E-mail address (not shown to other users)": "البريد الإلكتروني (لا يظهر للآخرين)",
 };

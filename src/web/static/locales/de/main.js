@@ -340,4 +340,8 @@ export default {
   "Show media": "Medien anzeigen",
   "Block {domain}": "{domain} blockieren",
   "Unblock {domain}": "{domain} nicht mehr blockieren",
+  "Your sign-up is awaiting approval. You can log in once it is approved.": "Deine Registrierung wartet auf Freigabe. Danach kannst du dich anmelden.",
+  "Your sign-up was declined.": "Deine Registrierung wurde abgelehnt.",
+  "Username or e-mail address": "Benutzername oder E-Mail-Adresse",
+  "E-mail address (not shown to other users)": "E-Mail-Adresse (für andere nicht sichtbar)",
 };

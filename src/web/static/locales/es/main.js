@@ -340,4 +340,8 @@ export default {
   "Show media": "Mostrar multimedia",
   "Block {domain}": "Bloquear {domain}",
   "Unblock {domain}": "Desbloquear {domain}",
+  "Your sign-up is awaiting approval. You can log in once it is approved.": "Tu registro está pendiente de aprobación. Podrás iniciar sesión cuando se apruebe.",
+  "Your sign-up was declined.": "Tu registro fue rechazado.",
+  "Username or e-mail address": "Nombre de usuario o correo electrónico",
+  "E-mail address (not shown to other users)": "Correo electrónico (no se muestra a otros usuarios)",
 };

@@ -340,4 +340,8 @@ export default {
   "Show media": "Afficher les médias",
   "Block {domain}": "Bloquer {domain}",
   "Unblock {domain}": "Débloquer {domain}",
+  "Your sign-up is awaiting approval. You can log in once it is approved.": "Votre inscription attend une approbation. Vous pourrez ensuite vous connecter.",
+  "Your sign-up was declined.": "Votre inscription a été refusée.",
+  "Username or e-mail address": "Nom d’utilisateur ou adresse e-mail",
+  "E-mail address (not shown to other users)": "Adresse e-mail (invisible pour les autres)",
 };

@@ -340,4 +340,8 @@ export default {
   "Show media": "メディアを表示",
   "Block {domain}": "{domain} をブロック",
   "Unblock {domain}": "{domain} のブロックを解除",
+  "Your sign-up is awaiting approval. You can log in once it is approved.": "登録は承認待ちです。承認されるとログインできます。",
+  "Your sign-up was declined.": "登録は承認されませんでした。",
+  "Username or e-mail address": "ユーザー名またはメールアドレス",
+  "E-mail address (not shown to other users)": "メールアドレス（他のユーザーには非公開）",
 };
