@@ -5,9 +5,11 @@
 
 mod access;
 mod archives;
+mod auto_delete;
 mod bulk;
 mod cli;
 mod domain_blocks;
+mod entrance;
 mod hardening;
 mod media;
 mod polls;

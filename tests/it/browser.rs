@@ -22,6 +22,7 @@ mod config;
 mod demo;
 mod drafts;
 mod driver;
+mod entrance;
 mod everyday;
 mod failover;
 mod federation;

@@ -1,6 +1,7 @@
 //! Federation between sites on loopback.
 
 mod admin;
+mod auto_delete;
 mod command_line;
 mod consent;
 mod content;

@@ -9,4 +9,5 @@ pub mod pages;
 pub mod posts;
 pub mod push;
 pub mod s3;
+pub mod smtp;
 pub mod uploads;

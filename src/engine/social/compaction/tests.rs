@@ -30,7 +30,7 @@ use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{NewPost, PostId};
-use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
 use gaggle_protocol::model::requests::export::ExportCursor;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, StreamKind, Timeline};
@@ -189,6 +189,30 @@ fn a_secret_leaves_the_tables_and_the_log_of_every_host() {
         compact_after(&mut b, 18);
         assert!(!has_secret(&b));
     }
+}
+
+#[test]
+fn the_ip_address_of_a_sign_up_leaves_every_host_after_30_days() {
+    const IP: [u8; 4] = [203, 0, 113, 77];
+    let has_address = |host: &Host| {
+        let mut rows = Table::ALL.into_iter().flat_map(|table| host.rows.table(table));
+        rows.any(|(_, row)| row.windows(IP.len()).any(|bytes| bytes == IP))
+    };
+    let [mut a, mut b, _] = cluster();
+    a.write(Write::RaiseVersion(limits::VERSION_14));
+    b.write(Write::RaiseVersion(limits::VERSION_14));
+    let op =
+        Operation::set(Collection::SignUpAddress, RecordKey::Id(user(BOB)), Value::of(&std::net::IpAddr::from(IP)));
+    let id = uuid_at(a.wall.0, 0).into();
+    a.write(Write::Operation(OperationRequest::from_parts(operator_key(), id, op, a.rules.clone(), Scope::All)));
+    compact_after(&mut a, 29);
+    b.pull(&a);
+    assert!(has_address(&a) && has_address(&b));
+    compact_after(&mut a, 1);
+    b.pull(&a);
+    compact_after(&mut b, 30);
+    assert_eq!((has_address(&a), has_address(&b)), (false, false));
+    assert_eq!(a.rows.merged(), b.rows.merged());
 }
 
 #[test]

@@ -1,0 +1,67 @@
+//! An SMTP server on loopback that keeps what it receives. `tests/it/access/mail.rs` tests the protocol against a real one.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::{TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
+use std::thread;
+
+use super::posts::eventually;
+
+/// The recipient and the text of each message.
+type Messages = Mutex<Vec<(String, String)>>;
+
+/// The server. It ends with the process.
+pub struct Mailbox {
+    port: u16,
+    messages: Arc<Messages>,
+}
+
+impl Mailbox {
+    pub fn start() -> Self {
+        let (listener, messages) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::<Messages>::default());
+        let mailbox = Self { port: listener.local_addr().unwrap().port(), messages: Arc::clone(&messages) };
+        let accept = move || listener.incoming().flatten().for_each(|stream| drop(serve(&stream, &messages)));
+        thread::Builder::new().spawn(accept).unwrap();
+        mailbox
+    }
+
+    /// The table of a topology file that sends e-mail here.
+    pub fn settings(&self) -> String {
+        format!("[email]\nfrom = 'club@example.org'\nsmtp = 'smtp://127.0.0.1:{}'\n", self.port)
+    }
+
+    /// Waits for a message to an address that contains a text, and removes it.
+    pub fn take(&self, to: &str, part: &str) -> String {
+        eventually(&format!("an e-mail to {to} with {part:?}"), || {
+            let mut messages = self.messages.lock().unwrap();
+            let at = messages.iter().position(|(recipient, text)| recipient == to && text.contains(part))?;
+            Some(messages.remove(at).1)
+        })
+    }
+
+    /// The recipients of the messages that were not taken.
+    pub fn unread(&self) -> Vec<String> {
+        self.messages.lock().unwrap().iter().map(|(to, _)| to.clone()).collect()
+    }
+}
+
+fn serve(mut stream: &TcpStream, messages: &Messages) -> io::Result<()> {
+    let (mut lines, mut to) = (BufReader::new(stream).lines().map_while(Result::ok), None);
+    stream.write_all(b"220 localhost\r\n")?;
+    while let Some(line) = lines.next() {
+        match line.split(' ').next().unwrap_or_default() {
+            "EHLO" | "MAIL" => to = None,
+            "RCPT" => to = line.split(['<', '>']).nth(1).map(str::to_owned),
+            "DATA" => {
+                stream.write_all(b"354 go on\r\n")?;
+                let text = Vec::from_iter(lines.by_ref().take_while(|line| line != ".")).join("\n");
+                // That decodes as much of quoted-printable as English text needs.
+                messages.lock().unwrap().push((to.take().unwrap(), text.replace("=\n", "").replace("=3D", "=")));
+            }
+            "QUIT" => return stream.write_all(b"221 bye\r\n"),
+            _ => return stream.write_all(b"502 not implemented\r\n"),
+        }
+        stream.write_all(b"250 OK\r\n")?;
+    }
+    Ok(())
+}
