@@ -20,6 +20,7 @@ pub(super) const FILES: &[(&str, ListKind)] = &[
     ("muted_accounts.csv", ListKind::Mutes),
     ("lists.csv", ListKind::Lists),
     ("bookmarks.csv", ListKind::Bookmarks),
+    ("blocked_domains.csv", ListKind::Domains),
 ];
 
 /// The content of a list's file.
