@@ -169,10 +169,12 @@ impl Operation {
         use Collection::{AuditLog, Job, JobCheckpoint, Remove, Silence, Suspend, Warning};
         let Self::Record(record) = self else { return false };
         record.collection == Collection::SiteNotice
+            || record.collection == Collection::AutoDeleteClock
             || matches!(record.collection, Collection::IpBlock | Collection::EmailBlock | Collection::ConfirmEmail)
             || matches!(record.collection, Job | JobCheckpoint | Suspend | Silence | Warning | Remove | AuditLog)
             || self.orders_bulk_action()
             || matches!(record.collection, Collection::Strike | Collection::Appeal | Collection::AppealDecision)
+            || record.collection == Collection::DeletionOrder
     }
 
     /// Whether it is a part of the order to apply or undo a bulk action.
