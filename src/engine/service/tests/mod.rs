@@ -11,6 +11,7 @@ mod costs;
 mod golden;
 mod log_digest;
 mod merge;
+mod pages;
 mod portability;
 mod salvage;
 mod snapshot;

@@ -125,6 +125,9 @@ proptest! {
             store.commit(epoch, Wall(1_000), writes.into_iter().map(|write| (WriteId(1), write)).collect()).unwrap();
         };
         store.commit(epoch, Wall(1_000), begin(1)).unwrap();
+        if steps.len().is_multiple_of(2) {
+            commit(vec![Write::RaiseVersion(gaggle_base::capability::CARDS), Write::Index]);
+        }
         commit(script.beginning());
         for (what, who, chance) in steps {
             commit(vec![script.step(what, who, chance)]);
