@@ -37,6 +37,11 @@ pub fn account_uri(base: &str, user: UserId) -> String {
     format!("{base}/@~{user}")
 }
 
+/// Whether a URI has the form of an [`account_uri`], or starts with one. Such a server never reuses the id of an activity.
+pub fn is_of_gaggle(uri: &str) -> bool {
+    uri.split('/').nth(3).and_then(|first| first.strip_prefix("@~")).is_some_and(|id| id.parse::<UserId>().is_ok())
+}
+
 /// The URI of a local post.
 pub fn post_uri(base: &str, post: &PostId) -> String {
     format!("{}/{}", account_uri(base, post.author), post.slug())

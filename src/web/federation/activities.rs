@@ -7,14 +7,13 @@ use url::Url;
 use super::accounts::{self, Remote, cut};
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
-use super::{consent, moves, posts};
+use super::{consent, follows, moves, posts};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::{Classification, Report};
 use gaggle_client::v2::federation_model::{Arrival, Object, Received, Toggle};
 use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, reads};
-use gaggle_client::{ClientError, ErrorCode};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};
 
 /// The result of an activity.
@@ -84,7 +83,7 @@ async fn dispatch(
         Kind::Accept(object) | Kind::Reject(object) if follower(site, object).is_none() => {
             return consent::apply_response(site, sender, activity, object).await;
         }
-        Kind::Accept(follow) => return accept(sender, follower(site, follow)).await,
+        Kind::Accept(follow) => return Box::pin(accept(site, sender, follow, if_unknown)).await,
         Kind::Reject(follow) => follower(site, follow).map(Received::Reject),
         Kind::Flag { objects, comment } => {
             report(site, sender, objects, comment).await?.map(|report| Received::Report(id_of(site, activity), report))
@@ -101,7 +100,7 @@ async fn dispatch(
         Kind::Move { .. } | Kind::Unsupported(_) => None,
     };
     match received {
-        Some(received) => Ok(sender.client.receive(received).await?),
+        Some(received) => Box::pin(follows::receive(site, sender, received)).await,
         None => Ok(()),
     }
 }
@@ -276,11 +275,13 @@ fn follower(site: &Site, follow: &Reference) -> Option<UserId> {
     Object::of_local_uri(site.base(), uri)?.into_account()
 }
 
-async fn accept(sender: &Remote, follower: Option<UserId>) -> ApiResult<()> {
-    let Some(follower) = follower else { return Ok(()) };
-    match sender.client.receive(Received::Accept(follower)).await {
-        Err(ClientError::Refused(error)) if error.code == ErrorCode::NotJoined => Err(ApiError::not_found()),
-        result => Ok(result?),
+async fn accept(site: &Site, sender: &Remote, follow: &Reference, if_unknown: Applied) -> ApiResult<()> {
+    let Some(follower) = follower(site, follow) else { return Ok(()) };
+    match follows::accept(site, sender, follower, follow).await {
+        Err(error) if error.is_not_found() && if_unknown == Applied::Done => {
+            follows::disown(site, sender, follower, follow).await
+        }
+        result => result,
     }
 }
 

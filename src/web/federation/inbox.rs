@@ -20,7 +20,7 @@ use super::accounts::Remote;
 use super::activities::{self, Applied};
 use super::fetch::Fetcher;
 use super::site::{Site, is_transient, unavailable, unless_permanent};
-use super::{accounts, followers, relays, sanctions, signer};
+use super::{accounts, followers, follows, relays, sanctions, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::routing::post;
@@ -40,6 +40,7 @@ async fn receive(State(gateway): State<Arc<Gateway>>, request: Request) -> ApiRe
     let body = to_bytes(body, DOCUMENT_BYTES_MAX).await.map_err(ApiError::bad_request)?;
     match Box::pin(accept(&site, &parts, body)).await {
         Ok(()) => Ok(StatusCode::ACCEPTED.into_response()),
+        Err(error) if error.has_code(follows::UNKNOWN_FOLLOW) => Err(error),
         Err(error) if is_transient(&error) && !error.is_rate_limited() => Err(unavailable(error.message())),
         Err(error) => Err(error),
     }

@@ -11,6 +11,7 @@
 //! | [`links`] | verifies the links in profiles |
 //! | [`relays`] | subscribes to relays, and stores what they pass on |
 //! | [`inbox`], [`activities`] | verify an activity, and apply it |
+//! | [`follows`] | corrects a server that believes in a follow which this site lacks |
 //! | [`moves`] | carries follows, blocks and the like over to an account's successor |
 //! | [`resolve`], [`backfill`] | fetch what a user searches for or opens |
 //! | [`missing`] | fetches the posts again that their server did not find |
@@ -34,6 +35,7 @@ mod envelopes;
 mod fetch;
 mod fetchers;
 mod followers;
+mod follows;
 mod inbox;
 pub mod links;
 mod missing;

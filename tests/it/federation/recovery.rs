@@ -5,7 +5,7 @@ use tokio::task::block_in_place;
 
 use super::admin::{add_rule, admin};
 use super::peer::{Peer, Served, copy, path, uri, with};
-use super::{home, id_of, list, relationship, resolve, site, texts, until};
+use super::{home, id_of, list, relationship, resolve, send, site, texts, until};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 
@@ -44,6 +44,20 @@ fn a_follow_counts_again_under_the_same_id(peer: &Peer, ann: &App) {
     assert_eq!(relationship(ann, &bob)["followed_by"], false);
 }
 
+fn a_server_that_believes_in_a_follow_is_corrected(peer: &Peer, ann: &App) {
+    let bob = id_of(ann, &peer.handle("bob"));
+    let [_, undo] = [("follow", "Follow"), ("unfollow", "Undo")].map(|(verb, kind)| {
+        send(ann, &format!("accounts/{bob}/{verb}"), json!({}));
+        peer.take(kind)
+    });
+    peer.act("bob", "Accept", &undo["object"]);
+    assert_eq!(peer.take("Undo")["object"]["id"], undo["object"]["id"]);
+    send(ann, &format!("accounts/{bob}/block"), json!({}));
+    peer.take("Block");
+    peer.act("bob", "Follow", &uri(ann));
+    assert_eq!(peer.take("Reject")["object"]["actor"], peer.url("bob"));
+}
+
 fn a_blocked_server_takes_things_back(peer: &Peer, ann: &App) {
     let (bob, post) = (peer.followed_by("bob", ann), ann.post("liked"));
     let toggles = [peer.act("bob", "Follow", &uri(ann)), peer.act("bob", "Like", &post["uri"])];
@@ -66,7 +80,12 @@ fn a_blocked_server_takes_things_back(peer: &Peer, ann: &App) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_inbox_accepts_what_is_true_now() {
-    run(&[a_follow_counts_again_under_the_same_id, a_blocked_server_takes_things_back]).await;
+    run(&[
+        a_follow_counts_again_under_the_same_id,
+        a_server_that_believes_in_a_follow_is_corrected,
+        a_blocked_server_takes_things_back,
+    ])
+    .await;
 }
 
 fn a_post_returns_after_404_but_not_after_410(peer: &Peer, ann: &App) {

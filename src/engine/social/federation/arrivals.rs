@@ -20,6 +20,7 @@ use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_base::{capability, limits};
 use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::is_of_gaggle;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::key_of;
 
@@ -113,10 +114,10 @@ impl<'a> Arrivals<'a> {
     }
 
     /// Whether an activity whose toggle is off starts it again, however soon it arrives. One that its undo has overtaken
-    /// does not. Nor does one of another Gaggle, which gives each activity its own id.
-    pub(crate) fn may_renew(&self, uri: &str, now: Wall) -> bool {
+    /// does not. Another Gaggle reuses no id, and repeats only a like or a block that the undo of an earlier one has ended.
+    pub(crate) fn may_renew(&self, uri: &str, collection: Collection, now: Wall) -> bool {
         let is_overtaken = self.is_undone(now) && self.times(Purpose::Activity).pop() > self.last_undo();
-        !is_overtaken && !uri.contains("/@~")
+        !is_overtaken && (!is_of_gaggle(uri) || (collection != Collection::Follow && self.undos.is_empty()))
     }
 
     /// Whether a further undo is stored. It may be meant for an activity that only another host knows so far.

@@ -69,10 +69,16 @@ pub(crate) fn check_approval(cx: Context<'_>, follower: UserId, value: &Value) -
     match Follows::new(cx.view()).state(follower, cx.user) {
         _ if cx.is_import() => Ok(()),
         FollowState::Requested => Ok(()),
+        FollowState::Following if may_answer_unknown_request(cx) => Ok(()),
         FollowState::Following => Err(Refusal::new(ErrorCode::AlreadyJoined, format!("{name} already follows you"))),
         FollowState::None => Err(Refusal::new(ErrorCode::NotJoined, format!("{name} has not requested to follow you"))),
         _ => unknown_variant(),
     }
+}
+
+/// Whether a decision may be another server's response to a follow request that only an unreachable host has.
+fn may_answer_unknown_request(cx: Context<'_>) -> bool {
+    cx.is_remote() && cx.rules.is_cut_off
 }
 
 /// The record that removes a follower of `followee`. It is an unfollow in the follower's name, so a removal, an unfollow
@@ -91,7 +97,9 @@ pub(crate) fn removal_id(followee: UserId, id: &RequestId) -> RequestId {
 pub(crate) fn admit_removal(cx: Context<'_>, name: &str) -> Result<Record, Refusal> {
     let (record, follower) = (removal(cx.user), names::resolve(cx.rows, name)?);
     let follows = cx.view().is_on(follower, Collection::Follow, &record.key);
-    if !follows && (follower == cx.user || !repeats::is_stored(cx, follower, &record)) {
+    if !follows
+        && (follower == cx.user || !(repeats::is_stored(cx, follower, &record) || may_answer_unknown_request(cx)))
+    {
         return Err(Refusal::new(ErrorCode::NotJoined, format!("{name} neither follows you nor has requested to")));
     }
     Ok(record)

@@ -26,7 +26,7 @@ use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{Received, Toggle};
+use gaggle_protocol::model::federation::{Received, Toggle, is_of_gaggle};
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
 use gaggle_protocol::model::requests::operation::Operation;
@@ -67,7 +67,7 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
         Received::Approve(post, interaction, stamp) => consent::approve(sender, &mut plan, post, *interaction, stamp),
         Received::RejectQuote(quote) => consent::revoke(sender, &mut plan, quote),
         Received::Return(_) => return Err(bad_request("an account can only restore itself")),
-        Received::Undo(uri, toggle) => undo(sender, &mut plan, key_of(uri), toggle.as_ref()),
+        Received::Undo(uri, toggle) => undo(sender, &mut plan, uri, toggle.as_ref()),
         Received::Accept(follower) => {
             // A request that this host does not know is an error, because another host may.
             plan.push_derived(Operation::approve_follower(name(*follower)), Condition::Always);
@@ -129,7 +129,7 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     let arrivals = Arrivals::load(view.rows, user, key_of(uri));
     let known = arrivals.of(Purpose::Activity).len();
     let on_at = view.record(user, collection, &target).filter(|(_, last)| last.is_on()).map(|(at, _)| at.hlc);
-    let is_renewal = sender.has_recovery() && on_at.is_none() && arrivals.may_renew(uri, now);
+    let is_renewal = sender.has_recovery() && on_at.is_none() && arrivals.may_renew(uri, collection, now);
     // Repeats of what is on leave space for those that follow an undo.
     let is_retry =
         (arrivals.is_retry(now) && !is_renewal) || (on_at.is_some() && known >= limits::ACTIVITY_REPEATS_MAX / 2);
@@ -161,7 +161,10 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     match toggle {
         // Each write of this is accepted again: a server repeats a follow if it has lost the response.
         Toggle::Follow(followee) => {
-            let op = Operation::set_account(Collection::FollowActivity, name(*followee), Value::of(&uri));
+            // A late retry must not replace the request that an approval will name.
+            let latest = view.value(user, Collection::FollowActivity, &target).get::<String>();
+            let named = latest.as_deref().filter(|_| is_retry && is_of_gaggle(uri)).unwrap_or(uri);
+            let op = Operation::set_account(Collection::FollowActivity, name(*followee), Value::of(&named));
             match is_excess {
                 // It doubles as the marker, which leads from an undo to the follow.
                 true => plan.push_as(arrivals.next_id(Purpose::Activity, Form::Marker), op, Condition::Always),
@@ -180,9 +183,13 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     Ok(())
 }
 
-/// Stores the undo of the activity with this key. If that activity is unknown, the toggle that the undo names goes off.
-fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, key: UserId, toggle: Option<&Toggle>) {
+/// Stores the undo of the activity with this URI. If that activity is unknown, the toggle that the undo names goes off.
+fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, uri: &str, toggle: Option<&Toggle>) {
+    let key = key_of(uri);
     let arrivals = Arrivals::load(view.rows, user, key);
+    // Its repeat must not end a newer toggle. An undone follow is the exception, because a `Reject` reports that.
+    let is_repeat = is_of_gaggle(uri) && arrivals.last_undo().is_some();
+    let toggle = toggle.filter(|toggle| !is_repeat || matches!(toggle, Toggle::Follow(_)));
     let id = |form| {
         let last = arrivals.last_id(Purpose::Undo).filter(|_| !arrivals.takes_undo());
         last.unwrap_or_else(|| arrivals.next_id(Purpose::Undo, form))
