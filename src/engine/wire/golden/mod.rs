@@ -15,6 +15,7 @@ mod v13_federation;
 mod v14;
 mod v14_delivery;
 mod v14_entrance;
+mod v14_inbox;
 mod v14_notices;
 mod v14_standing;
 mod v5;
