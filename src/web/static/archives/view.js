@@ -42,6 +42,7 @@ const DOWNLOADS = [
   ["lists.csv", t("Lists")],
   ["blocked_accounts.csv", t("Blocks")],
   ["muted_accounts.csv", t("Mutes")],
+  ["blocked_domains.csv", t("Blocked domains")],
   ["bookmarks.csv", t("Bookmarks")],
 ];
 
