@@ -34,3 +34,20 @@ fn version_14_has_its_golden_bytes() {
     ];
     check("wire-14.txt", samples);
 }
+
+#[test]
+fn bulk_actions_have_their_golden_bytes() {
+    use gaggle_protocol::model::users::bulk::{BulkAction, BulkOrder, BulkUndo, Measure};
+    use gaggle_protocol::model::{job, record, requests::command};
+
+    let id = gaggle_base::id::UserId([7; 16]);
+    let order = BulkOrder { measure: Measure::Silence, by: Some(id), text: "ads".into(), subject: Some(id) };
+    let samples = vec![
+        sample("BulkAction", record::Value::of(&BulkAction { order, total: 5 })),
+        sample("BulkUndo", record::Value::of(&BulkUndo { by: Some(id) })),
+        sample("Action.AdvanceBulk", record::Value::of(&command::Action::AdvanceBulk(id))),
+        sample("Task.Bulk", record::Value::of(&job::Task::Bulk(id))),
+        sample("Task.BlockDomain", record::Value::of(&job::Task::BlockDomain(id, "a.example".into(), Hlc(5)))),
+    ];
+    check("wire-14-bulk.txt", samples);
+}
