@@ -165,10 +165,10 @@ pub(crate) fn admit(
     Ok(Admitted::New(Box::new(entry), caller, implied))
 }
 
-/// The account that a key writes for. A suspended one can only log out.
+/// The account that a key writes for. A suspended one can only name or revoke that key.
 fn writer(rows: &dyn Rows, key: &PublicKey, source: Source, op: &Operation) -> Result<UserId, Refusal> {
     let user = devices::authenticate_writer(rows, key, source);
-    user.or_else(|error| standing::logging_out(rows, key, source, op).ok_or(error))
+    user.or_else(|error| standing::of_own_device(rows, key, source, op).ok_or(error))
 }
 
 /// Rejects the write of an account that is far over its quota, unless it takes something back.

@@ -19,6 +19,7 @@ use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, Member};
 use gaggle_web::server::passwords::check_length;
+use gaggle_web::server::staff::Event;
 use gaggle_web::token::Token;
 
 pub(crate) fn routes() -> ApiRoutes {
@@ -51,6 +52,8 @@ async fn read(caller: Caller) -> ApiResult {
     });
     let Security { recovery_codes, email } = caller.client.read(reads::auth::security()).await?;
     let new_email = caller.gateway.client().read(reads::entrance::new_address(caller.me()?.user)).await?;
+    // The cluster has checked the token only for the current address.
+    let new_email = new_email.filter(|_| email.is_some());
     json(&json!({
         "password": has_password,
         "devices": devices.collect::<Vec<_>>(),
@@ -122,7 +125,8 @@ async fn delete_account(Member { caller, is_suspended }: Member, Params(params):
     check_current(&caller, session_token(&caller)?, &params).await?;
     if is_suspended {
         let (operator, user) = (caller.gateway.client(), caller.me()?.user);
-        operator.write_all(deletion::order(&operator, user)).await?;
+        let event = Event::new("delete_account").account(user).detail("at its user's request");
+        operator.moderate(vec![event], deletion::order(&operator, user)).await?;
         operator.as_account(user).finish_deletion().await?;
     } else {
         caller.client.delete_account().await?;

@@ -12,7 +12,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::oauth::apps::{App, find_app};
 use crate::oauth::codes::{device_code, new_code};
 use crate::oauth::error::{Values, check_unambiguous, oauth_error};
-use crate::oauth::login::{Credentials, MFA_REQUIRED, log_in, session_user};
+use crate::oauth::login::{Credentials, MFA_REQUIRED, log_in_for_app, session_user};
 use crate::oauth::pages::{self, Authorization};
 use crate::oauth::redirects::{self, OUT_OF_BAND};
 use crate::params::{Params, required};
@@ -185,7 +185,7 @@ async fn grant(
     let session = session_user(&visitor).await.filter(|_| credentials.username.is_none());
     let caller = match session.clone() {
         Some(caller) => caller,
-        None => match log_in(&visitor, &credentials, Token::of_browser()?).await {
+        None => match log_in_for_app(&visitor, &credentials, Token::of_browser()?).await {
             Ok(caller) => caller,
             Err(error) => return Ok(request.page(scopes, None, Some(&error))),
         },

@@ -123,10 +123,16 @@ pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, w
         let error = ApiError::from(gateway.with_contact(error));
         if error.is_client_error() && !is_right { oauth_error("invalid_grant", wrong) } else { error }
     })?;
-    let caller = Caller::of_token(Arc::clone(gateway), Arc::clone(base), token.clone()).await;
-    // Only a browser has a use for the token of a suspended account.
-    if !token.is_session() && caller.as_ref().is_err_and(ApiError::is_forbidden) {
-        gateway.client().on_behalf_of(token.key()).revoke_own(UserId::of(&token.key())).await?;
+    Caller::of_token(Arc::clone(gateway), Arc::clone(base), token).await
+}
+
+/// [`log_in`] in order to authorize an app. Nobody would get the token of a suspended account, so that is revoked.
+pub(super) async fn log_in_for_app(visitor: &Visitor, credentials: &Credentials, token: Token) -> ApiResult<Caller> {
+    let (key, caller) = (token.key(), log_in(visitor, credentials, token).await);
+    if caller.as_ref().is_err_and(ApiError::is_forbidden)
+        && let Err(error) = visitor.gateway.client().on_behalf_of(key).revoke_own(UserId::of(&key)).await
+    {
+        tracing::debug!(%error, "cannot revoke the token of a rejected login");
     }
     caller
 }

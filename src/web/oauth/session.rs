@@ -132,9 +132,7 @@ async fn start(visitor: &Visitor, token: &Token, mut response: Response) -> Resp
         tracing::debug!(?error, "cannot revoke the browser's previous token");
     }
     // A user without a password has only this token, so the cookie is set even if naming fails.
-    if let Err(error) = name_device(&visitor.gateway, token, &browser_name(&visitor.headers)).await
-        && !error.is_forbidden()
-    {
+    if let Err(error) = name_device(&visitor.gateway, token, &browser_name(&visitor.headers)).await {
         tracing::warn!(?error, "cannot name the browser in the list of devices");
     }
     set_cookie(&mut response, &visitor.headers, &visitor.base, Some(token));

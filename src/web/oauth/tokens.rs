@@ -13,7 +13,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::oauth::apps::{App, find_app};
 use crate::oauth::codes::{device_code, parse_code};
 use crate::oauth::error::{Values, check_unambiguous, oauth_error};
-use crate::oauth::login::{Credentials, add_device, log_in, log_out, name_device};
+use crate::oauth::login::{Credentials, add_device, log_in_for_app, log_out, name_device};
 use crate::oauth::redirects;
 use crate::params::{Params, required};
 use crate::response::{empty_object, json};
@@ -114,7 +114,7 @@ async fn issue(
         }
         ("password", _) => {
             let token = Token::new(app.scope(params.scope.as_deref())?, &id)?;
-            log_in(visitor, &credentials, token.clone()).await?;
+            log_in_for_app(visitor, &credentials, token.clone()).await?;
             app.keep(&visitor.gateway).await?;
             name_device(&visitor.gateway, &token, &app.name).await?;
             token_response(token.text(), token.scopes)

@@ -60,7 +60,11 @@ fn a_suspended_user_logs_in_reads_the_reason_and_can_do_nothing_else() {
     phone.post("/logout", json!({})).ok();
     phone.cookie = cookie;
     assert_eq!(phone.get(STANDING).status, 401, "the logout has revoked the token");
+    phone.log_in("eve", PASSWORD, &codes[1]).is(403, "suspended");
     unsuspend(&mut ann, &eve_id);
+    assert!(phone.is_logged_in());
+    eve.post("/api/gaggle/password", json!({"current_password": PASSWORD, "password": "battery staple"})).ok();
+    assert!(!phone.is_logged_in(), "a new password also ends a session that began during the suspension");
     assert_eq!(eve.get(STANDING).ok()["suspended"], false);
     assert_eq!(ann.get("/api/v1/instance").ok()["stats"]["user_count"], 2);
 }
@@ -130,6 +134,7 @@ fn a_suspended_user_downloads_everything_and_leaves() {
 
     assert_eq!([delete(&mut eve, "not the password"), delete(&mut eve, PASSWORD)], [422, 200]);
     eve.get(STANDING).is(403, "deleted");
+    ann.get("/api/gaggle/admin/log?limit=1").is(200, "delete_account");
     assert_eq!(ann.get(&format!("/api/v1/admin/accounts/{eve_id}")).status, 404);
 }
 

@@ -55,11 +55,13 @@ pub(crate) fn implied(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<(U
     notice.into_iter().chain(severance::ended_tie(cx, owner, record).map(|tie| (cx.user, tie))).collect()
 }
 
-/// The account of a key that revokes itself at a gateway, even if the account is suspended.
-pub(crate) fn logging_out(rows: &dyn Rows, key: &PublicKey, source: Source, op: &Operation) -> Option<UserId> {
+/// The account of a key that names or revokes itself at a gateway, even if the account is suspended.
+pub(crate) fn of_own_device(rows: &dyn Rows, key: &PublicKey, source: Source, op: &Operation) -> Option<UserId> {
     let key = UserId::of(key);
-    let is_logout = source == Source::Door && *op == Operation::revoke_device(key);
-    is_logout.then(|| devices::authenticate(&Unsuspended(rows), key).ok())?
+    let is_name =
+        |record: &Record<String>| record.collection == Collection::DeviceName && record.key == RecordKey::Id(key);
+    let is_own = *op == Operation::revoke_device(key) || matches!(op, Operation::Record(record) if is_name(record));
+    (source == Source::Door && is_own).then(|| devices::authenticate(&Unsuspended(rows), key).ok())?
 }
 
 /// Evaluates a query other than a valid [`StandingQuery::OwnData`]. `user` may be suspended.
