@@ -10,7 +10,7 @@ use crate::readiness::leader;
 use crate::server::state::Gateway;
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::{Collection, Operation, Value, reads};
-use gaggle_client::{ClientError, LocalStatus};
+use gaggle_client::{ClientError, ErrorCode, LocalStatus};
 use gaggle_engine::jobs::WaveDetector;
 
 /// The pause between two scans while newcomers post, otherwise, and after an error.
@@ -49,7 +49,12 @@ impl Watch {
     async fn step(&mut self, gateway: &Gateway) -> Result<Duration, ClientError> {
         let client = gateway.client();
         if let Some(ops) = self.unstored.front() {
-            client.write_all(ops.clone()).await?;
+            match client.write_all(ops.clone()).await {
+                Err(ClientError::Refused(error)) if error.code == ErrorCode::BadRequest => {
+                    tracing::warn!(%error, "cannot store a spam wave")
+                }
+                result => result?,
+            }
             self.unstored.pop_front();
             return Ok(if self.unstored.is_empty() { PAUSE_BUSY } else { Duration::ZERO });
         }

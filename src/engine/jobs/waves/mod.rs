@@ -93,7 +93,8 @@ impl WaveDetector {
 
     /// A variant of a known wave becomes part of its case, so staff are not notified again.
     fn open(&mut self, wave: Wave) -> Vec<Operation> {
-        let is_variant = self.waves.iter().any(|(known, _)| stored::is_variant(known, &wave));
+        let is_variant =
+            self.waves.iter().any(|(known, is_dismissed)| !is_dismissed && stored::is_variant(known, &wave));
         self.collect(&wave);
         self.waves.push((wave, false));
         let notice =

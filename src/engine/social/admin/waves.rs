@@ -5,17 +5,18 @@ use std::collections::BTreeSet;
 use super::posts::Moderator;
 use crate::replica::meta;
 use crate::social::newcomers::Newcomers;
-use crate::social::tables::names;
 use crate::social::tables::view::View;
+use crate::social::tables::{names, records};
 use crate::social::waves::stored::{self, Group};
 use crate::social::waves::{candidate, hold, scan};
-use crate::social::{bulk, timelines};
+use crate::social::{bulk, moderation, timelines};
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_base::{build, capability};
+use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
-use gaggle_protocol::model::record::{Value, operator_id};
+use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::wave::{Case, Member, Selection, State, WaveQuery, subject};
 
@@ -51,6 +52,14 @@ fn has_wave(group: &Group, id: Hlc) -> bool {
     group.waves.iter().any(|wave| wave.id == id)
 }
 
+/// Whether a sender is suspended or has expired, or staff have lifted its suspension since its wave was found.
+fn is_decided(view: View<'_>, user: UserId, wave: Hlc) -> bool {
+    let last = || records::last(view.rows, operator_id(), Collection::Suspend, &RecordKey::Account(user));
+    moderation::is_suspended(view.rows, user)
+        || last().is_some_and(|(at, _)| at.hlc > wave)
+        || names::registration(view.rows, user).is_none()
+}
+
 /// The authors of posts, in their order.
 fn senders(members: &[Member]) -> Vec<UserId> {
     let mut seen = BTreeSet::new();
@@ -71,7 +80,7 @@ impl CaseReader<'_> {
 
     fn case(&self, group: &Group, selection: Selection) -> Option<Case> {
         let is_wanted = match selection {
-            Selection::Open => !group.is_dismissed,
+            Selection::Open => !group.is_dismissed(),
             Selection::All => true,
             Selection::One(id) => has_wave(group, id),
         };
@@ -81,9 +90,13 @@ impl CaseReader<'_> {
         let actions = group.waves.iter().flat_map(|wave| bulk::list(view, Some(subject(wave.id)), since).found);
         let actions = Vec::from_iter(actions.map(|(_, action)| action));
         let (in_force, accounts) = (actions.iter().filter(|action| !action.is_undone), senders.len() as u64);
-        let state = if in_force.clone().any(|action| u64::from(action.total) >= accounts) {
+        let is_complete = || {
+            in_force.clone().any(|action| !action.is_finished)
+                || senders.iter().all(|user| is_decided(view, *user, first.id))
+        };
+        let state = if in_force.clone().next().is_some() && is_complete() {
             State::Suspended
-        } else if group.is_dismissed {
+        } else if group.is_dismissed() {
             State::Dismissed
         } else {
             State::Open
@@ -99,7 +112,7 @@ impl CaseReader<'_> {
             text: members.iter().take(EXAMPLES_MAX).find_map(|member| self.text(group, *member)),
             suspensions: in_force.map(|action| action.id).collect(),
             remaining: unfinished.map(|action| action.total.saturating_sub(action.done)).sum(),
-            is_held: !group.is_dismissed && hold::is_on(view),
+            is_held: !group.is_dismissed() && hold::is_on(view),
         })
     }
 

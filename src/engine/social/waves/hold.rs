@@ -19,7 +19,7 @@ pub(crate) struct HeldWaves(Vec<Group>);
 impl HeldWaves {
     pub(crate) fn load(view: View<'_>) -> Self {
         let mut groups = if is_on(view) { stored::groups(view) } else { Vec::new() };
-        groups.retain(|group| !group.is_dismissed);
+        groups.retain(|group| !group.is_dismissed());
         Self(groups)
     }
 

@@ -38,7 +38,7 @@ pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
             let recorded = group.members(view);
             scan.candidates.retain(|one| !recorded.contains(&(one.at, one.author)));
         }
-        scan.waves.extend(group.waves.iter().map(|wave| (*wave, group.is_dismissed)));
+        scan.waves.extend(group.waves.iter().map(|wave| (*wave, group.is_dismissed())));
     }
     scan
 }

@@ -64,7 +64,8 @@ fn keys(view: View<'_>, of: Collection, after: Option<RecordKey>) -> impl Iterat
 pub(crate) struct Group {
     /// The oldest comes first, and each other resembles an earlier one.
     pub(crate) waves: Vec<Wave>,
-    pub(crate) is_dismissed: bool,
+    /// When staff dismissed it.
+    dismissed: Option<Hlc>,
 }
 
 /// All cases, the newest first.
@@ -73,13 +74,20 @@ pub(crate) fn groups(view: View<'_>) -> Vec<Group> {
     let waves = Vec::from_iter(keys(view, Collection::Wave, None).take(WAVES_MAX).filter_map(load));
     let mut groups = Vec::<Group>::new();
     for wave in waves.into_iter().rev() {
-        let is_dismissed = records::has_owner(view.rows, Collection::WaveDismissal, &RecordKey::Id(subject(wave.id)));
-        match groups.iter_mut().find(|group| group.waves.iter().any(|earlier| is_variant(earlier, &wave))) {
+        let dismissal =
+            records::last(view.rows, operator_id(), Collection::WaveDismissal, &RecordKey::Id(subject(wave.id)));
+        let dismissed = dismissal.filter(|(_, row)| row.is_on()).map(|(at, _)| at.hlc);
+        // A dismissal does not extend to a variant that staff cannot have seen.
+        let takes = |group: &&mut Group| {
+            group.dismissed.is_none_or(|at| wave.id < at)
+                && group.waves.iter().any(|earlier| is_variant(earlier, &wave))
+        };
+        match groups.iter_mut().find(takes) {
             Some(group) => {
                 group.waves.push(wave);
-                group.is_dismissed |= is_dismissed;
+                group.dismissed = group.dismissed.max(dismissed);
             }
-            None => groups.push(Group { waves: vec![wave], is_dismissed }),
+            None => groups.push(Group { waves: vec![wave], dismissed }),
         }
     }
     groups.reverse();
@@ -87,6 +95,10 @@ pub(crate) fn groups(view: View<'_>) -> Vec<Group> {
 }
 
 impl Group {
+    pub(crate) fn is_dismissed(&self) -> bool {
+        self.dismissed.is_some()
+    }
+
     /// Whether a text of this date belongs to it.
     pub(crate) fn covers(&self, date: Wall, sketch: &Sketch) -> bool {
         self.waves.iter().any(|wave| covers(wave, date, sketch))
