@@ -36,7 +36,7 @@ use gaggle_protocol::model::media::files::MediaId;
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
-use gaggle_protocol::model::users::standing::StandingQuery;
+use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::unknown_variant;
 
 /// A query, and who sends it.

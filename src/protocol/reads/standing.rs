@@ -2,10 +2,12 @@
 
 use super::read::Read;
 use crate::model::federation::{Object, Page};
+use crate::model::record::Value;
 use crate::model::requests::admin_views::Listing;
 use crate::model::requests::query::{Query, TimeRange};
+use crate::model::requests::standing_query::StandingQuery;
 use crate::model::users::site_notice::SiteNotice;
-use crate::model::users::standing::{Severance, SeveredTie, StandingQuery};
+use crate::model::users::standing::{Severance, SeveredTie};
 use crate::model::users::strike::StrikeView;
 use gaggle_base::id::UserId;
 
@@ -49,4 +51,24 @@ pub fn removed_media(range: TimeRange) -> Read<Listing<Vec<String>>> {
 /// Whether each of up to `ANSWER_PEOPLE_MAX` remote posts and profiles is visible, and has the file with that key.
 pub fn served_media(files: Vec<(Object, UserId)>) -> Read<Vec<bool>> {
     Read::tagged(Query::Standing(StandingQuery::ServedMedia(files)))
+}
+
+impl StandingQuery {
+    /// The form of a query that a suspended user can send too.
+    pub fn of_own_data(query: Query) -> Query {
+        if matches!(query, Query::Standing(_)) { query } else { Query::Standing(Self::OwnData(Value::of(&query))) }
+    }
+
+    /// The query in [`Self::OwnData`], if it is one that an export or the deletion of an account needs.
+    pub fn own_data(&self) -> Option<Query> {
+        use crate::model::requests::query::Timeline::{By, Marked};
+        use crate::model::users::personal::PersonalQuery::{AccountOptions, ListMembers};
+        let Self::OwnData(query) = self else { return None };
+        query.get().filter(|query: &Query| {
+            matches!(query, Query::Profile(None) | Query::Profiles(_) | Query::Related { .. })
+                || matches!(query, Query::Record(..) | Query::Records(..))
+                || matches!(query, Query::Personal(AccountOptions(_) | ListMembers(_)))
+                || matches!(query, Query::Posts(posts) if matches!(posts.of, By(_) | Marked(_)))
+        })
+    }
 }

@@ -20,8 +20,9 @@ use gaggle_base::capability;
 use gaggle_base::id::PublicKey;
 use gaggle_protocol::model::record::{key_of, operator_id};
 use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::model::users::admin::Role;
-use gaggle_protocol::model::users::standing::{StandingQuery, Tie};
+use gaggle_protocol::model::users::standing::Tie;
 use gaggle_protocol::model::users::strike::{Appeal, Decision, Strike};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[

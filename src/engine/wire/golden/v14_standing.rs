@@ -8,7 +8,8 @@ use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::query::{Query, TimeRange};
-use gaggle_protocol::model::users::standing::{Cause, Severance, SeveredTie, StandingQuery, Tie};
+use gaggle_protocol::model::requests::standing_query::StandingQuery;
+use gaggle_protocol::model::users::standing::{Cause, Severance, SeveredTie, Tie};
 use gaggle_protocol::model::users::strike::{Appeal, Decision, Measure, Strike, StrikeView};
 
 #[test]

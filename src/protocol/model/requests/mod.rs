@@ -11,5 +11,7 @@ pub mod export;
 pub mod operation;
 pub mod query;
 pub mod response;
+pub mod standing_query;
+mod strikes;
 pub(crate) mod time_range;
 pub mod trend;

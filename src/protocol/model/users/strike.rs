@@ -4,8 +4,7 @@ use minicbor::{Decode, Encode};
 
 use crate::model::collection::Collection;
 use crate::model::posts::post::PostId;
-use crate::model::record::{RecordKey, Value, key_of};
-use crate::model::requests::operation::Operation;
+use crate::model::record::{RecordKey, key_of};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -77,11 +76,6 @@ impl Strike {
         let mut key = key_of(seed);
         key.0[..8].copy_from_slice(&account.0[..8]);
         key
-    }
-
-    /// The write of its record.
-    pub fn write(&self, seed: impl AsRef<[u8]>) -> Operation {
-        Operation::set(Collection::Strike, RecordKey::Id(Self::key(self.account, seed)), Value::of(self))
     }
 
     /// The collection and the key of its sanction. A warning has none.
