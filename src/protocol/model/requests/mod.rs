@@ -10,6 +10,7 @@ pub mod dated;
 pub mod export;
 pub mod operation;
 pub mod query;
+mod query_class;
 pub mod response;
 pub mod standing_query;
 mod strikes;
