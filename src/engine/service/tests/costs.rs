@@ -200,7 +200,7 @@ fn a_mute_costs_the_same_however_often_it_was_repeated() {
 
 #[test]
 fn an_imported_follow_or_like_visits_few_rows() {
-    let mut site = Site::at("a", limits::VERSION_10);
+    let mut site = Site::at("a", limits::VERSION_14);
     site.host.wall = Wall(THEN + THEN / 10);
     site.run_all((0..=100).map(|who| (who, register(who))));
     let post = site.run(100, Operation::post(text("hello")));
@@ -216,6 +216,8 @@ fn an_imported_follow_or_like_visits_few_rows() {
         assert!(outcomes.iter().all(|(_, outcome)| matches!(outcome, WriteOutcome::Request(Ok(_)))));
         rows.cost.get() / 100
     });
-    assert!(costs[0] <= 61 && costs[1] <= 49, "{costs:?}");
+    // Each is its account's first, so it also writes the card.
+    println!("rows of a follow and of a like: {costs:?}");
+    assert!(costs[0] <= 61 && costs[1] <= 50, "{costs:?}");
     site.assert_exact();
 }

@@ -11,6 +11,7 @@ use crate::replica::payload::Effect;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::tables::cards::{self, Card, CardName};
 use crate::social::tables::scan::{Direction, Ids, keys_in};
+use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
@@ -39,7 +40,7 @@ pub(super) fn step(rows: &mut dyn RowsMut, max: usize) {
 
 /// Updates the cards after an effect was written or removed.
 pub(crate) fn update(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, new: Option<&Payload>) {
-    if effect.kind == Kind::Post || rows.get(Table::Meta, POSITION).is_none() {
+    if effect.kind == Kind::Post {
         return;
     }
     let rivals = match Collection::of_key(effect.subject) {
@@ -48,18 +49,23 @@ pub(crate) fn update(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, new: Opt
         Some(Collection::RemoteHandle) => {
             keys::parse_user(&effect.subject[1..]).map_or(Vec::new(), |handle| handle_claimants(rows, handle))
         }
-        Some(collection) => {
-            let prefix = records::collection_prefix(effect.user, collection);
-            let has_any = new.is_some() || rows.has_any(Table::Settings, &prefix, &keys::end(&prefix));
-            if Card::load(rows, effect.user)
-                .is_none_or(|card| card.collections.contains(&(collection as u8)) == has_any)
-            {
-                return;
-            }
-            Vec::new()
-        }
+        Some(collection) => return update_collection(rows, effect.user, collection, new),
     };
+    if rows.get(Table::Meta, POSITION).is_none() {
+        return;
+    }
     rivals.into_iter().filter(|user| *user != effect.user).chain([effect.user]).for_each(|user| refresh(rows, user));
+}
+
+fn update_collection(rows: &mut dyn RowsMut, user: UserId, collection: Collection, new: Option<&Payload>) {
+    let Some(mut card) = Card::load(rows, user) else { return };
+    let is_used = new.is_some() || View::of_all(rows).has_written(user, collection);
+    match card.collections.binary_search(&(collection as u8)) {
+        Err(at) if is_used => card.collections.insert(at, collection as u8),
+        Ok(at) if !is_used => _ = card.collections.remove(at),
+        Ok(_) | Err(_) => return,
+    }
+    rows.put(Table::Meta, &cards::key(user), &rows::encode(&card));
 }
 
 /// Up to two accounts that claim the handle with this hash. A third changes no other card.
