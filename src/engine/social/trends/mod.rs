@@ -89,7 +89,7 @@ fn page(viewer: &Viewer<'_>, rejected: Rejected, kind: TrendKind, now: Wall, off
     let (first, counter) = (today.saturating_sub(DAYS - 1), Counter::new(rows));
     let marks = |post: &PostId| {
         let counts = (kind == TrendKind::Posts).then(|| counter.post(post));
-        counts.map_or(0, |counts| counts.likes.saturating_add(counts.boosts))
+        counts.map_or([0, 0], |counts| [counts.likes, counts.boosts])
     };
     let mut scratch = None;
     let derived = Derived::open(rows).unwrap_or_else(|| {

@@ -118,7 +118,7 @@ pub(crate) fn of_newest_posts<'a>(
     rows: &dyn Rows,
     built: &'a mut Tables,
     (since, max): (Hlc, usize),
-    marks: impl Fn(&PostId) -> u32,
+    marks: impl Fn(&PostId) -> [u32; 2],
 ) -> Derived<'a> {
     let is_unrestricted = |row: Vec<u8>| PostRow::decode(&row).is_some_and(|row| row.extension.audience.is_none());
     let newest = keys_in(rows, Table::Posts, (keys::timestamp_of(since).to_vec(), Vec::new()), Direction::Descending);
@@ -126,7 +126,9 @@ pub(crate) fn of_newest_posts<'a>(
         let source = Source { table: Table::Posts, key };
         let found = Keys::of(rows, &source);
         if let Some(post) = &found.ranked {
-            built.put(Table::Meta, &Index::Post(&post.id).count(Count::Likes), &rows::encode(&marks(&post.id)));
+            for (count, number) in [Count::Likes, Count::Boosts].into_iter().zip(marks(&post.id)) {
+                built.put(Table::Meta, &Index::Post(&post.id).count(count), &rows::encode(&number));
+            }
         }
         update::contribute(built, &source, &found);
     }
