@@ -10,7 +10,7 @@ use axum::http::request::Parts;
 use super::accounts::Remote;
 use super::fetch::{Bounds, Fetcher};
 use super::signer;
-use super::site::{Site, is_transient, unless_permanent};
+use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use gaggle_base::capability;
@@ -19,8 +19,10 @@ use gaggle_client::v2::{Collection, Operation, PostView, Value};
 use gaggle_federation::authority;
 use gaggle_federation::signature::Signature;
 
-/// The pause before a second attempt to find the signer. Another request may have fetched its key by then.
-const KEY_PAUSE: Duration = Duration::from_secs(3);
+/// The seconds between the attempts to find a signer, whose server may fail for a while.
+const KEY_PAUSES: [u64; 4] = [3, 10, 30, 120];
+/// Waiting for a further attempt must leave so many slots to others, because anybody can send a bad signature.
+const SLOTS_KEPT: usize = 384;
 
 /// Starts to record that a request has got these local posts. Restricted ones reach their audience anyway.
 pub(super) fn note(site: &Site, parts: &Parts, mut posts: Vec<PostView>) {
@@ -42,13 +44,14 @@ async fn record(site: Site, parts: Parts, signature: Signature, posts: Vec<PostV
     if site.client.account_state(author).await?.and_then(|state| state.version) < Some(capability::WIDER_REACH) {
         return Ok(());
     }
-    let fetcher = match identify(&site, &parts, &signature).await {
-        Err(error) if is_transient(&error) => {
-            tokio::time::sleep(KEY_PAUSE).await;
-            identify(&site, &parts, &signature).await?
+    let mut found = identify(&site, &parts, &signature).await;
+    for pause in KEY_PAUSES {
+        if found.is_err() && site.federation.follow_ups.available_permits() > SLOTS_KEPT {
+            tokio::time::sleep(Duration::from_secs(pause)).await;
+            found = identify(&site, &parts, &signature).await;
         }
-        found => found?,
-    };
+    }
+    let fetcher = found?;
     for served in posts {
         // A crawler must not use up the limit of its server's deliveries.
         let limited = site.federation.take(Work::Activity, &format!("fetches of {}", authority(signature.key_id())));
@@ -57,14 +60,11 @@ async fn record(site: Site, parts: Parts, signature: Signature, posts: Vec<PostV
         let written =
             fetcher.client.write_all(vec![Operation::set_post(Collection::Fetched, post.clone(), Value::On)]).await;
         unless_permanent(written.map_err(ApiError::from))?;
-        let is_active = || async {
-            ApiResult::Ok(site.client.account_state(author).await?.is_some_and(|state| !state.is_suspended))
-        };
         let (activity, visibility) = match site.client.federated_post(post.author, post.clone()).await? {
             Some(now) if now.edited_at() != served.edited_at() => (Activity::Update(post), None),
-            // A suspension hides a post too, but may end.
-            None if is_active().await? => (Activity::Delete(post), Some(served.visibility())),
-            Some(_) | None => continue,
+            // This is not sent if the post is only hidden, or unknown after a failover.
+            None => (Activity::Delete(post), Some(served.visibility())),
+            Some(_) => continue,
         };
         let outgoing = Outgoing::new(served.details.user, activity, vec![fetcher.user], site.now());
         site.client.queue_repair(&Outgoing { visibility, ..outgoing }).await?;

@@ -8,6 +8,7 @@
 mod tests;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::present::{self, History};
 use super::reach;
@@ -35,6 +36,9 @@ use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_
 use gaggle_protocol::model::remote::Migration;
 use gaggle_protocol::model::users::admin::Report;
 use gaggle_protocol::unknown_variant;
+
+/// An entry that takes longer to arrive suggests that replication was interrupted.
+const REPLICATION_DELAY: Duration = Duration::from_secs(1);
 
 /// The collections that an actor document shows.
 const PROFILE: [Collection; 8] = [
@@ -318,17 +322,38 @@ fn of_toggle(
     all.filter(|outgoing| has_readers(rows, outgoing)).collect()
 }
 
-/// Queues the outcome of the toggles that two hosts have written concurrently. `held` is the vector before the merge.
+/// The change that an account may have missed, because another host served it a post at this timestamp.
+fn missed_change(commit: &Commit<'_, Payload>, fetcher: UserId, record: &Record, at: Hlc) -> Option<Outgoing> {
+    let RecordKey::Post(post) = &record.key else { return None };
+    let new = |activity| Outgoing::new(post.author, activity, vec![fetcher], commit.wall);
+    if present::is_gone(&commit.rows, post) {
+        // A deleted post no longer says whether it was public.
+        return Some(Outgoing { visibility: Some(Visibility::Unlisted), ..new(Activity::Delete(post.clone())) });
+    }
+    // An old edit had reached the other host, unless replication was interrupted. Then the fetch arrives late too.
+    let is_recent = |at: Hlc| commit.wall.0.saturating_sub(at.wall().0) < micros(REPLICATION_DELAY);
+    let row = posts::request(&commit.rows, post)?;
+    let edit = &row.revisions.iter().max_by_key(|known| known.entry.hlc)?.entry;
+    let is_own = Some(edit.origin) == commit.meta().origin;
+    (is_own && (is_recent(edit.hlc) || !is_recent(at))).then(|| new(Activity::Update(post.clone())))
+}
+
+/// Queues what other servers lack because two hosts have acted concurrently. `held` is the vector before the merge.
 pub(crate) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector, conflicts: &[Conflict]) {
     if conflicts.is_empty() || !commit.is_whole() || !records::is_in_use(&commit.rows, Collection::RemoteHandle) {
         return;
     }
-    let local = conflicts.iter().filter(|one| !names::is_remote(&commit.rows, one.user));
-    let toggles = BTreeSet::from_iter(local.map(|one| (one.user, &one.subject)));
-    for (user, subject) in toggles {
-        let writes = records::newest_writes(&commit.rows, user, subject, 2);
-        let [(_, last), _] = &writes[..] else { continue };
-        for outgoing in of_toggle(&commit.rows, user, &last.record, commit.wall, |history| history.corrections(held)) {
+    let is_fetch = |subject: &[u8]| Collection::of_key(subject) == Some(Collection::Fetched);
+    let relevant = conflicts.iter().filter(|one| is_fetch(&one.subject) || !names::is_remote(&commit.rows, one.user));
+    for (user, subject) in BTreeSet::from_iter(relevant.map(|one| (one.user, &one.subject))) {
+        let corrections = match &records::newest_writes(&commit.rows, user, subject, 2)[..] {
+            [(at, last), ..] if is_fetch(subject) => Vec::from_iter(missed_change(commit, user, &last.record, at.hlc)),
+            [(_, last), _] => {
+                of_toggle(&commit.rows, user, &last.record, commit.wall, |history| history.corrections(held))
+            }
+            _ => Vec::new(),
+        };
+        for outgoing in corrections {
             let key = outgoing.repair_key();
             let record = Record::from_parts(Collection::Outbox, RecordKey::Id(key), Value::of(&outgoing));
             let request = request_age::timed(commit.wall, key_of(rows::encode(&commit.next_id())));

@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
 use crate::social::tables::follows::Follows;
+use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::id::{UserId, VersionVector};
@@ -124,8 +125,17 @@ impl<'a> History<'a> {
     }
 }
 
+/// Whether a post is known to be deleted or removed, as opposed to unknown or hidden.
+pub(super) fn is_gone(rows: &dyn Rows, post: &PostId) -> bool {
+    posts::request(rows, post).is_some_and(|row| row.revisions.iter().any(|known| known.change.is_delete()))
+        || records::has_owner(rows, Collection::Remove, &RecordKey::Post(post.clone()))
+}
+
 /// What must be sent now in place of a queued activity.
-pub(super) fn current(rows: &dyn Rows, Outgoing { actor, activity, to, .. }: &Outgoing) -> Vec<Activity> {
+pub(super) fn current(
+    rows: &dyn Rows,
+    Outgoing { actor, activity, to, to_followers, visibility, .. }: &Outgoing,
+) -> Vec<Activity> {
     let follows = || Follows::new(View::of_all(rows));
     // A decision names the latest request, and a waiting `Reject` is older than that.
     let has_no_request = || to.iter().all(|user| follows().requested_at(*user, *actor).is_none());
@@ -145,6 +155,10 @@ pub(super) fn current(rows: &dyn Rows, Outgoing { actor, activity, to, .. }: &Ou
             again => again.is_none(),
         },
         Activity::Accept => to.iter().all(|user| follows().is_following(*user, *actor)),
+        // A gateway queues this for a fetcher whenever it no longer finds the post.
+        Activity::Delete(post) if !to_followers && visibility.is_some_and(|one| !one.is_restricted()) => {
+            is_gone(rows, post)
+        }
         Activity::Reject => has_no_request(),
         Activity::Pin(post) => is_pinned(post),
         Activity::Unpin(post) => !is_pinned(post),

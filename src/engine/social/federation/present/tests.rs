@@ -1,12 +1,15 @@
 //! Whatever the order of deliveries, the last one says what is true.
 
-use crate::service::testing::club::{ANN, BOB, new_post};
+use crate::service::commit::Write;
+use crate::service::testing::club::{ANN, BOB, mark, new_post, text};
 use crate::service::testing::federation::{EVE, FAY, HOUR, connected, current};
 use crate::service::testing::host::{Host, user};
+use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection::{self, Block, Follow, Pin};
 use gaggle_protocol::model::federation::{Activity, FederationQuery, Received, Toggle};
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{Value, key_of};
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 
 /// Ann turns a toggle about Fay on with each lowercase request id, and off with each uppercase one.
@@ -106,4 +109,25 @@ fn a_rejected_follow_is_undone_once() {
     host.drain();
     (0..2).for_each(|_| host.receive(FAY, Received::Reject(user(ANN))));
     assert_eq!(sent(&mut host), [Activity::Undo(key_of("a"), Toggle::Follow(FAY.id()))]);
+}
+
+#[test]
+fn a_fetcher_on_the_other_side_of_a_partition_gets_the_changes_after_the_merge() {
+    let (mut first, mut second) = partition();
+    [&mut first, &mut second].into_iter().for_each(|host| _ = host.write(Write::RaiseVersion(limits::VERSION_14)));
+    let [edited, deleted, kept] = ["a", "b", "c"].map(|words| first.publish(BOB, new_post(Visibility::Public, words)));
+    second.pull(&first);
+    first.run(BOB, Operation::edit(edited.clone(), text("again")));
+    first.run(BOB, Operation::delete(deleted.clone()));
+    assert!(first.drain().iter().all(|(_, inboxes)| inboxes.is_empty()));
+    first.wall.0 += HOUR;
+    for (post, change) in [
+        (&edited, Some(Activity::Update(edited.clone()))),
+        (&deleted, Some(Activity::Delete(deleted.clone()))),
+        (&kept, None),
+    ] {
+        second.perform(FAY.key(), Action::Operations(vec![mark(Collection::Fetched, post)])).unwrap();
+        first.pull(&second);
+        assert_eq!(first.drain(), Vec::from_iter(change.map(|change| (change, vec![FAY.url("inbox")]))));
+    }
 }
