@@ -127,7 +127,13 @@ async fn an_action_needs_a_role_and_an_explicit_selection() {
     ann.call("PUT", &format!("/api/gaggle/admin/roles/{}", eve.id), "", &json!({"role": "moderator"}));
     finished(&eve, &eve.call("POST", ACTIONS, "", &body));
     assert_eq!(names(&ann, "status=silenced"), "u0", "a higher role is skipped");
-    for wrong in ["account_ids[]=", "account_ids[]=x", "all=true&username=zzz", "all=true&status=pending"] {
+    for wrong in [
+        "account_ids[]=",
+        "account_ids[]=x",
+        "all=true&domain=a.example",
+        "all=true&username=zzz",
+        "all=true&status=pending",
+    ] {
         assert_eq!(ann.ask("POST", &format!("{ACTIONS}?type=suspend&{wrong}"), "").0, 422, "{wrong}");
     }
 }

@@ -113,7 +113,13 @@ async fn create(
     // The filter of a retry may no longer match.
     if operator.read(reads::admin::bulk_action(id)).await?.is_none() {
         let selection = Selection { among: params.among()?, ..filter.selection(&staff)? };
-        let found = select(&staff, &filter, selection, filter.range(&staff, page).await?).await?;
+        let range = filter.range(&staff, page).await?;
+        let is_unfiltered = selection == Selection { now: selection.now, ..Selection::default() };
+        // A misspelt filter is ignored, and must not select everybody.
+        if is_unfiltered && !filter.is_pending() && range.before.or(range.after).is_none() {
+            return Err(ApiError::invalid("all=true needs a filter or max_id"));
+        }
+        let found = select(&staff, &filter, selection, range).await?;
         // Oldest first, so that restored sign-ups keep their order.
         let mut accounts = Vec::from_iter(found.into_iter().rev().map(|(_, user)| user));
         accounts.retain(|user| *user != staff.user && !params.except_ids.contains(&ids::of_user(*user)));

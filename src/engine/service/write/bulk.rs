@@ -13,6 +13,9 @@ use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::command::Outcome;
 use gaggle_protocol::model::requests::operation::Operation;
 
+/// The errors that a later attempt would get too. One such write must not hold up the rest of an action.
+const PERMANENT: [ErrorCode; 3] = [ErrorCode::IdReused, ErrorCode::BadRequest, ErrorCode::UnknownUser];
+
 impl Writer<'_> {
     pub(super) fn advance_bulk(&mut self, request: &CommandRequest, action: UserId) -> Result<Performed, Refusal> {
         let view = View::new(&self.commit.rows, &self.commit.meta().vector);
@@ -29,7 +32,7 @@ impl Writer<'_> {
             write.rules.in_debt = Box::default();
             match self.request(&write) {
                 Ok(written) => accepted = Some(written),
-                Err(error) if error.code.is_no_change() || error.code == ErrorCode::IdReused => {}
+                Err(error) if error.code.is_no_change() || PERMANENT.contains(&error.code) => {}
                 Err(error) => return Err(error),
             }
         }

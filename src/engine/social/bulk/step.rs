@@ -70,7 +70,7 @@ impl Step<'_> {
     /// Whether the measure fits an account, and whoever has decided outranks it.
     fn may_decide_about(&self, user: UserId) -> bool {
         let (view, order) = (self.view, &self.state.action.order);
-        let by = self.state.undo.as_ref().map_or(order.by, |(_, undo)| undo.by);
+        let by = self.state.undo.as_ref().filter(|_| self.pass == Pass::Undo).map_or(order.by, |(_, undo)| undo.by);
         let is_protected = roles::of(view, user).zip(by).is_some_and(|(role, by)| Some(role) >= roles::of(view, by));
         let is_applicant = names::registration(view.rows, user).is_none();
         is_applicant == (order.measure == Measure::Reject) && !is_protected
@@ -126,11 +126,16 @@ impl Step<'_> {
     fn lift(&mut self, collection: Collection, user: UserId) {
         let (view, key) = (self.view, RecordKey::Account(user));
         let writes = records::newest_writes(view.rows, operator_id(), &key.subject(collection), usize::MAX);
-        let decisions = Vec::from_iter(writes.into_iter().map(|(_, row)| row).take_while(RecordRow::is_on));
         let is_undone = |row: &RecordRow| {
             let action = Pass::Apply.action_of(&row.cause.request).and_then(|id| State::load(view, id));
             action.is_some_and(|action| action.undo.is_some())
         };
+        // An action that lifted the sanction, and its undo, cancel out.
+        let is_void = |row: &RecordRow| {
+            if row.is_on() { Pass::Undo.action_of(&row.cause.request).is_some() } else { is_undone(row) }
+        };
+        let writes = writes.into_iter().map(|(_, row)| row).filter(|row| !is_void(row));
+        let decisions = Vec::from_iter(writes.take_while(RecordRow::is_on));
         if !decisions.iter().any(|row| self.has_made(row))
             || !decisions.iter().all(|row| is_undone(row) || is_by_domain(row))
             || records::is_on(view.rows, operator_id(), Collection::DeletionOrder, &key)

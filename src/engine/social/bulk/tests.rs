@@ -95,6 +95,9 @@ fn an_undo_leaves_earlier_and_later_sanctions() {
     finish(&mut host);
     undo(&mut host, first);
     assert_eq!(suspended(&host, &all), all[..4]);
+    let pardon = order(&mut host, Measure::Unsuspend, &[user(CAT)]);
+    finish(&mut host);
+    undo(&mut host, pardon);
     undo(&mut host, second);
     assert_eq!(suspended(&host, &all), all[..3]);
 
