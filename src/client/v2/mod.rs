@@ -122,11 +122,11 @@ pub use gaggle_protocol::model::users::wave;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::{auto_delete, entrance};
 #[doc(hidden)]
-pub use gaggle_protocol::model::users::{notification_filter, site_notice};
-#[doc(hidden)]
 pub use gaggle_protocol::model::{
     consent, delivery as delivery_model, federation as federation_model, relay, remote, tagged,
 };
+#[doc(hidden)]
+pub use gaggle_protocol::model::{requests::notification_filter, users::site_notice};
 #[doc(hidden)]
 pub use gaggle_protocol::reads;
 

@@ -22,8 +22,8 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Audience, ConversationId, Post};
 use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::notification_filter::is_hidden;
 use gaggle_protocol::model::requests::response::{Conversation, PostView, QueryResponse};
-use gaggle_protocol::model::users::notification_filter::is_hidden;
 use gaggle_protocol::model::users::personal::Marker;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[

@@ -8,6 +8,8 @@ pub mod command;
 pub mod credentials;
 pub mod dated;
 pub mod export;
+mod notices;
+pub mod notification_filter;
 pub mod operation;
 pub mod query;
 mod query_class;

@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use crate::model::record::key_of;
+use crate::model::key::key_of;
 use gaggle_base::id::UserId;
 
 /// The accounts of one action. Its list is stored before the request returns, so this bounds that wait.

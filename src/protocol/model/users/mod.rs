@@ -9,7 +9,6 @@ pub mod bulk;
 pub mod entrance;
 pub mod inbox;
 pub mod metrics;
-pub mod notification_filter;
 pub mod personal;
 pub mod preferences;
 pub mod selection;

@@ -3,9 +3,6 @@
 use minicbor::{Decode, Encode};
 
 use super::admin::{Report, Role};
-use crate::model::collection::Collection;
-use crate::model::record::{Record, RecordKey, Value};
-use crate::model::requests::operation::Operation;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 
@@ -20,18 +17,6 @@ pub struct SiteNotice {
     pub to: Addressee,
     #[n(1)]
     pub subject: Subject,
-}
-
-impl SiteNotice {
-    /// Its record. Two hosts that choose the same key cause one notification.
-    pub fn record<A>(&self, key: UserId) -> Record<A> {
-        Record { collection: Collection::SiteNotice, key: RecordKey::Id(key), value: Value::of(self) }
-    }
-
-    /// The write of its record.
-    pub fn operation(&self, key: UserId) -> Operation {
-        Operation::Record(self.record(key))
-    }
 }
 
 /// Who is notified.

@@ -2,9 +2,8 @@
 
 use minicbor::{Decode, Encode};
 
-use crate::model::collection::Collection;
+use crate::model::key::key_of;
 use crate::model::posts::post::PostId;
-use crate::model::record::{RecordKey, key_of};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -76,16 +75,6 @@ impl Strike {
         let mut key = key_of(seed);
         key.0[..8].copy_from_slice(&account.0[..8]);
         key
-    }
-
-    /// The collection and the key of its sanction. A warning has none.
-    pub fn sanction<A>(&self, account: A) -> Option<(Collection, RecordKey<A>)> {
-        match self.measure {
-            Measure::Warn => None,
-            Measure::Silence => Some((Collection::Silence, RecordKey::Account(account))),
-            Measure::Suspend => Some((Collection::Suspend, RecordKey::Account(account))),
-            Measure::RemovePost => Some((Collection::Remove, RecordKey::Post(self.post.clone()?))),
-        }
     }
 }
 

@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use crate::model::record::key_of;
+use crate::model::key::key_of;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 

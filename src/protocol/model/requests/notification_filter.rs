@@ -2,8 +2,8 @@
 //!
 //! Lists and streams carry the matches, and apps apply them. An app cannot do that to a count or a push message.
 
-use super::personal::{FilterAction, FilterContext, FilterSettings};
-use crate::model::requests::response::PostView;
+use super::response::PostView;
+use crate::model::users::personal::{FilterAction, FilterContext, FilterSettings};
 
 /// The first matching filter with this action.
 pub fn matching(post: &PostView, action: FilterAction) -> Option<&FilterSettings> {
