@@ -89,6 +89,19 @@ fn the_answer_to_ones_own_message_is_not_held() {
 }
 
 #[test]
+fn a_message_that_was_read_outlasts_an_unfollow() {
+    let site = Site::start();
+    let [ann, bob] = site.users(["ann", "bob"]);
+    set_policy(&ann, "for_private_mentions", "drop");
+    act(&ann, &account(&bob, "follow"));
+    let read = message(&bob, "@ann The code is 1234");
+    act(&ann, &format!("/api/v1/conversations/{}/read", each(&ann.get("/api/v1/conversations"), "/id")[0]));
+    act(&ann, &account(&bob, "unfollow"));
+    message(&bob, "@ann Why?");
+    assert_eq!(ann.get("/api/v1/conversations")[0]["last_status"]["id"], read["id"]);
+}
+
+#[test]
 fn a_silenced_account_must_ask_to_follow_and_to_write() {
     let site = Site::start();
     let [ada, ann, bob, eve] = site.users(["ada", "ann", "bob", "eve"]);

@@ -17,10 +17,10 @@ use crate::social::waves::hold::{self, HeldWaves};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::posts::post::{ConversationId, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::response::PostDetails;
-use gaggle_protocol::model::users::personal::{NotificationPolicy, RequestDecision, Verdict};
+use gaggle_protocol::model::users::personal::{Marker, NotificationPolicy, RequestDecision, Verdict};
 
 /// An account is new for so long.
 const NEW_ACCOUNT: Duration = Duration::from_secs(30 * 86_400);
@@ -116,7 +116,8 @@ fn policy_at(viewer: &Viewer<'_>, at: Timestamp) -> Option<NotificationPolicy> {
     viewer.preferences.is_used().then(stored)??.1.record.value.get()
 }
 
-/// Whether a post gets through in any case: it is by the staff, or in a conversation in which the viewer has written.
+/// Whether a post gets through in any case: it is by the staff, in a conversation in which the viewer has written, or a
+/// message that the viewer has read. An unfollow must not take that away.
 fn is_exempt(viewer: &Viewer<'_>, post: &PostDetails) -> bool {
     let view = viewer.view;
     let is_staff = view.value(operator_id(), Collection::Role, &RecordKey::Account(post.user)) != Value::Off;
@@ -125,6 +126,15 @@ fn is_exempt(viewer: &Viewer<'_>, post: &PostDetails) -> bool {
         let search = || Merged::new(view, &sources, None).take(MESSAGES_SEARCHED).any(|item| item.user == viewer.user);
         *viewer.has_written_in.borrow_mut().entry(id).or_insert_with(search)
     };
+    let was_read = |id: ConversationId| {
+        let marker = view.value(viewer.user, Collection::ConversationRead, &RecordKey::Id(id.0)).get::<Marker>();
+        // In a group, the marker may have passed a held message.
+        post.recipients().len() == 1 && marker.is_some_and(|marker| marker.upto >= post.created)
+    };
     (is_staff && !moderation::is_silenced(view.rows, post.user))
-        || post.audience.as_ref().and_then(|audience| audience.conversation(post.user)).is_some_and(has_written)
+        || post
+            .audience
+            .as_ref()
+            .and_then(|audience| audience.conversation(post.user))
+            .is_some_and(|id| was_read(id) || has_written(id))
 }
