@@ -59,6 +59,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-14-inbox.txt", "59e11d5605f4540040822fb1cac2724da46511208da23447691d49ceb306cd6f"),
     ("wire-14-delivery.txt", "e0dbf7af89d8d37687b54acc909c34a7c38a79d2b7879c8b167b1c8674da242e"),
     ("wire-14-standing.txt", "291ea9284e6ca070e16d8296da5aca01de92a022beb8d49b12c72d7b1eca8589"),
+    ("wire-14-entrance.txt", "52f1063d39ce37ae21e851ecb3e0b9948fa62939dc5e19416d1c09226de1bb24"),
     ("host-version-14.txt", "5927d62208f01504da14448702987fb686d9c5634d25b82b5afb26deec083ba5"),
 ];
 
