@@ -60,6 +60,9 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-14-delivery.txt", "e0dbf7af89d8d37687b54acc909c34a7c38a79d2b7879c8b167b1c8674da242e"),
     ("wire-14-standing.txt", "291ea9284e6ca070e16d8296da5aca01de92a022beb8d49b12c72d7b1eca8589"),
     ("wire-14-entrance.txt", "52f1063d39ce37ae21e851ecb3e0b9948fa62939dc5e19416d1c09226de1bb24"),
+    ("wire-14-bulk.txt", "97bbe1ace5a533c526f5a9ee3d6f05272e045eced41350eee9cafb4d0e57f7ad"),
+    ("wire-14-notices.txt", "b7f38bc8d9a3274c22c88f5ba1aa0a342a7b2d172accb0a0dd62e4fd550a6df8"),
+    ("wire-14-waves.txt", "5f8cb798e1071fa6ebaee4766741022f3bf37daedf73554a2187827c9f55f60b"),
     ("host-version-14.txt", "5927d62208f01504da14448702987fb686d9c5634d25b82b5afb26deec083ba5"),
 ];
 
