@@ -132,6 +132,9 @@ async fn an_action_needs_a_role_and_an_explicit_selection() {
         "account_ids[]=x",
         "all=true&domain=a.example",
         "all=true&username=zzz",
+        "all=true&username=%40",
+        "all=true&display_name=%20",
+        "all=true&email=%25",
         "all=true&status=pending",
     ] {
         assert_eq!(ann.ask("POST", &format!("{ACTIONS}?type=suspend&{wrong}"), "").0, 422, "{wrong}");

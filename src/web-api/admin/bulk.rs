@@ -119,6 +119,10 @@ async fn create(
         if is_unfiltered && !filter.is_pending() && range.before.or(range.after).is_none() {
             return Err(ApiError::invalid("all=true needs a filter or max_id"));
         }
+        let texts = [&selection.filter.name, &selection.filter.display_name, &selection.email];
+        if selection.among.is_none() && texts.iter().any(|text| text.as_deref() == Some("")) {
+            return Err(ApiError::invalid("A blank username, display_name or email would match every account"));
+        }
         let found = select(&staff, &filter, selection, range).await?;
         // Oldest first, so that restored sign-ups keep their order.
         let mut accounts = Vec::from_iter(found.into_iter().rev().map(|(_, user)| user));
