@@ -1,4 +1,4 @@
-//! Builds and updates the [cards](crate::social::tables::cards).
+//! Builds and updates the [cards].
 //!
 //! They are added to finished derived rows, so an upgrade rebuilds nothing else, and each serves as soon as it is written.
 //! A card changes only with a name, or with the first or last record of a collection. Other writes do not touch its page.
