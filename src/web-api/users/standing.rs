@@ -44,6 +44,7 @@ async fn appeal(
     Path(id): Path<String>,
     Params(params): Params<AppealParams>,
 ) -> ApiResult {
+    let account = caller.me()?.user;
     let strikes = caller.client.read(reads::standing::strikes()).await?;
     let found = strikes.into_iter().find(|found| found.key.to_string() == id).ok_or_else(ApiError::not_found)?;
     let (text, max) = (convert::plain(&params.text.unwrap_or_default()).trim().to_owned(), limits::POST_CHARS_MAX);
@@ -52,7 +53,7 @@ async fn appeal(
     }
     let is_retry = found.appeal.is_some_and(|(_, filed)| filed == text);
     if !is_retry {
-        let appeal = Value::of(&Appeal { account: caller.me()?.user, text });
+        let appeal = Value::of(&Appeal { account, text });
         caller.gateway.client().write(Operation::set(Collection::Appeal, RecordKey::Id(found.key), appeal)).await?;
     }
     Ok(empty_object())

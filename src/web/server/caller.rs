@@ -58,7 +58,7 @@ pub struct Caller {
 /// A [`Caller`] who is logged in. Anonymous clients get 401.
 pub struct User(pub Caller);
 
-/// A [`User`], or the browser of a suspended user, whose client reads only that user's own data and cannot write.
+/// A [`Caller`], or the browser of a suspended user, whose client reads only that user's own data and cannot write.
 pub struct Member {
     pub caller: Caller,
     pub is_suspended: bool,
@@ -113,8 +113,8 @@ impl FromRequestParts<Arc<Gateway>> for Member {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
-        let error = match User::from_request_parts(parts, gateway).await {
-            Ok(User(caller)) => return Ok(Self { caller, is_suspended: false }),
+        let error = match Caller::from_request_parts(parts, gateway).await {
+            Ok(caller) => return Ok(Self { caller, is_suspended: false }),
             Err(error) => error,
         };
         let base = gateway.base(&parts.headers)?;
