@@ -151,6 +151,10 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
         && (posts::is_missing(site, &id).await? || site.client.federated_post(UserId::NOBODY, id).await?.is_some())
     {
         return match posts::fetch(fetcher, object).await {
+            // Anybody can claim to forward a delete, and a 404 may come from a proxy.
+            Err(error) if error.is_not_found() && !error.is_gone() && author.has_recovery() => {
+                Ok(author.client.receive(Received::Missing(object.to_string())).await?)
+            }
             Err(error) if error.is_not_found() => {
                 Ok(author.client.receive(Received::Delete(object.to_string())).await?)
             }

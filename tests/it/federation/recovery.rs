@@ -104,6 +104,20 @@ fn a_post_returns_after_404_but_not_after_410(peer: &Peer, ann: &App) {
     }
 }
 
+fn a_forwarded_delete_is_final_only_with_410(peer: &Peer, ann: &App) {
+    peer.actor("relay", json!({}));
+    for error in [404, 410] {
+        let note = peer.note("bob", "disputed", json!({}));
+        let status = copy(ann, &note);
+        peer.serve(&text(&note["id"]), Served::Error(error));
+        peer.deliver("relay", json!({"type": "Delete", "actor": peer.url("bob"), "object": note["id"]}));
+        until(false, || is_shown(ann, &status));
+        peer.put(note.clone());
+        peer.act("bob", "Update", &with(note, json!({"updated": "2026-01-01T00:00:00Z"})));
+        assert_eq!(is_shown(ann, &status), error == 404, "{error}");
+    }
+}
+
 fn a_thread_is_whole_when_it_is_opened(peer: &Peer, ann: &App) {
     peer.actor("cy", json!({}));
     let (bob, parent) = (peer.followed_by("bob", ann), peer.note("cy", "parent", json!({})));
@@ -149,6 +163,7 @@ async fn no_failed_fetch_is_final() {
         a_thread_is_whole_when_it_is_opened,
         a_private_reply_joins_a_parent_that_arrives_later,
         a_search_follows_a_page_to_its_alternate,
+        a_forwarded_delete_is_final_only_with_410,
     ])
     .await;
 }
