@@ -95,10 +95,17 @@ fn a_message_that_was_read_outlasts_an_unfollow() {
     set_policy(&ann, "for_private_mentions", "drop");
     act(&ann, &account(&bob, "follow"));
     let read = message(&bob, "@ann The code is 1234");
-    act(&ann, &format!("/api/v1/conversations/{}/read", each(&ann.get("/api/v1/conversations"), "/id")[0]));
+    let id = each(&ann.get("/api/v1/conversations"), "/id").remove(0);
+    act(&ann, &format!("/api/v1/conversations/{id}/read"));
     act(&ann, &account(&bob, "unfollow"));
     message(&bob, "@ann Why?");
     assert_eq!(ann.get("/api/v1/conversations")[0]["last_status"]["id"], read["id"]);
+    for _ in 0..2 {
+        assert_eq!(act(&ann, &format!("/api/v1/conversations/{id}/unread"))["unread"], true);
+        assert_eq!(ann.get("/api/v1/conversations")[0]["last_status"]["id"], read["id"]);
+    }
+    let history = ann.get(&format!("/api/gaggle/conversations/{id}/statuses"));
+    assert_eq!(each(&history, "/account/acct"), ["bob", "bob"], "the history also has the ignored message");
 }
 
 #[test]

@@ -15,7 +15,7 @@ use crate::social::tables::view::View;
 use crate::social::tables::{calendar, records, remote};
 use crate::social::waves::hold::{self, HeldWaves};
 use gaggle_base::id::UserId;
-use gaggle_base::time::{Wall, micros};
+use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{ConversationId, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
@@ -28,6 +28,8 @@ const NEW_ACCOUNT: Duration = Duration::from_secs(30 * 86_400);
 const NEW_FOLLOWER: Duration = Duration::from_secs(3 * 86_400);
 /// So many of a conversation's newest messages are searched for one by the viewer.
 const MESSAGES_SEARCHED: usize = 1_000;
+/// So many writes of a conversation's marker are searched for one that marks it as read.
+const MARKERS_SEARCHED: usize = 100;
 
 /// Something that an account directs at the viewer.
 pub(crate) struct Approach<'a> {
@@ -116,6 +118,20 @@ fn policy_at(viewer: &Viewer<'_>, at: Timestamp) -> Option<NotificationPolicy> {
     viewer.preferences.is_used().then(stored)??.1.record.value.get()
 }
 
+/// How far the viewer has read a conversation, even if a marker at zero has marked it as unread since.
+fn read_upto(viewer: &Viewer<'_>, id: ConversationId) -> Option<Hlc> {
+    let (key, mut before) = (RecordKey::Id(id.0), None);
+    for _ in 0..MARKERS_SEARCHED {
+        let (at, row) = viewer.view.record_before(viewer.user, Collection::ConversationRead, &key, before)?;
+        let upto = row.record.value.get::<Marker>()?.upto;
+        if upto != Hlc::ZERO {
+            return Some(upto);
+        }
+        before = Some(at);
+    }
+    None
+}
+
 /// Whether a post gets through in any case: it is by the staff, in a conversation in which the viewer has written, or a
 /// message that the viewer has read. An unfollow must not take that away.
 fn is_exempt(viewer: &Viewer<'_>, post: &PostDetails) -> bool {
@@ -127,9 +143,8 @@ fn is_exempt(viewer: &Viewer<'_>, post: &PostDetails) -> bool {
         *viewer.has_written_in.borrow_mut().entry(id).or_insert_with(search)
     };
     let was_read = |id: ConversationId| {
-        let marker = view.value(viewer.user, Collection::ConversationRead, &RecordKey::Id(id.0)).get::<Marker>();
         // In a group, the marker may have passed a held message.
-        post.recipients().len() == 1 && marker.is_some_and(|marker| marker.upto >= post.created)
+        post.recipients().len() == 1 && read_upto(viewer, id).is_some_and(|upto| upto >= post.created)
     };
     (is_staff && !moderation::is_silenced(view.rows, post.user))
         || post
