@@ -130,6 +130,7 @@ async fn an_action_needs_a_role_and_an_explicit_selection() {
     for wrong in [
         "account_ids[]=",
         "account_ids[]=x",
+        "all=true",
         "all=true&domain=a.example",
         "all=true&username=zzz",
         "all=true&username=%40",
@@ -162,6 +163,8 @@ async fn waiting_sign_ups_have_pages_and_their_rejection_can_be_undone() {
     let ids = each(&ann.get("/api/v2/admin/accounts?status=pending"), "/id");
     let after = |index: usize| names(&ann, &format!("status=pending&max_id={}", ids[index]));
     assert_eq!([names(&ann, "status=pending&limit=2"), after(1), after(2)], ["dan cat", "bob", ""]);
+    let misspelt = format!("{ACTIONS}?type=reject&all=true&status=pending&mail=@junk.example");
+    assert_eq!(ann.ask("POST", &misspelt, "").0, 422);
     let path =
         finished(&ann, &act(&ann, &format!("{ACTIONS}?type=reject&all=true&status=pending&email=@junk.example")));
     assert_eq!([names(&ann, "status=pending"), after(1)], ["bob", "bob"]);

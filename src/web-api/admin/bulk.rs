@@ -1,6 +1,6 @@
 //! Actions on a selection of accounts, and their undo.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
 use axum::http::Uri;
@@ -20,7 +20,7 @@ use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::jobs::bulk::advance;
-use gaggle_web::params::Params;
+use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Moderator, Staff};
@@ -29,6 +29,10 @@ use gaggle_web::server::staff::{Moderator, Staff};
 const NAMED_MAX: usize = 1_000;
 /// The ids that one query returns.
 const IDS_AT_ONCE: u32 = 25_000;
+/// The parameters of a new action. Others are rejected, because ignoring a misspelt filter would select more accounts.
+const PARAMETERS: &str = "access_token account_ids active all by_domain disabled display_name email except_ids \
+    invite_id invited_by ip local max_age max_id min_id origin pending permissions remote \
+    role_ids sensitized silenced since_id staff status suspended text type username";
 
 pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new()
@@ -102,10 +106,20 @@ impl ActionParams {
     }
 }
 
+/// All parameters of a request.
+type Sent = BTreeMap<String, Verbatim>;
+
+fn unknown_parameter(sent: &Sent) -> Option<&String> {
+    sent.keys().find(|name| PARAMETERS.split(' ').all(|known| known != name.as_str()))
+}
+
 async fn create(
     Moderator(staff): Moderator,
-    Params((params, page, filter)): Params<(ActionParams, PageParams, Filter)>,
+    Params((params, page, filter, sent)): Params<(ActionParams, PageParams, Filter, Sent)>,
 ) -> ApiResult {
+    if let Some(name) = unknown_parameter(&sent) {
+        return Err(ApiError::invalid(format!("{name} is not a parameter of a bulk action")));
+    }
     if filter.is_pending() != (params.r#type == Measure::Reject) {
         return Err(ApiError::invalid("The type reject needs status=pending, and is the only one for that status"));
     }
@@ -115,7 +129,7 @@ async fn create(
         let selection = Selection { among: params.among()?, ..filter.selection(&staff)? };
         let range = filter.range(&staff, page).await?;
         let is_unfiltered = selection == Selection { now: selection.now, ..Selection::default() };
-        // A misspelt filter is ignored, and must not select everybody.
+        // An empty filter is ignored, and must not select everybody.
         if is_unfiltered && !filter.is_pending() && range.before.or(range.after).is_none() {
             return Err(ApiError::invalid("all=true needs a filter or max_id"));
         }
