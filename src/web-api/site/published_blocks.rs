@@ -4,6 +4,7 @@ use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
+use gaggle_base::topology::Readers;
 use gaggle_client::v2::federation_model::{DomainRule, Severity};
 use gaggle_web::error::ApiResult;
 use gaggle_web::response::json;
@@ -17,8 +18,9 @@ pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new().get("/api/v1/instance/domain_blocks", NO_USER, list)
 }
 
+/// A site that anonymous clients may not read publishes nothing.
 async fn list(Visitor { gateway, .. }: Visitor) -> ApiResult {
-    let is_published = gateway.info().await.get(SETTING).is_some();
+    let is_published = gateway.topology.readers == Readers::Everybody && gateway.info().await.get(SETTING).is_some();
     let loaded = gateway.federation.as_ref().filter(|_| is_published).and_then(|federation| federation.loaded());
     json(&Vec::from_iter(loaded.iter().flat_map(|loaded| loaded.domain_rules()).filter_map(entity)))
 }

@@ -7,6 +7,7 @@ use super::admin::{add_rule, admin};
 use super::{follow, handle, list, relationship, site, until, user};
 use gaggle_testkit::http::actions::each;
 use gaggle_testkit::http::archives::download;
+use gaggle_testkit::processes::App;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_learns_which_follows_the_sites_block_has_cut_and_still_exports_them() {
@@ -36,5 +37,16 @@ async fn a_user_learns_which_follows_the_sites_block_has_cut_and_still_exports_t
         until(0, || severed().len());
         assert_eq!(relationship(&ann, &bob_here)["following"], true);
         assert_eq!([notices(&ann).len(), notices(&moe).len()], [1, 0]);
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_private_site_publishes_no_blocks() {
+    let here = site("[people]\npublic = false\n").await;
+    block_in_place(|| {
+        let moe = admin(&here, "moe");
+        add_rule(&moe, "block", json!({"domain": "spam.example", "severity": "suspend"}));
+        moe.call("PATCH", "/api/gaggle/admin/site", "", &json!({"publish_blocks": true}));
+        assert_eq!(App::at(vec![here.gateway()], "").get("/api/v1/instance/domain_blocks"), json!([]));
     });
 }
