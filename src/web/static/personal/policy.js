@@ -42,7 +42,7 @@ export default function View() {
     ${requests?.map(
       ({ id, account, notifications_count: count, last_status: status }) => html`<div class="entry held" key=${id}>
         <div>
-          <a href="/@${account.acct}"><b>${bothNamesOf(account)}</b></a>
+          <b><a href="/@${account.acct}">${bothNamesOf(account)}</a></b>
           <p class="hint">${t("{count} notification|{count} notifications", { count: Number(count) })}</p>
           ${status && html`<p class="excerpt" dir="auto">${filterNote(status) || status.spoiler_text || plain(status.content)}</p>`}
         </div>

@@ -55,7 +55,7 @@ export function SiteNotice({ group, more }) {
   return html`<article class="notification ${sign === "warning" ? "warned" : ""}" tabindex="0" data-type=${type} aria-labelledby="notification-${id}">
     ${icon(sign)}
     <p id="notification-${id}">
-      <a href=${to}><b>${title}</b></a> <span class="when"><${Ago} at=${at} /></span>
+      <b><a href=${to}>${title}</a></b> <span class="when"><${Ago} at=${at} /></span>
       ${text && html`<span class="request-state" dir="auto">${text}</span>`}
     </p>
     <${Menu} label=${t("Notification options")} items=${more} />
