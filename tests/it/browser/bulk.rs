@@ -41,6 +41,7 @@ fn inspect_server(ann: &Page, domain: &str) {
     }
     ann.check_accessibility("bulk-server");
     ann.follow_link(&format!("/admin/accounts?by_domain=*.{}", domain.replace(':', "%3A")));
+    ann.wait_until("document.querySelector('[data-bulk]')");
     ann.click("[data-action=select-all]");
     ann.write("[name=bulk-reason]", "ads");
     ann.click("[data-action=bulk-silence]");
@@ -71,12 +72,15 @@ async fn an_admin_acts_on_selections_and_blocks_a_server_as_a_user() {
 
         ann.open(&format!("{gateway}/@bob@{domain}"));
         ann.wait_for_text("Follows you");
-        ann.choose("main", "globe");
+        ann.choose(".profile", "globe");
+        ann.wait_for("dialog [name=domain]");
         ann.check_accessibility("bulk-own-block");
         ann.click("dialog [data-action=confirm]");
         ann.wait_until("!document.body.innerText.includes('Follows you')");
         ann.follow_link("/settings");
-        ann.click("[data-action=unblock-domain]");
+        // Sections that are still loading move the button.
+        ann.wait_for("[data-action=unblock-domain]");
+        ann.ask("document.querySelector('[data-action=unblock-domain]').click()");
         ann.wait_for_text("is no longer blocked");
     });
 }

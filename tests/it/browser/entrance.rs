@@ -47,6 +47,7 @@ async fn an_applicant_waits_confirms_an_address_and_later_blocks_sign_ups() {
 
     single.gaggle(&["admin", "grant", "bob", "--json"], b"").await.json();
     bob.open(&format!("{gateway}/admin/sign-up-blocks"));
+    bob.wait_for_texts("main .settings .empty", &["Nothing is blocked."; 2]);
     for (kind, field, value) in [("email_domain_blocks", "domain", "junk.example"), ("ip_blocks", "ip", "192.0.2.0/24")]
     {
         bob.write(&format!("[name={field}]"), value);

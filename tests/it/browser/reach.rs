@@ -3,12 +3,14 @@
 use serde_json::json;
 
 use super::{PASSWORD, Page, in_browser};
+use gaggle_testkit::http::forms::wait_for_current_version;
 use gaggle_testkit::http::posts::{post, users};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::samples::media as samples;
 
 fn check_requests(ann: &Page, eve: &App, gateway: &str) {
     ann.open(&format!("{gateway}/notifications/requests"));
+    ann.wait_for_text("No notifications are waiting.");
     ann.click("[name=for_private_mentions] [value=filter]");
     ann.click("[data-action=save]");
     ann.wait_until("(await (await fetch('/api/v2/notifications/policy')).json()).filter_private_mentions");
@@ -56,8 +58,9 @@ fn check_preferences(ann: &Page, bob: &App, gateway: &str) {
     post(bob, &json!({"status": "The butler did it", "spoiler_text": "Ending"}));
     ann.open(&format!("{gateway}/settings"));
     ann.click("[name=media-display] [value=hide_all]");
-    ann.click("[name=expand-warnings]");
-    ann.click("[data-section=reading] [data-action=save]");
+    // Sections that are still loading move these controls.
+    ann.ask("document.querySelector('[name=expand-warnings]').click()");
+    ann.ask("document.querySelector('[data-section=reading] [data-action=save]').click()");
     ann.wait_until("localStorage.getItem('reading-warnings')");
     ann.check_accessibility("reading-preferences");
     // Another browser has no copy.
@@ -71,6 +74,7 @@ fn check_preferences(ann: &Page, bob: &App, gateway: &str) {
 #[ignore = "needs Chromium"]
 async fn a_member_decides_what_gets_through() {
     in_browser(|driver, gateway| {
+        wait_for_current_version(&App::at(vec![gateway.to_owned()], ""));
         let ann = Page::sign_up(driver, gateway, "ann", PASSWORD);
         ann.click("[data-action=accept-offer]");
         ann.wait_until("location.pathname === '/admin/site'");
