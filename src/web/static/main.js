@@ -27,7 +27,6 @@ import { useUnreadConversations, watchConversations } from "./messages/conversat
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
 import { HoverCards } from "./personal/hover.js";
-import { FollowRequests } from "./personal/requests.js";
 import { countUnread, isNoted, shownCount, takeNotification, unread } from "./personal/unread.js";
 import { Post } from "./post.js";
 import { isAnswer, notice, shunned, written } from "./posts.js";
@@ -46,6 +45,7 @@ const Administration = view(() => import("./admin/view.js"));
 const Decisions = view(() => import("./standing/view.js"));
 const Explore = view(() => import("./explore/view.js"));
 const Filters = view(() => import("./personal/filters.js"));
+const FollowRequests = view(() => import("./personal/requests.js"));
 const Interaction = view(() => import("./federation/visitors.js"), "Interaction");
 const Lists = view(() => import("./personal/lists.js"));
 const Mesh = view(() => import("./mesh.js"), "Mesh");

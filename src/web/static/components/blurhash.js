@@ -1,6 +1,4 @@
-// Draws a blurhash: a few cosine components of a picture, in base 83.
-
-import { html, useLayoutEffect, useRef } from "../vendor/preact-htm.js";
+// Decodes a blurhash: a few cosine components of a picture, in base 83.
 
 const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz#$%*+,-.:;=?@[]^_{|}~";
 /** The side of the canvas in pixels. The browser's smooth scaling does the rest. */
@@ -15,7 +13,7 @@ const toSrgb = (value) => (value <= 0.0031308 ? value * 12.92 : 1.055 * value **
  * @param {string} hash
  * @returns {ImageData}
  */
-function decode(hash) {
+export function decode(hash) {
   /** @type {(start: number, length: number) => number} */
   const number = (start, length) => [...hash.slice(start, start + length)].reduce((sum, digit) => sum * 83 + DIGITS.indexOf(digit), 0);
   const [columns, scale] = [(number(0, 1) % 9) + 1, (number(1, 1) + 1) / 166];
@@ -33,11 +31,4 @@ function decode(hash) {
     image.data.set([...colour.map((value) => 255 * toSrgb(value)), 255], 4 * pixel);
   }
   return image;
-}
-
-/** @param {{ hash: string }} props */
-export function Blurhash({ hash }) {
-  const canvas = useRef();
-  useLayoutEffect(() => canvas.current.getContext("2d").putImageData(decode(hash), 0, 0), [hash]);
-  return html`<canvas ref=${canvas} width=${SIDE} height=${SIDE} aria-hidden="true"></canvas>`;
 }

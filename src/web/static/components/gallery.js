@@ -6,7 +6,6 @@ import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
 import { expandsWarnings, mediaDisplay } from "../lib/reading.js";
 import { useSignal } from "../signal.js";
-import { Blurhash } from "./blurhash.js";
 
 /** @typedef {import("../lib/entities.js").Attachment} Attachment */
 
@@ -159,4 +158,18 @@ export function Thumbnails({ status: { media_attachments: attachments, sensitive
       ${(sensitive || type !== "image") && html`<span class="labels"><b>${sensitive && isMarked ? t("Sensitive content") : NOUNS[type]}</b></span>`}
     </span>`;
   return all.length > 0 && html`<span class="gallery ${all[0].type}" data-count=${all.length}>${all.map(tile)}</span>`;
+}
+
+/** @param {{ hash: string }} props The decoder loads on demand. It has no messages, so it needs no catalogue. */
+function Blurhash({ hash }) {
+  const canvas = useRef();
+  /** @param {ImageData} image */
+  const draw = (image) => {
+    if (!canvas.current) return;
+    canvas.current.width = image.width;
+    canvas.current.height = image.height;
+    canvas.current.getContext("2d").putImageData(image, 0, 0);
+  };
+  useLayoutEffect(() => void import("./blurhash.js").then(({ decode }) => draw(decode(hash)), () => {}), [hash]);
+  return html`<canvas ref=${canvas} aria-hidden="true"></canvas>`;
 }

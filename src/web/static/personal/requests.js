@@ -53,7 +53,7 @@ export function RequestsLink() {
   return html`<a class="view-link" href="/follow_requests">${icon("user")} ${t("Follow requests")}</a>`;
 }
 
-export function FollowRequests() {
+export default function FollowRequests() {
   const options = { keep: keepPerson, isKept: false };
   const list = useList("/api/v1/follow_requests", options);
   useEffect(() => {
