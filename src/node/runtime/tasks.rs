@@ -29,8 +29,9 @@ use gaggle_base::topology::HostSpec;
 use gaggle_client::MemoryConnection;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{Node, NodeConfig};
-use gaggle_engine::service::commit::WriterMark;
-use gaggle_engine::wire::peer::PeerHello;
+use gaggle_engine::service::commit::{self, WriterMark};
+use gaggle_engine::wire::heartbeat::{Duty, Life};
+use gaggle_engine::wire::peer::{PeerHello, PeerMessage};
 use gaggle_net::tasks::{Tracker, spawn_blocking};
 use gaggle_net::{Keyring, NodeEndpoint};
 
@@ -93,7 +94,8 @@ pub(super) fn start(
         writer::start(Arc::clone(&store), mark, writer_clock.clone(), events.clone(), writer, &tracker)?;
     let readers = ReaderThreads::start(&store, clock, &client_events, writer, &tracker)?;
     let mut watcher = SiblingWatcher::new(data, host.id, siblings);
-    let first = watcher.look();
+    let mut first = watcher.look();
+    first.extend(stored_claim(&*store, &first));
     if writer == RunIn::Thread {
         let (folder, pid_file) = (data.join(host.id.to_string()), pids::pid_path(data, host.id, config.me));
         let files = Files { store: Arc::clone(&store), folder, pid_file };
@@ -118,6 +120,19 @@ pub(super) fn start(
     tracker.spawn(inbound::accept_all(shared));
     let driver = Driver::new(Node::new(config, clock.now()), clock, channels);
     Ok(Tasks { driver, first, events, tracker, cancel })
+}
+
+/// The claim of the sibling that took the store's newest epoch, if `siblings` reports it as running under the same pid.
+///
+/// A busy primary may need longer than `ELECTION_WAIT` to connect to a new process, which would then fence it. With
+/// this claim, the new process follows it until it dies, stays silent or sends heartbeats without the duty.
+fn stored_claim(store: &dyn Store, siblings: &[Input]) -> Option<Input> {
+    let mut newest = None;
+    store.read(&mut |rows| newest = commit::writer(rows).map(|mark| (mark, commit::epoch(rows)))).ok()?;
+    let (mark, epoch) = newest?;
+    let is_running = siblings.contains(&Input::Sibling { process: mark.process, life: Life::Up, pid: mark.pid });
+    let message = PeerMessage::Coordinator { duty: Duty::Serve, epoch };
+    is_running.then_some(Input::Peer { from: mark.process, message })
 }
 
 /// What a process has on the disk.
@@ -169,7 +184,31 @@ fn hello(config: &NodeConfig) -> PeerHello {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::{SUBFOLDER, StoreIdentity};
+    use crate::store::{MemoryStore, SUBFOLDER, StoreIdentity};
+    use gaggle_engine::core::io::{Output, Outputs};
+    use gaggle_engine::core::testing::{at, id, one_of_two};
+
+    #[test]
+    fn a_new_process_does_not_fence_a_primary_that_is_slow_to_connect() {
+        let store = MemoryStore::new();
+        store.take_epoch(&WriterMark { process: id("W2"), pid: 7, version: 1 }).unwrap();
+        let takes_epoch = |life: Life, pid: u32, within_ms: u64| {
+            let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
+            let mut first = vec![Input::Sibling { process: id("W2"), life, pid }];
+            first.extend(stored_claim(&store, &first));
+            for input in first {
+                node.handle_input(at(0), input, &mut out);
+            }
+            for ms in (0..=within_ms).step_by(100) {
+                node.handle_timeout(at(ms), &mut out);
+            }
+            out.contains(&Output::TakeEpoch)
+        };
+        assert!(!takes_epoch(Life::Up, 7, 1_000), "the primary is only slow");
+        assert!(takes_epoch(Life::Up, 7, 2_000), "the primary stays silent");
+        assert!(takes_epoch(Life::Up, 8, 400), "the primary has restarted");
+        assert!(takes_epoch(Life::Stopped, 7, 400), "the primary is stopped");
+    }
 
     #[test]
     fn a_process_fails_when_its_store_is_removed() {
