@@ -278,7 +278,7 @@ impl Writer<'_> {
         repair_notices::create(&mut self.commit, &[gained.missed, revealed].concat());
         accounts::restore(&mut self.commit);
         orphans::after_merge(&mut self.commit, &mut gained.conflicts);
-        settle::after(&mut self.commit, &gained.conflicts);
+        settle::after_merge(&mut self.commit, &held, &gained.conflicts);
         outbox::after_merge(&mut self.commit, &held, &gained.conflicts);
         outcome
     }

@@ -14,7 +14,7 @@
 //! - A vote in a poll with several choices has all the choices that were sent.
 //!
 //! A repeat of what is in effect neither notifies nor needs a new approval. A follow of a locked account that a correction
-//! restores does need one.
+//! restores does need one. If a merge turns an accepted follow into a request, it ends with a `Reject`.
 
 #[cfg(test)]
 mod tests;
@@ -31,11 +31,13 @@ use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::social::polls;
+use crate::social::tables::follows::Follows;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::view::View;
 use gaggle_base::capability;
-use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::activity_id::{self, Purpose};
 use gaggle_protocol::model::collection::Collection;
@@ -81,10 +83,44 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
     });
     waiting.iter().for_each(|record| commit.rows.delete(Table::Meta, &key(record)));
     for (user, subject) in records.into_iter().chain(waiting) {
-        if let Err(error) = correct(commit, user, &subject) {
+        if let Some((last, correction)) = correction(&commit.rows, user, &subject)
+            && let Err(error) = correct(commit, user, last, correction)
+        {
             tracing::warn!(%error, "cannot correct a record of a remote account");
         }
     }
+}
+
+/// [`after`] for what another host has sent. `held` is the vector before the merge.
+pub(crate) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector, conflicts: &[Conflict]) {
+    after(commit, conflicts);
+    if !commit.is_whole() || commit.meta().version < capability::INBOX_RECOVERY {
+        return;
+    }
+    let follows = conflicts.iter().filter(|one| Collection::of_key(&one.subject) == Some(Collection::Follow));
+    for (user, subject) in BTreeSet::from_iter(follows.map(|one| (one.user, &one.subject))) {
+        if names::is_remote(&commit.rows, user)
+            && let Some((last, follow)) = wrongly_accepted(View::new(&commit.rows, held), user, subject)
+            && let Err(error) = correct(commit, user, last, Correction::Rejection(follow))
+        {
+            tracing::warn!(%error, "cannot reject a follow that has lost its approval");
+        }
+    }
+}
+
+/// The last write and the activity of a pending request that counted as approved before a merge. Its server has got an
+/// `Accept`, and no activity turns a follow back into a request.
+fn wrongly_accepted(before: View<'_>, user: UserId, subject: &[u8]) -> Option<((Timestamp, RecordRow), Turned)> {
+    let writes = records::newest_writes(before.rows, user, subject, limits::REMOTE_WRITES_SETTLED);
+    let (last, now) = (writes.first()?, Follows::new(before.unbounded()));
+    let RecordKey::Account(followee) = last.1.record.key else { return None };
+    if !now.is_pending(user, followee) || !Follows::new(before).is_following(user, followee) {
+        return None;
+    }
+    let follow = activities(before.rows, user, Collection::Follow, &writes).into_iter().find(|one| !one.is_undone)?;
+    // A request that is newer than all that this host had received is an ordinary one.
+    let (received, _) = before.record(user, Collection::FollowActivity, &last.1.record.key)?;
+    (received > follow.at.min(now.requested_at(user, followee)?)).then(|| (last.clone(), follow))
 }
 
 /// The subject of the record that a request with this subject bears on. For a follow's URI, that is the follow.
@@ -95,8 +131,13 @@ fn settled_subject(subject: &[u8]) -> Vec<u8> {
     }
 }
 
-fn correct(commit: &mut Commit<'_, Payload>, user: UserId, subject: &[u8]) -> Result<(), EntryError> {
-    let Some(((at, last), correction)) = correction(&commit.rows, user, subject) else { return Ok(()) };
+fn correct(
+    commit: &mut Commit<'_, Payload>,
+    user: UserId,
+    (at, last): (Timestamp, RecordRow),
+    correction: Correction,
+) -> Result<(), EntryError> {
+    let subject = &last.record.key.subject(last.record.collection)[..];
     // Hosts that make the same correction make one request.
     let key = |value: &Value| key_of(rows::encode(&(subject, at, &last.cause.request, value)));
     let (id, value) = match correction {

@@ -314,3 +314,20 @@ fn a_repeat_under_a_new_id_does_not_notify_again() {
         assert!(times(&host).len() == before.len() && times(&host) != before, "{:?}", one.1);
     }
 }
+
+#[test]
+fn a_merge_rejects_a_request_only_if_it_was_accepted() {
+    for (there, here, is_rejected) in [("A", "b", true), ("Ab", "", false)] {
+        let mut host = connected();
+        let [.., follow] = toggles(&mut host);
+        host.run(ANN, lock(Value::On));
+        arrive(&mut host, &follow.0, "a");
+        host.run(ANN, Operation::approve_follower(FAY.handle()));
+        let [mut other, mut host] = [current("b", Some(&host)), host].map(upgraded);
+        arrive(&mut other, &follow.0, there);
+        host.wall.0 += 1_000_000;
+        arrive(&mut host, &follow.0, here);
+        host.pull(&other);
+        assert_eq!((is_on(&host, &follow), rejected(&host)), (!is_rejected, is_rejected.then(|| FAY.url("b"))));
+    }
+}
