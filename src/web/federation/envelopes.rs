@@ -13,7 +13,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
 use gaggle_client::v2::consent::QuoteDecision;
-use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, post_uri};
+use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, is_of_gaggle, post_uri};
 use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, reads};
 use gaggle_federation::outgoing;
 
@@ -37,6 +37,15 @@ pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> Api
     for activity in current.unwrap_or_else(|| vec![outgoing.activity.clone()]) {
         let outgoing = &Outgoing { activity, ..outgoing.clone() };
         all.extend(Envelope { site, key, outgoing, actor: actor(site, outgoing) }.documents().await?);
+    }
+    // The toggle is on again. At another Gaggle, a full undo of an unknown id would end it, and during a partition there
+    // the repeat would not restore it. An undo that has only the id ends only that activity.
+    if let [undo, again] = &mut all[..]
+        && undo["type"] == "Undo"
+        && again["object"].as_str().is_some_and(is_of_gaggle)
+    {
+        let id = undo["object"]["id"].take();
+        undo["object"] = id;
     }
     Ok(all.into_iter().map(outgoing::with_context).collect())
 }
