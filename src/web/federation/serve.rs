@@ -25,8 +25,8 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::Readers;
 use gaggle_client::token_key;
-use gaggle_client::v2::federation_model::{AccountState, Object};
-use gaggle_client::v2::{Client, PageOf, PostId, PostView, Query, Timeline};
+use gaggle_client::v2::federation_model::{AccountState, Object, post_uri};
+use gaggle_client::v2::{Client, PageOf, PostId, PostView, Query, Timeline, Visibility};
 use gaggle_federation::discovery::{Handle, local_name, published_name};
 use gaggle_federation::{MEDIA_TYPE, authority, outgoing};
 
@@ -141,9 +141,23 @@ async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
         Err(error) => return Err(error),
     };
     let Some(post) = post.filter(|post| post.details.remote().is_none()) else { return Err(site.not_found().await) };
-    let note = documents::note(site, &post).await?;
+    let note = note_in_thread(site, &post).await?;
     fetchers::note(site, parts, vec![post]);
     Ok(respond(if path.ends_with("/activity") { documents::create(&note) } else { outgoing::note(&note) }))
+}
+
+/// The document of a post. Like its `Create`, it names a followers-only parent by the same author, because a server that
+/// holds that parent may fetch the reply as an actor that cannot read it.
+async fn note_in_thread(site: &Site, post: &PostView) -> ApiResult<outgoing::LocalNote> {
+    let (mut note, author) = (documents::note(site, post).await?, post.details.user);
+    if note.in_reply_to.is_none() {
+        let parent = site.client.federated_post(author, post.post_id()).await?.and_then(|own| own.details.reply_to);
+        if let Some(parent) = parent.filter(|parent| parent.author == author) {
+            let (uri, view) = (post_uri(site.base(), &parent), site.client.federated_post(author, parent).await?);
+            note.in_reply_to = view.is_some_and(|view| view.visibility() == Visibility::Private).then_some(uri);
+        }
+    }
+    Ok(note)
 }
 
 /// Whether a post may be listed for everybody.
@@ -183,7 +197,7 @@ async fn collection(
     };
     let (posts, mut notes) = (reader.page(timeline, before, PAGE_POSTS).await?, Vec::new());
     for post in posts.iter().filter(|post| is_listed(post)) {
-        notes.push(documents::note(site, post).await?);
+        notes.push(note_in_thread(site, post).await?);
     }
     fetchers::note(site, &parts, posts.iter().filter(|post| is_listed(post)).cloned().collect());
     if name == "featured" {
