@@ -139,7 +139,8 @@ fn posts(world: &mut World, community: &Community) -> Vec<String> {
                 let is_readable = |parent: &usize| is_public(parent) || community.posts[*parent].author == post.author;
                 let parent = post.parent.filter(|parent| is_free && original(*parent).is_some() && is_readable(parent));
                 let stored_parent = parent.and_then(|parent| Some(shown[away][parent].as_ref()?.view.post_id()));
-                let lacks_parent = parent.as_ref().is_some_and(is_public) && stored_parent.is_none();
+                let is_due = |parent: usize| is_public(&parent) && !may_reject(community, away, parent);
+                let lacks_parent = parent.is_some_and(is_due) && stored_parent.is_none();
                 let is_stale = is_free && own.view.text != copy.view.text;
                 if stored_parent.is_some() && copy.view.details.reply_to != stored_parent {
                     report("not joined to its parent");
@@ -157,6 +158,13 @@ fn posts(world: &mut World, community: &Community) -> Vec<String> {
         }
     }
     problems
+}
+
+/// Whether a post replies to one of this site's, which its author may be unable to read or blocked from.
+fn may_reject(Community { posts, estranged, .. }: &Community, site: usize, number: usize) -> bool {
+    let post = &posts[number];
+    let parent = post.parent.map(|parent| &posts[parent]).filter(|parent| parent.author % 2 == site);
+    parent.is_some_and(|parent| parent.is_private || estranged.contains(&post.author))
 }
 
 fn is_about(delivery: &Delivery, post: &Post) -> bool {
