@@ -148,7 +148,9 @@ async fn a_gateway_runs_an_action_whose_client_has_gone() {
     let (operator, id) = (site.operator().await, key_of("action"));
     let order = BulkOrder { measure: Measure::Suspend, by: None, text: String::new(), subject: None };
     let eve = operator.profile(Some("eve".into())).await.unwrap().user;
-    operator.start_bulk(id, order, &[eve]).await.unwrap();
+    // The list takes several requests. Unknown accounts are skipped.
+    let accounts = Vec::from_iter((0..2_000_u32).map(|number| key_of(number.to_be_bytes())).chain([eve]));
+    operator.start_bulk(id, order, &accounts).await.unwrap();
     finished(&ann, &json!({"id": id.to_string()}));
     assert_eq!(names(&ann, "status=suspended"), "eve");
 }

@@ -14,8 +14,8 @@ use gaggle_protocol::model::users::admin::Event;
 use gaggle_protocol::model::users::bulk::{ACCOUNTS_MAX, BulkAction, BulkOrder, BulkUndo, PART_ACCOUNTS, part_key};
 use gaggle_protocol::reads;
 
-/// The parts of a list in one request, which must fit in a frame.
-const PARTS_AT_ONCE: usize = 16;
+/// The parts of a list in one request, with ample space for their encoding.
+const PARTS_AT_ONCE: usize = limits::CLIENT_BODY_BYTES_MAX / (2 * size_of::<UserId>() * PART_ACCOUNTS as usize);
 
 #[doc(hidden)]
 impl Client {
