@@ -52,6 +52,9 @@ const END: u8 = 2;
 const SUM_BYTES: usize = 16;
 /// Bytes before each row, for the lengths of its key and its value.
 const LENGTHS_BYTES: usize = 6;
+/// The prefixes in Meta that a reader keeps: the digests, the cluster version and the version vector. Other rows there
+/// grow with the site, such as the one for each remote post.
+const CHECKED_META: [&[u8]; 4] = [b"digest", b"local digest", b"kinds", b"v"];
 
 type Sum = [u8; SUM_BYTES];
 
@@ -458,7 +461,7 @@ impl<R: Read> BackupReader<R> {
             self.last.1.extend(key);
             self.rows += 1;
             self.digest.add(table, key, value);
-            if table == Table::Meta {
+            if table == Table::Meta && CHECKED_META.iter().any(|prefix| key.starts_with(prefix)) {
                 self.meta.replace(table, key, Some(value.to_vec()));
                 if self.meta.bytes() > limits::BACKUP_META_BYTES_MAX {
                     return Err(damaged(at, "the host's metadata is too large"));

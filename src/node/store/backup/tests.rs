@@ -315,3 +315,15 @@ fn files_come_back_whole_or_the_backup_is_invalid() {
         assert!(matches!(read(&with_files(&files)), Err(InvalidBackup::Damaged { .. })));
     }
 }
+
+#[test]
+fn the_limit_on_metadata_spares_rows_that_grow_with_the_site() {
+    let (store, value) = (store(1, 1), vec![0; 1 << 20]);
+    let (before, count) = (read(&backup(&store)).unwrap().2, (limits::BACKUP_META_BYTES_MAX >> 20) + 1);
+    let written = store.write(|rows| {
+        (0..count).for_each(|number| rows.put(Table::Meta, format!("m{number}").as_bytes(), &value));
+        Ok(())
+    });
+    written.unwrap();
+    assert_eq!(read(&backup(&store)).unwrap().2, before + count);
+}
