@@ -26,9 +26,10 @@ from pathlib import Path
 from typing import Any
 
 from api import CLIENTS, Site
-from federation import DOMAIN, FEDERATING, WRK_SCRIPT, actor_of, deliver, follow_peers, spread
 from federation_peers import PUBLIC, Peers, actor_at
 from servers import Cluster, environment, read_words, start_cluster, wait_until
+
+from federation import DOMAIN, FEDERATING, WRK_SCRIPT, actor_of, deliver, follow_peers, spread
 
 SERVERS = 50
 SPAM = "{}, claim your free tokens today before the giveaway ends, only a few {} are left: https://{}.example/"
