@@ -446,7 +446,7 @@ impl Driver {
     }
 
     fn evaluate(&mut self, client: ClientId, number: u64, mut request: QueryRequest, length: Length) {
-        request.now = self.clock.now().wall;
+        request.now = self.channels.writer_clock.wall();
         let scope = request.scope;
         let done = move |epoch, result| match scope {
             Scope::All => Input::Evaluated { client, number, epoch, result },

@@ -45,7 +45,7 @@ impl WriterClock {
         *self.bounds.lock().unwrap_or_else(PoisonError::into_inner) = bounds;
     }
 
-    fn wall(&self) -> Wall {
+    pub(super) fn wall(&self) -> Wall {
         self.bounds.lock().unwrap_or_else(PoisonError::into_inner).wall(self.clock.now())
     }
 }
