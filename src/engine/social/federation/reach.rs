@@ -21,6 +21,7 @@ mod tests;
 use std::collections::{BTreeSet, BinaryHeap};
 
 use super::present::{self, History};
+use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
@@ -245,27 +246,35 @@ fn is_for_relays(rows: &dyn Rows, Outgoing { actor, activity, visibility, to_fol
 }
 
 /// When an account was suspended, if the rule for its domain is the only reason.
-fn domain_blocked_at(rows: &dyn Rows, user: UserId) -> Option<Hlc> {
+fn domain_blocked_at(rows: &dyn Rows, user: UserId) -> Option<Timestamp> {
     let (at, row) = records::last(rows, operator_id(), Collection::Suspend, &RecordKey::Account(user))?;
     let id = row.cause.request.as_str();
     let is_by_origin =
         || id.starts_with(ORIGIN_SANCTION) || remote::profile(rows, user).is_some_and(|one| one.suspended.is_some());
-    (row.is_on() && id.starts_with(DOMAIN_SANCTION) && !is_by_origin()).then_some(at.hlc)
+    (row.is_on() && id.starts_with(DOMAIN_SANCTION) && !is_by_origin()).then_some(at)
 }
 
 /// Whether an activity corrects something that a server which was blocked at this timestamp never got. Leaving those out
-/// bounds what waits for the end of a block by what existed at its start.
-fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Outgoing, at: Hlc) -> bool {
+/// bounds what waits for the end of a block by what existed around its start.
+fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Outgoing, block: Timestamp) -> bool {
+    let is_later = |at: Timestamp| was_block_known(block, at);
     if let Activity::Update(post) | Activity::Delete(post) | Activity::Unpin(post) | Activity::RevokeQuote(post) =
         activity
     {
-        created(rows, post) > at
+        posts::request(rows, post).and_then(|row| Some(row.entries.first()?.timestamp())).is_none_or(is_later)
     } else if let Activity::Undo(id, toggle @ Toggle::Boost(_)) = activity {
-        History::load(rows, *actor, toggle).start_of_undone(*id) > Some(at)
+        History::load(rows, *actor, toggle).start_of_undone(*id) > Some(block.hlc)
     } else {
         matches!(activity, Activity::UpdateProfile | Activity::Move | Activity::DeleteAccount)
-            && View::of_all(rows).registration(*actor).is_some_and(|(registered, _)| registered.hlc > at)
+            && View::of_all(rows).registration(*actor).is_some_and(|(registered, _)| is_later(registered))
     }
+}
+
+/// Whether the host that made a write knew of a block. Another host may have been cut off, for a week at most.
+fn was_block_known(block: Timestamp, write: Timestamp) -> bool {
+    const WEEK_MICROS: u64 = 7 * 86_400 * 1_000_000;
+    let elapsed = write.hlc.wall().0.saturating_sub(block.hlc.wall().0);
+    write.hlc > block.hlc && (write.origin == block.origin || elapsed > WEEK_MICROS)
 }
 
 /// A blocked or suspended account gets nothing new, but its server must still remove what it has.

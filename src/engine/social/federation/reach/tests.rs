@@ -167,3 +167,13 @@ fn an_account_that_returns_with_another_key_has_no_follows() {
     replica.pull(&host);
     assert_eq!(indexed(replica).store_state().digest, host.store_state().digest);
 }
+
+#[test]
+fn another_host_may_deliver_for_a_week_without_knowing_of_a_block() {
+    let at = |host: &str, day: u64| super::Timestamp {
+        hlc: super::Hlc::at(super::Wall(day * 86_400 * 1_000_000)),
+        origin: gaggle_base::id::Origin { host: host.parse().unwrap(), incarnation: 1 },
+    };
+    let writes = [at("a", 9), at("a", 11), at("b", 16), at("b", 18)];
+    assert_eq!(writes.map(|write| super::was_block_known(at("a", 10), write)), [false, true, false, true]);
+}
