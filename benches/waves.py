@@ -196,7 +196,7 @@ def main() -> None:
     parser.add_argument("--chat", type=Path, help="a file with a speaker, a tab and a text on each line")
     parser.add_argument("--before", type=Path, help="a build without detection, to compare the inbox's rate with")
     parser.add_argument("--posts", type=int, default=20_000, help="the most posts for the inbox")
-    parser.add_argument("--window", type=float, default=5, help="the seconds for reading those posts again")
+    parser.add_argument("--window", type=float, default=12, help="the seconds for reading those posts again")
     parser.add_argument("--accounts", type=int, default=5000, help="the senders of the wave that is suspended")
     options = parser.parse_args()
     if not 1000 <= options.posts <= REPLAYED_ENTRIES // 2 or options.accounts < 5:
