@@ -238,6 +238,12 @@ async fn a_user_without_a_password_sets_one_to_log_out_and_can_delete_the_accoun
         cat.ask("document.querySelector('dialog [name=current_password]').value = ''");
         cat.write("dialog [name=current_password]", PASSWORD);
         cat.click("[data-action=confirm]");
+        // A site without active users offers to create an account first.
+        cat.wait_for(".login [name=username]");
+        cat.wait_until(
+            "[...document.querySelectorAll('.login button')].some((one) => one.innerText === 'Create account')",
+        );
+        cat.ask("[...document.querySelectorAll('.login button')].find((one) => one.innerText === 'Log in').click()");
         log_in();
         cat.wait_until("document.querySelector('.login [role=alert]')?.innerText.includes('deleted')");
         assert!(!cat.text().as_str().unwrap().contains("purr"), "{}", cat.text());
