@@ -96,12 +96,11 @@ export async function findMe(reason = t("You have been logged out.")) {
       return setMe(null);
     }
     if (me.value && error.status !== 401 && error.status !== 403) return;
-    const standing = error.status === 403 && (await get("/api/gaggle/standing", { "X-Account": "" }).catch(() => null));
-    if (standing !== false && check !== checks) return;
-    suspension.set(standing?.suspended ? standing : null);
     // The browser keeps its token: whoever has no password and was suspended by mistake has nothing else to come back with.
     loggedOut.set(SIGN_UP_STATES[error.reason] ?? (error.status === 401 ? reason : error.message));
     setMe(null);
+    const standing = error.status === 403 && (await get("/api/gaggle/standing", { "X-Account": "" }).catch(() => null));
+    if (check === checks) suspension.set(standing?.suspended ? standing : null);
   }
 }
 
