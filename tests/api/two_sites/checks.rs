@@ -1,6 +1,7 @@
 //! What must hold after the faults. The site of an account decides what is true about its acts.
 //!
-//! - Both sites have the same follows, requests and blocks, and no like outlasts its undo.
+//! - Both sites have the same follows, requests and blocks, and no like outlasts its undo. A like of a public post
+//!   arrives, unless there was a block.
 //! - No copy of a deleted post is shown, and a reply has its parent if both are stored.
 //! - A site with a steady follower has each post with its last text, unless there was a domain block.
 //! - Any other copy of a public post has its last text and its public parent once a user has opened it.
@@ -153,6 +154,10 @@ fn posts(world: &mut World, community: &Community) -> Vec<String> {
                 }
                 if own.likes.iter().zip(&copy.likes).any(|likes| likes == (&Value::On, &Value::Off)) {
                     report("an undone like");
+                }
+                let is_welcome = !post.is_private && !world.had_block && !community.estranged.contains(&post.author);
+                if is_welcome && own.likes != copy.likes {
+                    report("a different like");
                 }
             }
         }

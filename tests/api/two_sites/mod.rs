@@ -1,26 +1,29 @@
 //! The property of federation: once messages flow again, two sites agree, whatever was late, repeated or refused.
 //!
 //! Both sites are real engines and gateways, on one thread in virtual time. A seed chooses the users' acts and the faults.
-//! Keys and ids stay random, so a seed may take another course when it is run again; a failure prints its whole trace.
+//! It [replays](replay) exactly, and a failure prints its whole trace.
 //! `docs/design/testing.md` lists the environment variables.
 
 mod checks;
 mod host;
 mod network;
 mod options;
+mod replay;
 mod users;
 mod world;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use options::{Options, variable};
+use replay::Replay;
 use users::Community;
 use world::World;
 
+const TEST: &str = "two_sites::two_sites_agree_once_messages_flow_again";
 /// As for a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
-/// Returns whether the seed passes.
+/// Writes the trace to standard error, and returns whether the seed passes.
 fn simulate(seed: u64) -> bool {
     let mut world = World::new(seed, Options::of(seed));
     let run = AssertUnwindSafe(|| {
@@ -36,21 +39,30 @@ fn simulate(seed: u64) -> bool {
         checks::all(&mut world, &mut community)
     });
     let problems = catch_unwind(run).unwrap_or_else(|_| vec!["a panic".to_owned()]);
-    if !problems.is_empty() || variable("TRACE", 0) == 1 {
-        println!("--- seed {seed}: {:?}\n{}", world.options, world.trace.text());
-    }
-    problems.iter().for_each(|problem| println!("seed {seed} fails: {problem}"));
-    println!("ran seed {seed}: {} deliveries in {} ms", world.network.deliveries.len(), world.trace.now_ms);
+    eprintln!("--- seed {seed}: {:?}\n{}", world.options, world.trace.text());
+    problems.iter().for_each(|problem| eprintln!("seed {seed} fails: {problem}"));
     problems.is_empty()
 }
 
 #[test]
 fn two_sites_agree_once_messages_flow_again() {
-    let first: u64 = variable("FIRST", 0);
-    let fails = |&seed: &u64| {
-        // A gateway attaches its clock to its thread.
+    if let Some(seed) = replay::own_seed() {
         let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(move || simulate(seed));
-        !thread.unwrap().join().unwrap_or(false)
+        return assert!(thread.unwrap().join().unwrap());
+    }
+    let (replay, first) = (Replay::build(), variable::<u64>("FIRST", 0));
+    let fails = |&seed: &u64| {
+        let run = replay.run(TEST, seed);
+        if !run.has_passed || variable("TRACE", 0) == 1 {
+            println!("{}", run.report);
+        }
+        println!("ran seed {seed}");
+        if seed < first + variable::<u64>("REPLAYS", 1) {
+            let again = replay.run(TEST, seed).report;
+            let difference = run.report.lines().zip(again.lines()).find(|(first, second)| first != second);
+            assert_eq!(difference, None, "seed {seed} does not replay");
+        }
+        !run.has_passed
     };
     let failed = Vec::from_iter((first..first + variable::<u64>("SEEDS", 4)).filter(fails));
     assert!(failed.is_empty(), "these seeds fail: {failed:?}");

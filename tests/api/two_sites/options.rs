@@ -36,12 +36,15 @@ pub(super) struct Options {
     pub(super) settle_ms: usize,
     /// How long each host runs before the next one does.
     pub(super) tick_ms: usize,
+    /// Whether users only follow, block, lock and like, after the first post.
+    pub(super) only_toggles: bool,
     pub(super) hosts: [usize; 2],
     pub(super) faults: Vec<Fault>,
 }
 
 impl Options {
-    /// By default half of the seeds have partitions, and half a domain block, which excuses the loss of posts.
+    /// By default half of the seeds have partitions, half of those on both sites. Half have a domain block, which excuses
+    /// the loss of posts. In half, users only change toggles, so that many acts on one thing meet.
     pub(super) fn of(seed: u64) -> Self {
         use Fault::{Block, Delay, Fetch, Partition, Refuse, Repeat};
         let more = ["", ",partition", ",block", ",partition,block"][usize::try_from(seed % 4).unwrap()];
@@ -51,12 +54,15 @@ impl Options {
         };
         let names = variable("FAULTS", format!("delay,repeat,refuse,fetch{more}"));
         let faults = Vec::from_iter(names.split_terminator(',').map(parse));
-        let hosts = [variable("HOSTS_A", 1 + usize::from(faults.contains(&Partition))), variable("HOSTS_B", 1)];
+        let (is_split, bit) = (faults.contains(&Partition), |bit: u64| seed & bit != 0);
+        let hosts = [("HOSTS_A", is_split), ("HOSTS_B", is_split && bit(4) != bit(2))]
+            .map(|(name, has_two)| variable(name, 1 + usize::from(has_two)));
         Self {
             steps: variable("STEPS", 30),
             pause_ms: variable("PAUSE_MS", 500),
             settle_ms: variable("SETTLE_MS", 90_000),
             tick_ms: variable("TICK_MS", 20),
+            only_toggles: variable("ONLY_TOGGLES", bit(8) != bit(2)),
             hosts,
             faults,
         }

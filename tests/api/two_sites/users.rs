@@ -92,6 +92,11 @@ impl User {
         self.call(world, &format!("{verb} {}", other.name), &line, &json!({}))
     }
 
+    fn lock(&self, world: &mut World, locked: &Value) -> Option<Value> {
+        let line = "PATCH v1/accounts/update_credentials";
+        self.call(world, &format!("lock: {locked}"), line, &json!({"locked": locked}))
+    }
+
     /// Its relationships with two accounts.
     pub(super) fn relationships(&self, world: &mut World, with: [&Self; 2]) -> [Value; 2] {
         let ids = with.map(|other| ids::of_user(other.ids[self.site]));
@@ -131,7 +136,7 @@ impl Community {
         let users = Vec::from_iter((0..NAMES.len()).map(|number| User::register(world, number)));
         let locked = world.dice.below(2 * ACTIVE);
         if let Some(user) = users[..ACTIVE].get(locked) {
-            user.call(world, "lock", "PATCH v1/accounts/update_credentials", &json!({"locked": true}));
+            user.lock(world, &json!(true));
             world.pass(100);
         }
         for (number, user) in users[..ACTIVE].iter().enumerate() {
@@ -170,6 +175,11 @@ impl Community {
     /// One random act.
     pub(super) fn act(&mut self, world: &mut World) -> Option<Value> {
         let (kind, user) = (world.dice.below(20), world.dice.below(ACTIVE));
+        let kind = match kind {
+            _ if !world.options.only_toggles => kind,
+            0..14 => 0,
+            _ => 19,
+        };
         let visibility = if world.dice.one_in(3) { "private" } else { "public" };
         if kind < 8 {
             return self.change_relationship(world, user);
@@ -200,7 +210,11 @@ impl Community {
             self.focus = (user, others(user)[world.dice.below(2)]);
         }
         let (follower, followee) = self.focus;
-        let (user, verb, other) = match world.dice.below(14) {
+        let (user, verb, other) = match world.dice.below(16) {
+            14 | 15 => {
+                let is_locked = world.dice.one_in(2);
+                return self.users[followee].lock(world, &json!(is_locked));
+            }
             0..4 => (follower, "follow", followee),
             4..7 => (follower, "unfollow", followee),
             7 => (followee, "remove_from_followers", follower),
@@ -218,11 +232,11 @@ impl Community {
         self.users[user].relate(world, verb, &self.users[other])
     }
 
-    /// Likes a post, or undoes the last like.
+    /// Likes a post, or undoes or repeats the last like.
     fn like(&mut self, world: &mut World, new: (usize, usize)) -> Option<Value> {
-        let undone = self.last_like.take();
-        self.last_like = undone.is_none().then_some(new);
-        let (verb, (user, post)) = undone.map_or(("favourite", new), |last| ("unfavourite", last));
+        let last = self.last_like.filter(|_| !world.dice.one_in(4));
+        let verb = if last.is_some() && world.dice.one_in(2) { "unfavourite" } else { "favourite" };
+        let (user, post) = *self.last_like.insert(last.unwrap_or(new));
         let (user, post) = (&self.users[user], &self.posts[post]);
         let line = format!("POST v1/statuses/{}/{verb}", user.find(world, post)?);
         user.call(world, &format!("{verb} {}", post.uri), &line, &json!({}))

@@ -1,7 +1,6 @@
 //! Two sites that run in lockstep, with their partitions and domain blocks.
 
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use tempfile::TempDir;
@@ -14,16 +13,11 @@ use gaggle_base::time::Wall;
 use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, ServerId, Severity};
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of};
-use gaggle_federation::signature::SigningKey;
 use gaggle_testkit::memory::Clock;
 use gaggle_web::federation::site::Site;
 
-/// The key of every site. Generating one takes longer than a run.
-static KEY: LazyLock<Vec<u8>> = LazyLock::new(|| SigningKey::generate().unwrap());
 /// How long one request may take, in virtual time.
 const PATIENCE_MS: usize = 60_000;
-/// How far the sites' date is ahead of the machine's, so that real time never overtakes it.
-const LEAD_US: u64 = 3_600_000_000;
 
 pub(super) struct World {
     pub(super) options: Options,
@@ -35,8 +29,8 @@ pub(super) struct World {
     pub(super) was_split: [bool; 2],
     /// Whether either site has ever blocked the other.
     pub(super) had_block: bool,
-    /// The host that is cut off.
-    isolated: Option<usize>,
+    /// The host of each site that is cut off.
+    isolated: [Option<usize>; 2],
     /// The site that blocks the other.
     blocker: Option<usize>,
     clock: Clock,
@@ -46,7 +40,7 @@ pub(super) struct World {
 impl World {
     pub(super) fn new(seed: u64, options: Options) -> Self {
         let (mut network, mut hosts, clock) = (Network::new(Dice::new(!seed)), Vec::new(), Clock::default());
-        let date = Wall(jiff::Timestamp::now().as_microsecond().unsigned_abs() + LEAD_US);
+        let date = Wall(jiff::Timestamp::now().as_microsecond().unsigned_abs());
         let _folders = [0, 1].map(|site| {
             let (folder, first) = (TempDir::new().unwrap(), hosts.len());
             hosts.extend((1..=options.hosts[site]).map(|number| Host::new(site, number, network.connect())));
@@ -70,7 +64,7 @@ impl World {
     /// Turns federation on, before a gateway can generate a key.
     fn store_identity(&self, site: usize) -> oneshot::Receiver<()> {
         let host = self.hosts.iter().find(|host| host.site == site).unwrap();
-        let identity = FederationSite { url: format!("https://{}", DOMAINS[site]), key: KEY.clone() };
+        let identity = FederationSite { url: format!("https://{}", DOMAINS[site]), key: super::replay::site_key() };
         let options = host.client_options();
         host.spawn(async move {
             let client: Client = gaggle_client::Client::connect(options).await.unwrap().of_process().into();
@@ -132,13 +126,14 @@ impl World {
 
     /// Sometimes starts or ends a partition or a domain block.
     pub(super) fn change_faults(&mut self) {
-        if self.options.faults.contains(&Fault::Partition)
-            && self.dice.one_in(if self.isolated.is_some() { 16 } else { 6 })
-        {
-            let site = usize::from(self.options.hosts[1] > 1 && self.dice.one_in(2));
-            let host = self.any_host(site);
-            self.was_split[site] = true;
-            self.isolate(self.isolated.is_none().then_some(host));
+        for site in 0..2 {
+            let is_split = self.isolated[site].is_some();
+            let may_split = self.options.faults.contains(&Fault::Partition) && self.options.hosts[site] > 1;
+            if may_split && self.dice.one_in(if is_split { 16 } else { 6 }) {
+                let host = self.any_host(site);
+                self.was_split[site] = true;
+                self.isolate(site, (!is_split).then_some(host));
+            }
         }
         if self.options.faults.contains(&Fault::Block) && self.dice.one_in(10) {
             self.toggle_block();
@@ -150,8 +145,10 @@ impl World {
 
     pub(super) fn end_faults(&mut self) {
         self.network.faults.clear();
-        if self.isolated.is_some() {
-            self.isolate(None);
+        for site in 0..2 {
+            if self.isolated[site].is_some() {
+                self.isolate(site, None);
+            }
         }
         if self.blocker.is_some() {
             self.toggle_block();
@@ -169,10 +166,10 @@ impl World {
         }
     }
 
-    fn isolate(&mut self, isolated: Option<usize>) {
-        self.isolated = isolated;
-        self.trace.note(format!("CUT OFF: {}", isolated.map_or("no host", |host| &self.hosts[host].name)));
-        for (index, host) in self.hosts.iter().enumerate() {
+    fn isolate(&mut self, site: usize, isolated: Option<usize>) {
+        self.isolated[site] = isolated;
+        self.trace.note(format!("CUT OFF in {}: {}", DOMAINS[site], isolated.map_or("no host", |host| &self.hosts[host].name)));
+        for (index, host) in self.hosts.iter().enumerate().filter(|(_, host)| host.site == site) {
             let others = (0..self.hosts.len()).filter(|other| (Some(*other) == isolated) != (Some(index) == isolated));
             host.cut.send_replace(BTreeSet::from_iter(others.map(|other| self.hosts[other].addr())));
         }

@@ -15,6 +15,7 @@ pub mod ports;
 pub mod postgres;
 pub mod single;
 pub mod site;
+pub mod preload;
 pub mod slow_disk;
 pub mod status;
 pub mod store;
