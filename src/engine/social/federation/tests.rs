@@ -22,13 +22,13 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{
-    Activity, FederationQuery, Outgoing, Received, RemoteDraft, ServerId, Toggle, account_uri,
+    Activity, Arrival, FederationQuery, Outgoing, Received, RemoteDraft, ServerId, Toggle, account_uri,
 };
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
-use gaggle_protocol::model::remote::{Body, Federated, RemoteContent, RemoteProfile, RemoteTally};
+use gaggle_protocol::model::remote::{Body, Federated, RemoteContent, RemoteProfile, RemoteState, RemoteTally};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::export::ExportCursor;
 use gaggle_protocol::model::requests::operation::Operation;
@@ -172,6 +172,31 @@ fn a_late_repeat_of_an_undone_follow_does_not_replace_the_next_request() {
     }
     let request = remote::value(&host.rows, EVE.id(), Collection::FollowActivity, &RecordKey::Account(user(ANN)));
     assert_eq!((request.get(), host.drain().len()), (Some(EVE.url("again")), 1));
+}
+
+#[test]
+fn an_update_without_a_date_is_an_edit_if_it_shows_something_new() {
+    let mut host = connected_at_13();
+    let mut arrive = |arrival, words: &str, updated, url: Option<&str>| {
+        let mut draft = RemoteDraft { state: Some((RemoteState::default(), arrival)), ..EVE.note("1", words) };
+        draft.post.updated = updated;
+        let post = host.store_with(EVE, draft, &RemoteContent { url: url.map(Into::into), ..EVE.content("1", words) });
+        let view = host.view(ANN, &post).unwrap();
+        (view.details.remote().unwrap().html.clone(), view.edited_at().is_some())
+    };
+    assert_eq!(arrive(Arrival::Create, "first", None, None), ("first".into(), false));
+    // So Mastodon sends the counts of a poll.
+    assert_eq!(arrive(Arrival::Update, "first", None, Some("https://eve.example/page")), ("first".into(), false));
+    for (arrival, words, updated, shown) in [
+        (Arrival::Update, "second", None, "second"),
+        (Arrival::Update, "third", None, "third"),
+        (Arrival::Update, "second", None, "third"),
+        (Arrival::Create, "late", None, "third"),
+        (Arrival::Update, "dated", Some(Wall(NOW)), "dated"),
+        (Arrival::Update, "undated", None, "dated"),
+    ] {
+        assert_eq!(arrive(arrival, words, updated, None), (shown.into(), true));
+    }
 }
 
 #[test]

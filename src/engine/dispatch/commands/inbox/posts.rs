@@ -20,7 +20,7 @@ use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::{Poll, Vote};
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision};
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
-use gaggle_protocol::model::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteState};
+use gaggle_protocol::model::remote::{ENDLESS_POLL_SECONDS, Federated, RemotePost, RemoteState};
 use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
@@ -41,18 +41,19 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
     let (id, mut draft) = (post_id(sender, draft.post.key), draft.clone());
     let stored = remote::federated(sender.view.rows, &id).and_then(|federated| federated.remote);
     if let Some((state, arrival)) = draft.state.take() {
-        // Some servers date their edits in whole seconds. Each further one of a second is stored a microsecond later.
+        // Some servers date their edits in whole seconds, and some not at all. Each further edit with the same date is
+        // stored a microsecond later.
         let latest = stored.as_ref().and_then(|stored| stored.updated);
-        let lead = latest.zip(draft.post.updated).and_then(|(latest, own)| latest.0.checked_sub(own.0));
-        let is_same_second = lead.is_some_and(|lead| lead <= limits::POST_EDITS_MAX as u64);
-        if arrival == Arrival::Update && is_same_second && !is_known_version(sender, &id, &draft) {
-            draft.post.updated = latest.map(|latest| Wall(latest.0 + 1));
+        let [last, own] = [latest, draft.post.updated].map(|date| date.map_or(0, |date| date.0));
+        let is_same_date = last.checked_sub(own).is_some_and(|lead| lead <= limits::POST_EDITS_MAX as u64);
+        if arrival == Arrival::Update && is_same_date && stored.is_some() && !is_known_version(sender, &id, &draft) {
+            draft.post.updated = Some(Wall(last + 1));
         }
         if arrival != Arrival::Create || stored.is_none() {
             update(sender, plan, Collection::Remove, RecordKey::Post(id.clone()), Value::Off);
         }
         // A `Create` of a stored post is a retry, with the counts and the policy of its first attempt.
-        if stored.is_none() || (arrival != Arrival::Create && (is_same_second || draft.post.updated >= latest)) {
+        if stored.is_none() || (arrival != Arrival::Create && (is_same_date || draft.post.updated >= latest)) {
             store_state(sender, plan, &id, state);
         }
     }
@@ -64,9 +65,18 @@ fn is_known_version(sender: Sender<'_>, id: &PostId, draft: &RemoteDraft) -> boo
     let Some(row) = posts::request(rows, id).map(|row| row.with_payload(rows, id.author)) else { return false };
     let Some(Payload::Post(first)) = &row.payload else { return false };
     let edits = row.revisions.iter().map(|known| (&known.change.federated, &known.change.presentation));
+    // Servers also send an update without a date if only counts have changed, and may then render the post differently.
+    let looks = |post: &RemotePost| {
+        let federated = Federated { remote: Some(post.clone()), ..Federated::default() };
+        let content = remote::view(rows, id, &federated).remote.unwrap_or_default();
+        (Vec::from_iter(content.texts()), content.media.len())
+    };
+    let undated = draft.post.updated.is_none().then(|| looks(&draft.post));
+    let is_same =
+        |one: &RemotePost| one.body == draft.post.body || undated.as_ref().is_some_and(|own| *own == looks(one));
     edits.chain([(&first.extension.federated, &first.presentation)]).any(|(federated, presentation)| {
         let remote = federated.as_ref().and_then(|federated| federated.remote.as_ref());
-        remote.is_some_and(|one| one.body == draft.post.body && one.updated >= draft.post.updated)
+        remote.is_some_and(|one| is_same(one) && one.updated >= draft.post.updated)
             && presentation.as_deref() == Some(&draft.presentation)
     })
 }
