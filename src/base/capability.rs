@@ -74,6 +74,8 @@ pub const STANDING: u16 = limits::VERSION_14;
 pub const INBOX_RECOVERY: u16 = limits::VERSION_14;
 /// Public posts go to relays, and changes to the servers that have fetched a post.
 pub const WIDER_REACH: u16 = limits::VERSION_14;
+/// The site records when every host knows of the block of a domain.
+pub const KNOWN_BLOCKS: u16 = limits::VERSION_14;
 /// Spam waves are detected, and staff can remove trends.
 pub const WAVES: u16 = limits::VERSION_14;
 /// Hosts keep a card for each account, which an older process would not update.

@@ -366,6 +366,8 @@ collections! {
         DeliveryRetry = 180,
         /// The owner, a remote account, has fetched this local post with a signature.
         Fetched = 181,
+        /// Every host holds the suspension of this remote account whose timestamp is the value.
+        KnownSuspension = 182,
     }
     since limits::VERSION_14 => {
         /// What the posts of a spam wave have in common.

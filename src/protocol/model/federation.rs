@@ -540,6 +540,9 @@ pub struct RemoteAccount {
     /// `Some(true)` if its own server has suspended it.
     #[n(5)]
     pub suspended_at_origin: Option<bool>,
+    /// The timestamp of its suspension by a block, until a `KnownSuspension` record confirms that. Since version 14.
+    #[n(6)]
+    pub unconfirmed: Option<Hlc>,
 }
 
 /// The start of the request id of a sanction that follows from a [`DomainRule`]. Only those end with the rule.

@@ -10,7 +10,6 @@
 //! - A follow that changes during the fetch is left alone.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use axum::http::request::Parts;
 use serde_json::Value as Json;
@@ -33,9 +32,6 @@ use gaggle_federation::{MEDIA_TYPE, authority, outgoing, same_origin};
 
 /// The last segment of the URL at which a server reads its own part of an account's followers.
 pub(super) const PARTIAL: &str = "followers_synchronization";
-/// How often, and at which interval, the hosts' vectors are compared before a list counts as uncertain.
-const AGREEMENT_CHECKS: usize = 12;
-const AGREEMENT_PAUSE: Duration = Duration::from_millis(250);
 
 /// An account's followers on other servers than its own, by their URIs; `None` if the primary is too old to list them.
 async fn stored(site: &Site, user: UserId) -> ApiResult<Option<BTreeMap<String, Follower>>> {
@@ -61,14 +57,8 @@ fn server_of(uri: &str) -> Option<ServerId> {
 
 /// [`stored`], once every host holds what any host held at the start. Otherwise a follow may be missing here.
 async fn agreed(site: &Site, user: UserId) -> ApiResult<BTreeMap<String, Follower>> {
-    let before = site.client.status().await?.hosts;
-    let checks = if before.iter().all(|host| host.up) { AGREEMENT_CHECKS } else { 0 };
-    for _ in 0..checks {
-        let now = site.client.status().await?.hosts;
-        if now.iter().all(|host| host.up && before.iter().all(|other| host.vector.covers(&other.vector))) {
-            return stored(site, user).await?.ok_or_else(|| unavailable("This site is being upgraded"));
-        }
-        tokio::time::sleep(AGREEMENT_PAUSE).await;
+    if site.hosts_catch_up().await? {
+        return stored(site, user).await?.ok_or_else(|| unavailable("This site is being upgraded"));
     }
     Err(unavailable("Another host of this site may know further followers. Try again later"))
 }

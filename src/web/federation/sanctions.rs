@@ -14,12 +14,37 @@ use gaggle_federation::Actor;
 
 /// Applies the rules to all remote accounts.
 pub(super) async fn apply_to_all(site: &Site) -> ApiResult<()> {
-    let mut after = None;
+    let (mut after, mut may_be_unconfirmed) = (None, false);
     loop {
         let page = site.client.read(reads::federation::remote_accounts(after)).await?;
         for account in &page.items {
             apply(site, account).await?;
+            may_be_unconfirmed |= account.unconfirmed.is_some()
+                || (account.suspension == SanctionState::Off && is_blocked(site, account)?);
         }
+        after = page.next;
+        if after.is_none() {
+            return if may_be_unconfirmed { confirm(site).await } else { Ok(()) };
+        }
+    }
+}
+
+/// Records which suspensions every host knows of. No later post has reached their servers, so no delete of one must wait
+/// for the end of the block. If a host is down, the next pass tries again.
+async fn confirm(site: &Site) -> ApiResult<()> {
+    let mut after = None;
+    loop {
+        let page = site.client.read(reads::federation::remote_accounts(after)).await?;
+        let confirmation = |account: &RemoteAccount| {
+            let value = Value::of(&account.unconfirmed?);
+            Some(Operation::set_account(Collection::KnownSuspension, format!("~{}", account.user), value))
+        };
+        let confirmations = Vec::from_iter(page.items.iter().filter_map(confirmation));
+        // The second round brings what a host wrote before it knew, so that the confirmations get later timestamps.
+        if !(confirmations.is_empty() || (site.hosts_catch_up().await? && site.hosts_catch_up().await?)) {
+            return Ok(());
+        }
+        site.client.write_in_batches(confirmations).await?;
         after = page.next;
         if after.is_none() {
             return Ok(());
@@ -31,7 +56,9 @@ pub(super) async fn apply_to_all(site: &Site) -> ApiResult<()> {
 pub(super) async fn apply_to_new(site: &Site, actor: &Actor, handle: String) -> ApiResult<()> {
     let (uri, off) = (actor.id.to_string(), SanctionState::Off);
     let (user, suspended_at_origin) = (remote_id(&uri), actor.suspended.then_some(true));
-    apply(site, &RemoteAccount { user, uri, handle, suspension: off, silence: off, suspended_at_origin }).await
+    let account =
+        RemoteAccount { user, uri, handle, suspension: off, silence: off, suspended_at_origin, unconfirmed: None };
+    apply(site, &account).await
 }
 
 /// Applies the rules to an account whose server has suspended it, or has lifted that.
@@ -45,7 +72,11 @@ pub(super) async fn is_changing(site: &Site, user: UserId) -> ApiResult<bool> {
     let Some(account) = site.client.read(reads::federation::remote_account(user)).await? else { return Ok(false) };
     Ok(account.suspension != SanctionState::ByModerator
         && account.suspended_at_origin.is_none()
-        && !severities(site, &account)?.contains(&Some(Severity::Suspend)))
+        && !is_blocked(site, &account)?)
+}
+
+fn is_blocked(site: &Site, account: &RemoteAccount) -> ApiResult<bool> {
+    Ok(severities(site, account)?.contains(&Some(Severity::Suspend)))
 }
 
 /// What the rules say about an account's server and about its handle, which may have another domain.

@@ -11,13 +11,17 @@ use super::network::Network;
 use super::options::{Dice, Fault, Options, Trace};
 use gaggle_base::time::Wall;
 use gaggle_client::ClientError;
-use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, ServerId, Severity};
-use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of};
+use gaggle_client::v2::federation_model::{
+    DomainRule, FederationSite, RemoteAccount, SITE_KEY, SanctionState, ServerId, Severity,
+};
+use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of, reads};
 use gaggle_testkit::memory::Clock;
 use gaggle_web::federation::site::Site;
 
 /// How long one request may take, in virtual time.
 const PATIENCE_MS: usize = 60_000;
+/// How long a site whose hosts are connected may take to apply a block, and to confirm that all of them know it.
+const CONFIRMATION_MS: usize = 6_000;
 
 pub(super) struct World {
     pub(super) options: Options,
@@ -33,6 +37,8 @@ pub(super) struct World {
     isolated: [Option<usize>; 2],
     /// The site that blocks the other.
     blocker: Option<usize>,
+    /// When that began.
+    blocked_ms: usize,
     clock: Clock,
     _folders: [TempDir; 2],
 }
@@ -47,9 +53,22 @@ impl World {
             start_engines(&mut hosts[first..], folder.path(), clock, date);
             folder
         });
-        let (dice, (trace, was_split, had_block, isolated, blocker)) = (Dice::new(seed), Default::default());
-        let mut world =
-            Self { options, dice, trace, network, hosts, was_split, had_block, isolated, blocker, clock, _folders };
+        let (dice, (trace, was_split, had_block, isolated, blocker, blocked_ms)) =
+            (Dice::new(seed), Default::default());
+        let mut world = Self {
+            options,
+            dice,
+            trace,
+            network,
+            hosts,
+            was_split,
+            had_block,
+            isolated,
+            blocker,
+            blocked_ms,
+            clock,
+            _folders,
+        };
         for stored in [0, 1].map(|site| world.store_identity(site)) {
             world.wait(stored);
         }
@@ -168,7 +187,11 @@ impl World {
 
     fn isolate(&mut self, site: usize, isolated: Option<usize>) {
         self.isolated[site] = isolated;
-        self.trace.note(format!("CUT OFF in {}: {}", DOMAINS[site], isolated.map_or("no host", |host| &self.hosts[host].name)));
+        self.trace.note(format!(
+            "CUT OFF in {}: {}",
+            DOMAINS[site],
+            isolated.map_or("no host", |host| &self.hosts[host].name)
+        ));
         for (index, host) in self.hosts.iter().enumerate().filter(|(_, host)| host.site == site) {
             let others = (0..self.hosts.len()).filter(|other| (Some(*other) == isolated) != (Some(index) == isolated));
             host.cut.send_replace(BTreeSet::from_iter(others.map(|other| self.hosts[other].addr())));
@@ -188,6 +211,14 @@ impl World {
         };
         // A host that is cut off cannot remove a rule that it lacks, so one host makes all changes.
         let host = self.hosts.iter().rposition(|host| host.site == site).unwrap();
+        let since = std::mem::replace(&mut self.blocked_ms, self.trace.now_ms);
+        if !is_new && !self.was_split[site] && self.trace.now_ms > since + CONFIRMATION_MS {
+            let accounts =
+                self.at(host, async |client| client.read(reads::federation::remote_accounts(None)).await).items;
+            let is_confirmed =
+                |one: &RemoteAccount| one.suspension == SanctionState::ByDomain && one.unconfirmed.is_none();
+            assert!(accounts.iter().all(is_confirmed), "the block is not confirmed: {accounts:?}");
+        }
         self.trace.note(format!("DOMAIN BLOCK at {}: {is_new}", self.hosts[host].name));
         let value = if is_new { Value::of(&rule) } else { Value::Off };
         let federation = self.hosts[host].gateway.state().unwrap().federation.clone().unwrap();

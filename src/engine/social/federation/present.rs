@@ -26,7 +26,6 @@ use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Outgoing, Toggle};
 use gaggle_protocol::model::posts::post::PostId;
@@ -109,8 +108,8 @@ impl<'a> History<'a> {
     }
 
     /// When the activity with this id was written, if it has been undone since.
-    pub(super) fn start_of_undone(&self, id: UserId) -> Option<Hlc> {
-        self.ended.iter().find(|write| id_of(write) == id).map(|(at, _)| at.hlc)
+    pub(super) fn start_of_undone(&self, id: UserId) -> Option<Timestamp> {
+        self.ended.iter().find(|write| id_of(write) == id).map(|(at, _)| *at)
     }
 
     /// What corrects other servers if a merge has put writes before one that was `held`. Each side has then sent its own.

@@ -207,14 +207,14 @@ pub(super) fn recipients(view: View<'_>, outgoing: &Outgoing, after: Option<User
     let (accounts, next) = Reach::of(view.unbounded(), outgoing).page(after);
     let recipient = |user| {
         let (actor, is_suspended) = (remote::actor(rows, user)?, moderation::is_suspended(rows, user));
-        let blocked_at = is_suspended.then(|| domain_blocked_at(rows, user)).flatten();
-        if blocked_at.is_some_and(|at| corrects_later_object(rows, outgoing, at)) {
+        let block = is_suspended.then(|| DomainBlock::of(rows, user)).flatten();
+        if block.is_some_and(|block| corrects_later_object(rows, outgoing, block)) {
             return None;
         }
         if may_get(view, outgoing, user, || !is_suspended) {
             return Some(Recipient { inbox: actor.inbox, blocked: None });
         }
-        let waits = blocked_at.is_some() && may_get(view, outgoing, user, || true);
+        let waits = block.is_some() && may_get(view, outgoing, user, || true);
         waits.then_some(Recipient { inbox: actor.inbox, blocked: Some((actor.uri, actor.handle)) })
     };
     let mut all = BTreeSet::from_iter(accounts.into_iter().filter_map(recipient));
@@ -245,36 +245,49 @@ fn is_for_relays(rows: &dyn Rows, Outgoing { actor, activity, visibility, to_fol
     is_public && *to_followers
 }
 
-/// When an account was suspended, if the rule for its domain is the only reason.
-fn domain_blocked_at(rows: &dyn Rows, user: UserId) -> Option<Timestamp> {
-    let (at, row) = records::last(rows, operator_id(), Collection::Suspend, &RecordKey::Account(user))?;
-    let id = row.cause.request.as_str();
-    let is_by_origin =
-        || id.starts_with(ORIGIN_SANCTION) || remote::profile(rows, user).is_some_and(|one| one.suspended.is_some());
-    (row.is_on() && id.starts_with(DOMAIN_SANCTION) && !is_by_origin()).then_some(at)
+/// The suspension of an account, if the rule for its domain is the only reason.
+#[derive(Clone, Copy)]
+pub(super) struct DomainBlock {
+    pub(super) at: Timestamp,
+    /// When a gateway has confirmed that every host knows of it. Until then, a host that is cut off may still deliver.
+    pub(super) confirmed: Option<Hlc>,
 }
 
-/// Whether an activity corrects something that a server which was blocked at this timestamp never got. Leaving those out
+impl DomainBlock {
+    pub(super) fn of(rows: &dyn Rows, user: UserId) -> Option<Self> {
+        let last = |collection| records::last(rows, operator_id(), collection, &RecordKey::Account(user));
+        let (at, row) = last(Collection::Suspend)?;
+        let id = row.cause.request.as_str();
+        let is_by_origin = || {
+            id.starts_with(ORIGIN_SANCTION) || remote::profile(rows, user).is_some_and(|one| one.suspended.is_some())
+        };
+        (row.is_on() && id.starts_with(DOMAIN_SANCTION) && !is_by_origin()).then(|| {
+            let confirmation =
+                last(Collection::KnownSuspension).filter(|(_, row)| row.record.value.get() == Some(at.hlc));
+            Self { at, confirmed: confirmation.map(|(at, _)| at.hlc) }
+        })
+    }
+
+    /// Whether the host that made a write knew of it.
+    fn precedes(self, write: Timestamp) -> bool {
+        write.hlc > self.at.hlc && (write.origin == self.at.origin || self.confirmed.is_some_and(|at| write.hlc > at))
+    }
+}
+
+/// Whether an activity corrects something that a blocked server never got. Leaving those out
 /// bounds what waits for the end of a block by what existed around its start.
-fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Outgoing, block: Timestamp) -> bool {
-    let is_later = |at: Timestamp| was_block_known(block, at);
+fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Outgoing, block: DomainBlock) -> bool {
+    let is_later = |at: Timestamp| block.precedes(at);
     if let Activity::Update(post) | Activity::Delete(post) | Activity::Unpin(post) | Activity::RevokeQuote(post) =
         activity
     {
         posts::request(rows, post).and_then(|row| Some(row.entries.first()?.timestamp())).is_none_or(is_later)
     } else if let Activity::Undo(id, toggle @ Toggle::Boost(_)) = activity {
-        History::load(rows, *actor, toggle).start_of_undone(*id) > Some(block.hlc)
+        History::load(rows, *actor, toggle).start_of_undone(*id).is_some_and(is_later)
     } else {
         matches!(activity, Activity::UpdateProfile | Activity::Move | Activity::DeleteAccount)
             && View::of_all(rows).registration(*actor).is_some_and(|(registered, _)| is_later(registered))
     }
-}
-
-/// Whether the host that made a write knew of a block. Another host may have been cut off, for a week at most.
-fn was_block_known(block: Timestamp, write: Timestamp) -> bool {
-    const WEEK_MICROS: u64 = 7 * 86_400 * 1_000_000;
-    let elapsed = write.hlc.wall().0.saturating_sub(block.hlc.wall().0);
-    write.hlc > block.hlc && (write.origin == block.origin || elapsed > WEEK_MICROS)
 }
 
 /// A blocked or suspended account gets nothing new, but its server must still remove what it has.

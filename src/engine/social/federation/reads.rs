@@ -148,7 +148,18 @@ fn remote_account(view: View<'_>, user: UserId) -> Option<RemoteAccount> {
     let actor = remote::actor(view.rows, user)?;
     let (suspension, silence) = (sanction(Collection::Suspend, user), sanction(Collection::Silence, user));
     let suspended_at_origin = remote::profile(view.rows, user)?.suspended;
-    Some(RemoteAccount { user, uri: actor.uri, handle: actor.handle, suspension, silence, suspended_at_origin })
+    let block =
+        reach::DomainBlock::of(view.rows, user).filter(|_| meta::version(view.rows) >= capability::KNOWN_BLOCKS);
+    let unconfirmed = block.filter(|block| block.confirmed.is_none()).map(|block| block.at.hlc);
+    Some(RemoteAccount {
+        user,
+        uri: actor.uri,
+        handle: actor.handle,
+        suspension,
+        silence,
+        suspended_at_origin,
+        unconfirmed,
+    })
 }
 
 fn outbox(view: View<'_>, collection: Collection, after: Option<UserId>) -> Page<(UserId, Outgoing)> {

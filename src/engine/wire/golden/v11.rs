@@ -240,6 +240,7 @@ fn responses() -> Vec<Sample> {
         suspension,
         silence,
         suspended_at_origin: None,
+        unconfirmed: None,
     };
     vec![
         value("AccountState", state),

@@ -5,7 +5,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::{DeliveryRetry, Follower, Recipient};
-use gaggle_protocol::model::federation::{Activity, FederationQuery, Outgoing, ServerId};
+use gaggle_protocol::model::federation::{Activity, FederationQuery, Outgoing, RemoteAccount, SanctionState, ServerId};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::relay::{Relay, RelayState};
 
@@ -14,7 +14,12 @@ fn delivery_in_version_14_has_its_golden_bytes() {
     let user = UserId([7; 16]);
     let outgoing = || Box::new(Outgoing::new(user, Activity::Move, Vec::new(), Wall(5)));
     let (state, publish_to) = (RelayState::Accepted, Some("i".into()));
+    let (uri, handle, suspension, silence) = ("u".into(), "h".into(), SanctionState::ByDomain, SanctionState::Off);
+    let blocked =
+        RemoteAccount { user, uri, handle, suspension, silence, suspended_at_origin: None, unconfirmed: Some(Hlc(5)) };
     let samples = vec![
+        sample("KnownSuspension", (Collection::KnownSuspension, Value::of(&Hlc(5)))),
+        sample("RemoteAccount", Value::of(&blocked)),
         sample("Collections", [Collection::DeliveryRetry, Collection::Fetched]),
         sample("DeliveryRetry", Value::of(&DeliveryRetry { server: ServerId(1), id: user })),
         sample("Follower", Value::of(&Follower { user, uri: "u".into(), requested_at: Hlc(5), is_pending: true })),

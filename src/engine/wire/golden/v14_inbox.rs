@@ -10,7 +10,15 @@ use gaggle_protocol::model::remote::{Body, RemoteContent, RemotePost};
 #[test]
 fn the_inbox_in_version_14_has_its_golden_bytes() {
     let (user, off, uri, handle) = (UserId([7; 16]), SanctionState::Off, "u".into(), "h".into());
-    let account = RemoteAccount { user, uri, handle, suspension: off, silence: off, suspended_at_origin: Some(true) };
+    let account = RemoteAccount {
+        user,
+        uri,
+        handle,
+        suspension: off,
+        silence: off,
+        suspended_at_origin: Some(true),
+        unconfirmed: None,
+    };
     let post = RemotePost { key: user, updated: None, body: Body::default(), missing_parent: Some(user) };
     let samples = vec![
         sample("Received.Missing", Value::of(&Received::Missing("u".into()))),

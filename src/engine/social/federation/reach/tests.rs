@@ -1,19 +1,23 @@
 //! Changes and deletions reach every server that holds their object, and no other.
 
-use crate::service::commit::Write;
-use crate::service::testing::club::{ANN, BOB, CAT, mark, new_post, reply, text};
-use crate::service::testing::federation::{EVE, FAY, NOW, connected_at_13, inboxes, indexed};
+use crate::dispatch::admission::OperationRequest;
+use crate::service::commit::{Write, WriteOutcome};
+use crate::service::testing::club::{ANN, BOB, CAT, mark, merge, new_post, reply, text};
+use crate::service::testing::federation::{DAY, EVE, FAY, NOW, connected_at_13, current, inboxes, indexed, upgraded};
 use crate::service::testing::host::{Host, user};
 use crate::social::counts;
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{Activity, Received, Toggle};
+use gaggle_protocol::model::delivery::Recipient;
+use gaggle_protocol::model::federation::{
+    Activity, DOMAIN_SANCTION, FederationQuery, Page, Received, RemoteAccount, Toggle,
+};
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
-use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::record::{Value, operator_key};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Timeline;
+use gaggle_protocol::model::requests::query::{Scope, Timeline};
 
 fn sanction(collection: Collection, name: &str, value: Value) -> Operation {
     Operation::set_account(collection, name, value)
@@ -168,12 +172,54 @@ fn an_account_that_returns_with_another_key_has_no_follows() {
     assert_eq!(indexed(replica).store_state().digest, host.store_state().digest);
 }
 
+/// A host that blocks Eve's domain, and one that does not know that.
+fn block_in_partition() -> (Host, Host) {
+    let (mut first, mut second) = (upgraded(connected_at_13()), upgraded(current("b", None)));
+    second.pull(&first);
+    second.requests = 1_000;
+    let (id, op) = (format!("{DOMAIN_SANCTION}1"), sanction(Collection::Suspend, &EVE.handle(), Value::On));
+    let request =
+        OperationRequest::from_parts(operator_key(), id.parse().unwrap(), op, first.rules.clone(), Scope::All);
+    assert!(matches!(first.write(Write::Operation(request)), WriteOutcome::Request(Ok(_))));
+    (first, second)
+}
+
+/// Ann posts and boosts at one host, and takes both back at another. Returns how many activities then wait for Eve.
+fn withheld_retractions(writing: &mut Host, undoing: &mut Host) -> usize {
+    let boosted = writing.publish(BOB, new_post(Visibility::Public, "boosted"));
+    let post = writing.publish(ANN, new_post(Visibility::Public, "hello"));
+    writing.run(ANN, mark(Collection::Boost, &boosted));
+    writing.drain();
+    merge(writing, undoing);
+    undoing.drain();
+    undoing.run(ANN, Operation::delete(post));
+    undoing.run(ANN, Operation::set_post(Collection::Boost, boosted, Value::Off));
+    let queries = undoing.outbox().into_iter().map(|(_, one)| FederationQuery::Recipients(Box::new(one), None));
+    let recipients = queries.flat_map(|query| undoing.federation::<Page<Recipient>>(query).items);
+    recipients.count()
+}
+
 #[test]
-fn another_host_may_deliver_for_a_week_without_knowing_of_a_block() {
-    let at = |host: &str, day: u64| super::Timestamp {
-        hlc: super::Hlc::at(super::Wall(day * 86_400 * 1_000_000)),
-        origin: gaggle_base::id::Origin { host: host.parse().unwrap(), incarnation: 1 },
-    };
-    let writes = [at("a", 9), at("a", 11), at("b", 16), at("b", 18)];
-    assert_eq!(writes.map(|write| super::was_block_known(at("a", 10), write)), [false, true, false, true]);
+fn what_a_host_has_sent_without_knowing_of_a_block_is_taken_back() {
+    for days in [1, 30] {
+        let (mut first, mut second) = block_in_partition();
+        [&mut first, &mut second].into_iter().for_each(|host| host.wall.0 += days * DAY);
+        assert_eq!(withheld_retractions(&mut second, &mut first), 2, "{days}");
+        assert_eq!(withheld_retractions(&mut first, &mut second), 0, "{days}");
+    }
+}
+
+#[test]
+fn nothing_new_waits_for_a_blocked_server_once_every_host_knows_of_the_block() {
+    let (mut first, mut second) = block_in_partition();
+    merge(&mut first, &mut second);
+    let unconfirmed =
+        |host: &Host| host.federation::<Option<RemoteAccount>>(FederationQuery::RemoteAccount(EVE.id()))?.unconfirmed;
+    first.run_as_operator(sanction(
+        Collection::KnownSuspension,
+        &EVE.handle(),
+        Value::of(&unconfirmed(&first).unwrap()),
+    ));
+    merge(&mut first, &mut second);
+    assert_eq!((unconfirmed(&second), withheld_retractions(&mut second, &mut first)), (None, 0));
 }
