@@ -25,7 +25,7 @@ use crate::replica::trim::RetentionLimits;
 use crate::social::auth::devices;
 use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
-use crate::social::federation::{accounts, orphans, outbox, settle};
+use crate::social::federation::{accounts, merges, orphans};
 use crate::social::implied::Implied;
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{calendar, derived};
@@ -278,8 +278,7 @@ impl Writer<'_> {
         repair_notices::create(&mut self.commit, &[gained.missed, revealed].concat());
         accounts::restore(&mut self.commit);
         orphans::after_merge(&mut self.commit, &mut gained.conflicts);
-        settle::after_merge(&mut self.commit, &held, &gained.conflicts);
-        outbox::after_merge(&mut self.commit, &held, &gained.conflicts);
+        merges::after(&mut self.commit, &held, &gained.conflicts);
         outcome
     }
 

@@ -38,15 +38,6 @@ pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> Api
         let outgoing = &Outgoing { activity, ..outgoing.clone() };
         all.extend(Envelope { site, key, outgoing, actor: actor(site, outgoing) }.documents().await?);
     }
-    // The toggle is on again. At another Gaggle, a full undo of an unknown id would end it, and during a partition there
-    // the repeat would not restore it. An undo that has only the id ends only that activity.
-    if let [undo, again] = &mut all[..]
-        && undo["type"] == "Undo"
-        && again["object"].as_str().is_some_and(is_of_gaggle)
-    {
-        let id = undo["object"]["id"].take();
-        undo["object"] = id;
-    }
     Ok(all.into_iter().map(outgoing::with_context).collect())
 }
 
@@ -98,8 +89,12 @@ impl Envelope<'_> {
             Activity::Delete(post) => Some(self.delete(post).await?),
             Activity::Toggle(id, toggle) => self.toggle(*id, toggle).await?,
             Activity::Undo(id, toggle) => self.toggle(*id, toggle).await?.map(|undone| {
-                let mut undo =
-                    outgoing::activity("Undo", &self.id("Undo", self.key), &self.actor, undone.clone(), &[], &[]);
+                // At another Gaggle, an undo that has only an id ends only that activity, whereas a full one of an unknown
+                // id ends all earlier ones. So likes and blocks are on there exactly if one id is not undone, in any order.
+                let is_exact = matches!(toggle, Toggle::Like(_) | Toggle::Block(_))
+                    && undone["object"].as_str().is_some_and(is_of_gaggle);
+                let object = if is_exact { undone["id"].clone() } else { undone.clone() };
+                let mut undo = outgoing::activity("Undo", &self.id("Undo", self.key), &self.actor, object, &[], &[]);
                 undo["to"] = undone["to"].clone();
                 undo
             }),

@@ -14,11 +14,14 @@ use gaggle_client::v2::{Collection, RecordKey, Value, reads};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_federation::Reference;
 
-/// The code of the 500 for an `Accept` that must be sent again. After a 503, its server would hold back all its activities.
+/// The code of the 500 for an `Accept` or a `Reject` that must be sent again. After a 503, its server would hold back all its activities.
 pub(super) const UNKNOWN_FOLLOW: &str = "unknown_follow";
 
 /// Stores an activity. If a follow is refused, or ends without an undo of its own, its server gets a `Reject`.
 pub(super) async fn receive(site: &Site, sender: &Remote, received: Received) -> ApiResult<()> {
+    if let Received::Reject(follower) = received {
+        return reject(site, sender, follower).await;
+    }
     let (Received::Toggle(uri, Toggle::Follow(user) | Toggle::Block(user))
     | Received::Undo(uri, Some(Toggle::Follow(user)))) = received.clone()
     else {
@@ -38,6 +41,22 @@ pub(super) async fn receive(site: &Site, sender: &Remote, received: Received) ->
     Ok(())
 }
 
+/// Applies a `Reject`. If this host knows no such follow, it first catches up with the others. If one of them is down,
+/// the engine stores the `Reject` all the same, up to a limit.
+async fn reject(site: &Site, sender: &Remote, follower: UserId) -> ApiResult<()> {
+    let follow = site.client.account_record(follower, Collection::Follow, RecordKey::Account(sender.user)).await?;
+    if follow != Value::On
+        && !site.hosts_catch_up().await?
+        && site.client.status().await?.hosts.iter().all(|host| host.up)
+    {
+        return Err(unknown_follow());
+    }
+    match sender.client.receive(Received::Reject(follower)).await {
+        Err(ClientError::Refused(error)) if error.code == ErrorCode::NotJoined => Err(unknown_follow()),
+        result => Ok(result?),
+    }
+}
+
 /// The id of a local account's follow, from its URI.
 fn id_of(follow: &Reference) -> Option<UserId> {
     follow.id()?.as_str().split_once("/follows/")?.1.parse().ok()
@@ -46,11 +65,14 @@ fn id_of(follow: &Reference) -> Option<UserId> {
 /// Applies an `Accept`. Fails with 404 if this host knows no such request.
 pub(super) async fn accept(site: &Site, sender: &Remote, follower: UserId, follow: &Reference) -> ApiResult<()> {
     // A late approval of an ended follow does not cover a new request. Other programs may name an old id for a new one.
-    let is_locked = sender.state.profile.remote.as_ref().is_some_and(|profile| profile.locked);
-    if let Some(id) = id_of(follow).filter(|_| is_locked && sender.has_recovery() && is_of_gaggle(&sender.actor.uri)) {
+    if let Some(id) = id_of(follow).filter(|_| sender.has_recovery() && is_of_gaggle(&sender.actor.uri)) {
         let named = Outgoing::new(follower, Activity::Toggle(id, Toggle::Follow(sender.user)), Vec::new(), site.now());
         if site.client.read(reads::federation::current(Box::new(named))).await?.is_empty() {
-            return Err(ApiError::not_found());
+            let follow = site.client.account_record(follower, Collection::Follow, RecordKey::Account(sender.user));
+            return match follow.await? == Value::On {
+                true => queue_undo(site, sender, follower, id).await,
+                false => Err(ApiError::not_found()),
+            };
         }
     }
     match sender.client.receive(Received::Accept(follower)).await {
@@ -64,9 +86,18 @@ pub(super) async fn disown(site: &Site, sender: &Remote, follower: UserId, follo
     let is_local = site.client.account_state(follower).await?.is_some_and(|state| state.actor.is_none());
     let Some(id) = id_of(follow).filter(|_| is_local && sender.has_recovery()) else { return Ok(()) };
     if site.client.status().await?.hosts.iter().any(|host| !host.up || host.lag > 0) {
-        let message = "This host does not know that follow, but another one may. Try again later";
-        return Err(ApiError::oauth(StatusCode::INTERNAL_SERVER_ERROR, UNKNOWN_FOLLOW, message));
+        return Err(unknown_follow());
     }
+    queue_undo(site, sender, follower, id).await
+}
+
+fn unknown_follow() -> ApiError {
+    let message = "This host does not know that follow, but another one may. Try again later";
+    ApiError::oauth(StatusCode::INTERNAL_SERVER_ERROR, UNKNOWN_FOLLOW, message)
+}
+
+/// If the account follows again, another Gaggle gets that follow instead, and responds to it.
+async fn queue_undo(site: &Site, sender: &Remote, follower: UserId, id: UserId) -> ApiResult<()> {
     let undo = Activity::Undo(id, Toggle::Follow(sender.user));
     Ok(site.client.queue_repair(&Outgoing::new(follower, undo, vec![sender.user], site.now())).await?)
 }

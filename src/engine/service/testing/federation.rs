@@ -40,13 +40,17 @@ pub(crate) const EVE: Remote<'static> = Remote("eve");
 /// Follows nobody.
 pub(crate) const FAY: Remote<'static> = Remote("fay");
 
+/// Is on another Gaggle, and follows nobody.
+pub(crate) const GIL: Remote<'static> = Remote("gil");
+
 /// A remote account, by its name. Each has a server of its own.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Remote<'a>(pub(crate) &'a str);
 
 impl Remote<'_> {
     pub(crate) fn url(self, path: &str) -> String {
-        format!("https://{}.example/{path}", self.0)
+        let account = if self.0 == GIL.0 { format!("@~{}/", UserId([7; 16])) } else { String::new() };
+        format!("https://{}.example/{account}{path}", self.0)
     }
 
     pub(crate) fn id(self) -> UserId {

@@ -4,12 +4,15 @@
 //! the id of the first. Nothing in such an activity differs from a retry. It counts as new if its toggle has ended since it
 //! last arrived, or if that was over [`limits::ACTIVITY_RETRY_WINDOW`] ago: a server retries soon if it has lost our response.
 //!
+//! Another Gaggle reuses no id, so its undo is final.
+//!
 //! For eight days, an `Undo` stands in for an activity that has never arrived. An id is rejected if it names another
 //! object than before, or has counted 32 times within the retention.
 
 #[cfg(test)]
 mod tests;
 
+use super::is_at_gaggle;
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
@@ -87,9 +90,19 @@ impl<'a> Arrivals<'a> {
         self.times(Purpose::Undo).pop().or_else(rival)
     }
 
+    /// Whether the activity is undone, and no further arrival can change that.
+    pub(crate) fn is_undone_for_good(&self) -> bool {
+        !self.undos.is_empty()
+            && meta::version(self.rows) >= capability::INBOX_RECOVERY
+            && is_at_gaggle(self.rows, self.user)
+    }
+
     /// Whether the latest activity is undone. If none has arrived: whether one that arrives at `now` is.
     pub(crate) fn is_undone(&self, now: Wall) -> bool {
         let Some(undo) = self.last_undo() else { return false };
+        if self.is_undone_for_good() {
+            return true;
+        }
         let first_ids = [Form::Write, Form::Marker].map(|form| self.first_id(Purpose::Activity, form));
         // A retry is never stored under a further id.
         let is_renewal = |(id, row): &Stored| {
@@ -114,7 +127,7 @@ impl<'a> Arrivals<'a> {
     }
 
     /// Whether an activity whose toggle is off starts it again, however soon it arrives. One that its undo has overtaken
-    /// does not. Another Gaggle reuses no id, and repeats only a like or a block that the undo of an earlier one has ended.
+    /// does not. Another Gaggle reuses no id, and repeats only a toggle that the undo of an earlier one may have ended.
     pub(crate) fn may_renew(&self, uri: &str, collection: Collection, now: Wall) -> bool {
         let is_overtaken = self.is_undone(now) && self.times(Purpose::Activity).pop() > self.last_undo();
         !is_overtaken && (!is_of_gaggle(uri) || (collection != Collection::Follow && self.undos.is_empty()))

@@ -12,6 +12,8 @@
 //! | [`reads`] | what gateways need to send, verify and serve |
 //! | [`arrivals`] | distinguishes a retried activity from a new one with the same id |
 //! | [`settle`] | makes likes, boosts, follows, blocks and votes agree with activities that arrive in any order |
+//! | [`merges`] | corrects other servers after two hosts have acted concurrently |
+//! | `corrections` | writes records that no request has caused, and defers them during a snapshot |
 //! | [`orphans`], [`missing`] | joins replies to parents that arrive later; hides posts that their server does not find |
 //! | [`expiry`] | finds the remote posts and activities that nobody here needs any more |
 //! | [`accounts`], `history` | which remote accounts, and which old writes of their toggles, are still needed |
@@ -21,8 +23,10 @@
 pub(crate) mod accounts;
 pub(crate) mod arrivals;
 pub(crate) mod collections;
+mod corrections;
 pub(crate) mod expiry;
 mod history;
+pub(crate) mod merges;
 pub(crate) mod missing;
 mod moves;
 pub(crate) mod orphans;
@@ -36,3 +40,13 @@ pub(crate) mod size;
 
 #[cfg(test)]
 mod tests;
+
+use crate::replica::rows::Rows;
+use crate::social::tables::remote;
+use gaggle_base::id::UserId;
+use gaggle_protocol::model::federation::is_of_gaggle;
+
+/// Whether an account is on another Gaggle. That never reuses the id of an activity, and responds to every follow.
+fn is_at_gaggle(rows: &dyn Rows, user: UserId) -> bool {
+    remote::actor(rows, user).is_some_and(|actor| is_of_gaggle(&actor.uri))
+}

@@ -10,10 +10,11 @@ mod tests;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::corrections::{self, Written};
 use super::present::{self, History};
 use super::reach;
 use crate::replica::commit::Commit;
-use crate::replica::fork::Conflict;
+use crate::replica::entry::EntryError;
 use crate::replica::request_age;
 use crate::replica::rows::{self, Rows};
 use crate::social::context::{Context, Intent};
@@ -338,14 +339,13 @@ fn missed_change(commit: &Commit<'_, Payload>, fetcher: UserId, record: &Record,
     (is_own && (is_recent(edit.hlc) || !is_recent(at))).then(|| new(Activity::Update(post.clone())))
 }
 
-/// Queues what other servers lack because two hosts have acted concurrently. `held` is the vector before the merge.
-pub(crate) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector, conflicts: &[Conflict]) {
-    if conflicts.is_empty() || !commit.is_whole() || !records::is_in_use(&commit.rows, Collection::RemoteHandle) {
-        return;
-    }
+/// Queues the outcome of the contested toggles among these records. `held` is the vector before the merge.
+pub(super) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector, written: &BTreeSet<Written>) {
     let is_fetch = |subject: &[u8]| Collection::of_key(subject) == Some(Collection::Fetched);
-    let relevant = conflicts.iter().filter(|one| is_fetch(&one.subject) || !names::is_remote(&commit.rows, one.user));
-    for (user, subject) in BTreeSet::from_iter(relevant.map(|one| (one.user, &one.subject))) {
+    for &(user, ref subject) in written {
+        if !is_fetch(subject) && names::is_remote(&commit.rows, user) {
+            continue;
+        }
         let corrections = match &records::newest_writes(&commit.rows, user, subject, 2)[..] {
             [(at, last), ..] if is_fetch(subject) => Vec::from_iter(missed_change(commit, user, &last.record, at.hlc)),
             [(_, last), _] => {
@@ -353,13 +353,14 @@ pub(crate) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector
             }
             _ => Vec::new(),
         };
-        for outgoing in corrections {
-            let key = outgoing.repair_key();
-            let record = Record::from_parts(Collection::Outbox, RecordKey::Id(key), Value::of(&outgoing));
-            let request = request_age::timed(commit.wall, key_of(rows::encode(&commit.next_id())));
-            if let Err(error) = commit.create_own(operator_id(), request, Payload::Record(record)) {
-                tracing::warn!(%error, "cannot queue the outcome of a merge for other servers");
-            }
+        if let Err(error) = corrections.iter().try_for_each(|outgoing| queue(commit, outgoing)) {
+            tracing::warn!(%error, "cannot queue the outcome of a merge for other servers");
         }
     }
+}
+
+/// Queues a correction that no request has caused.
+pub(super) fn queue(commit: &mut Commit<'_, Payload>, outgoing: &Outgoing) -> Result<(), EntryError> {
+    let record = Record::from_parts(Collection::Outbox, RecordKey::Id(outgoing.repair_key()), Value::of(outgoing));
+    corrections::write(commit, operator_id(), record).map(drop)
 }

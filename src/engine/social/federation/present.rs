@@ -7,17 +7,19 @@
 //! |---|---|---|
 //! | follow, like, boost | undone | nothing |
 //! | block | undone | a `Reject`, because the block has ended or refused a follow |
-//! | undo of a follow | on again | nothing, so that an approval is not lost |
+//! | undo of a follow | on again | nothing, so that an approval is not lost; to another Gaggle, the new follow |
 //! | undo of a boost | on again | the undo: it names its boost, and also goes to former followers |
 //! | any other undo | on again | the undo, because some servers keep a toggle for each id, and then the new toggle |
 //!
-//! An `Accept`, a `Reject`, a pin and an unpin are sent only while they hold.
+//! An `Accept`, a `Reject`, a pin and an unpin are sent only while they hold. Another Gaggle also gets a `Reject` that a
+//! new request has followed. That may be the repeat of a follow which it still takes for approved.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
 
+use super::is_at_gaggle;
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
 use crate::social::tables::follows::Follows;
@@ -137,13 +139,16 @@ pub(super) fn current(
 ) -> Vec<Activity> {
     let follows = || Follows::new(View::of_all(rows));
     // A decision names the latest request, and a waiting `Reject` is older than that.
-    let has_no_request = || to.iter().all(|user| follows().requested_at(*user, *actor).is_none());
+    let is_rejected = |user: &UserId| {
+        follows().requested_at(*user, *actor).is_none()
+            || (follows().is_pending(*user, *actor) && is_at_gaggle(rows, *user))
+    };
     let is_pinned = |post: &PostId| records::is_on(rows, *actor, Collection::Pin, &RecordKey::Post(post.clone()));
     let holds = match activity {
         Activity::Toggle(id, toggle) => {
             let history = History::load(rows, *actor, toggle);
             let holds = !history.live.is_empty() && history.start_of_undone(*id).is_none();
-            if !holds && matches!(toggle, Toggle::Block(_)) && has_no_request() {
+            if !holds && matches!(toggle, Toggle::Block(_)) && to.iter().all(is_rejected) {
                 return vec![Activity::Reject];
             }
             holds
@@ -151,6 +156,7 @@ pub(super) fn current(
         Activity::Undo(_, Toggle::Boost(_)) => true,
         Activity::Undo(_, toggle) => match History::load(rows, *actor, toggle).in_effect() {
             Some(again) if !matches!(toggle, Toggle::Follow(_)) => return vec![activity.clone(), again],
+            Some(again) if to.iter().any(|user| is_at_gaggle(rows, *user)) => return vec![again],
             again => again.is_none(),
         },
         Activity::Accept => to.iter().all(|user| follows().is_following(*user, *actor)),
@@ -158,7 +164,7 @@ pub(super) fn current(
         Activity::Delete(post) if !to_followers && visibility.is_some_and(|one| !one.is_restricted()) => {
             is_gone(rows, post)
         }
-        Activity::Reject => has_no_request(),
+        Activity::Reject => to.iter().all(is_rejected),
         Activity::Pin(post) => is_pinned(post),
         Activity::Unpin(post) => !is_pinned(post),
         // These are final, or their content is read when they are sent.

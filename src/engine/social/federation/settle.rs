@@ -14,7 +14,7 @@
 //! - A vote in a poll with several choices has all the choices that were sent.
 //!
 //! A repeat of what is in effect neither notifies nor needs a new approval. A follow of a locked account that a correction
-//! restores does need one. If a merge turns an accepted follow into a request, it ends with a `Reject`.
+//! restores does need one.
 
 #[cfg(test)]
 mod tests;
@@ -22,14 +22,13 @@ mod tests;
 use std::collections::BTreeSet;
 
 use super::arrivals::{Arrivals, is_marker};
-use super::{outbox, reach};
+use super::{corrections, outbox, reach};
 use crate::replica::commit::Commit;
 use crate::replica::entry::EntryError;
 use crate::replica::fork::Conflict;
-use crate::replica::keys::{self, Timestamp};
-use crate::replica::request_age;
+use crate::replica::keys::Timestamp;
 use crate::replica::requests::RequestRow;
-use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use crate::replica::rows::{self, Rows};
 use crate::social::polls;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::names;
@@ -70,19 +69,12 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
         let related = arrivals.iter().flat_map(Arrivals::subjects);
         records.extend(related.chain([&subject[..]]).map(|subject| (*user, settled_subject(subject))));
     }
-    let key = |(user, subject): &(UserId, Vec<u8>)| [WAITING, &user.0, subject].concat();
     // During a snapshot, a record may lack some of its activities.
     if !commit.is_whole() {
         records.retain(|(user, subject)| correction(&commit.rows, *user, subject).is_some());
-        return records.iter().for_each(|record| commit.rows.put(Table::Meta, &key(record), &[]));
+        return corrections::defer(commit, WAITING, &records);
     }
-    let mut waiting = Vec::new();
-    commit.rows.ascend(Table::Meta, WAITING, &keys::end(WAITING), &mut |key, _| {
-        waiting.extend(key[WAITING.len()..].split_first_chunk().map(|(user, rest)| (UserId(*user), rest.to_vec())));
-        Walk::On
-    });
-    waiting.iter().for_each(|record| commit.rows.delete(Table::Meta, &key(record)));
-    for (user, subject) in records.into_iter().chain(waiting) {
+    for (user, subject) in records.into_iter().chain(corrections::take_deferred(commit, WAITING)) {
         if let Some((last, correction)) = correction(&commit.rows, user, &subject)
             && let Err(error) = correct(commit, user, last, correction)
         {
@@ -91,21 +83,16 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, conflicts: &[Conflict]) {
     }
 }
 
-/// [`after`] for what another host has sent. `held` is the vector before the merge.
-pub(crate) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector, conflicts: &[Conflict]) {
-    after(commit, conflicts);
-    if !commit.is_whole() || commit.meta().version < capability::INBOX_RECOVERY {
-        return;
-    }
-    let follows = conflicts.iter().filter(|one| Collection::of_key(&one.subject) == Some(Collection::Follow));
-    for (user, subject) in BTreeSet::from_iter(follows.map(|one| (one.user, &one.subject))) {
-        if names::is_remote(&commit.rows, user)
-            && let Some((last, follow)) = wrongly_accepted(View::new(&commit.rows, held), user, subject)
-            && let Err(error) = correct(commit, user, last, Correction::Rejection(follow))
-        {
-            tracing::warn!(%error, "cannot reject a follow that has lost its approval");
-        }
-    }
+/// Ends a pending request with a `Reject` if it was in effect before a merge. `held` is the vector of that time.
+pub(super) fn reject_if_accepted(
+    commit: &mut Commit<'_, Payload>,
+    held: &VersionVector,
+    follower: UserId,
+    followee: UserId,
+) -> Result<(), EntryError> {
+    let subject = RecordKey::Account(followee).subject(Collection::Follow);
+    let accepted = wrongly_accepted(View::new(&commit.rows, held), follower, &subject);
+    accepted.map_or(Ok(()), |(last, follow)| correct(commit, follower, last, Correction::Rejection(follow)))
 }
 
 /// The last write and the activity of a pending request that counted as approved before a merge. Its server has got an
@@ -151,8 +138,7 @@ fn correct(
     if commit.meta().version >= capability::FULL_FEDERATION
         && let Some((followee, former)) = reach::former_follower(&commit.rows, user, &record, commit.wall)
     {
-        let request = request_age::timed(commit.wall, key_of(rows::encode(&commit.next_id())));
-        commit.create_own(followee, request, Payload::Record(former))?;
+        corrections::write(commit, followee, former)?;
     }
     commit.create_own(user, id, Payload::Record(record))
 }

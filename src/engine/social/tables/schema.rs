@@ -85,8 +85,9 @@ impl payload::Payload for Payload {
     }
 
     fn may_conflict(&self, id: &RequestId) -> bool {
-        use Collection::{Block, Boost, Fetched, Follow, Like};
-        let is_toggle = |collection| matches!(collection, Follow | Block | Like | Boost | Fetched);
+        use Collection::{Block, Boost, Fetched, Follow, FollowApproval, Like, Locked};
+        let is_toggle =
+            |collection| matches!(collection, Follow | FollowApproval | Locked | Block | Like | Boost | Fetched);
         // A reply and its parent may have reached different hosts.
         matches!(self, Self::Post(post) if post.extension.federated.is_some())
             || matches!(self, Self::Record(record) if is_toggle(record.collection))

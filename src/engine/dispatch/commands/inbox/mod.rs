@@ -68,6 +68,8 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
         Received::RejectQuote(quote) => consent::revoke(sender, &mut plan, quote),
         Received::Return(_) => return Err(bad_request("an account can only restore itself")),
         Received::Undo(uri, toggle) => undo(sender, &mut plan, uri, toggle.as_ref()),
+        Received::Accept(follower) if is_excess_approval(sender, *follower) => return Err(too_many_decisions()),
+        Received::Reject(follower) if is_excess_rejection(sender, *follower) => return Err(too_many_decisions()),
         Received::Accept(follower) => {
             // A request that this host does not know is an error, because another host may.
             plan.push_derived(Operation::approve_follower(name(*follower)), Condition::Always);
@@ -85,6 +87,29 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
         Received::Pins(pinned) => posts::pin(sender, &mut plan, pinned),
     }
     Ok(plan)
+}
+
+/// Whether an approval changes nothing here, and is one too many to be stored for a request that only an unreachable
+/// host may have.
+fn is_excess_approval(Sender { view, user, is_cut_off, .. }: Sender<'_>, follower: UserId) -> bool {
+    let subject = RecordKey::Account(follower).subject(Collection::FollowApproval);
+    let are_all_later = |requested| {
+        let writes = records::newest_writes(view.rows, user, &subject, limits::ACT_REPEATS_MAX);
+        writes.iter().filter(|(at, _)| *at > requested).count() == limits::ACT_REPEATS_MAX
+    };
+    is_cut_off && view.on_since(follower, Collection::Follow, &RecordKey::Account(user)).is_some_and(are_all_later)
+}
+
+/// [`is_excess_approval`] for the end of a follow.
+fn is_excess_rejection(Sender { view, user, is_cut_off, .. }: Sender<'_>, follower: UserId) -> bool {
+    let subject = RecordKey::Account(user).subject(Collection::Follow);
+    let writes = || records::newest_writes(view.rows, follower, &subject, limits::ACT_REPEATS_MAX);
+    is_cut_off && writes().iter().filter(|(_, write)| !write.is_on()).count() == limits::ACT_REPEATS_MAX
+}
+
+/// The gateway makes the other server retry, so the decision is not lost.
+fn too_many_decisions() -> Refusal {
+    Refusal::new(ErrorCode::NotJoined, "no request waits for this decision, unless an unreachable host has one")
 }
 
 /// The record that a toggle sets.
@@ -144,7 +169,7 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
         let (form, op) = value.map_or_else(|| (Form::Marker, marker(user)), |value| (Form::Write, set(toggle, value)));
         plan.push_as(last.unwrap_or_else(|| arrivals.next_id(Purpose::Activity, form)), op, Condition::UnlessDone);
     };
-    if (known == 0 || is_retry) && arrivals.is_undone(now) {
+    if arrivals.is_undone_for_good() || ((known == 0 || is_retry) && arrivals.is_undone(now)) {
         // This may have repeated the follow that held when its undo arrived.
         let ends_follow = collection == Collection::Follow && on_at.is_some() && on_at < arrivals.last_undo();
         store(ends_follow.then_some(Value::Off));
@@ -161,10 +186,7 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     match toggle {
         // Each write of this is accepted again: a server repeats a follow if it has lost the response.
         Toggle::Follow(followee) => {
-            // A late retry must not replace the request that an approval will name.
-            let latest = view.value(user, Collection::FollowActivity, &target).get::<String>();
-            let named = latest.as_deref().filter(|_| is_retry && is_of_gaggle(uri)).unwrap_or(uri);
-            let op = Operation::set_account(Collection::FollowActivity, name(*followee), Value::of(&named));
+            let op = Operation::set_account(Collection::FollowActivity, name(*followee), Value::of(&uri));
             match is_excess {
                 // It doubles as the marker, which leads from an undo to the follow.
                 true => plan.push_as(arrivals.next_id(Purpose::Activity, Form::Marker), op, Condition::Always),
@@ -173,7 +195,9 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
         }
         // The other server has ended the follows in both directions.
         Toggle::Block(blocked) if !is_retry => {
-            plan.push_derived(Operation::RemoveFollower(name(*blocked)), Condition::UnlessDone);
+            if !is_excess_rejection(sender, *blocked) {
+                plan.push_derived(Operation::RemoveFollower(name(*blocked)), Condition::UnlessDone);
+            }
             if view.is_on(user, Collection::Follow, &target) {
                 plan.push_derived(Operation::unfollow(name(*blocked)), Condition::UnlessDone);
             }
