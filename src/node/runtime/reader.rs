@@ -29,6 +29,9 @@ use gaggle_net::tasks::Tracker;
 /// A read in one short transaction, with the state of its thread. Its result is an input of the node.
 type Read<S> = Box<dyn Fn(&dyn Rows, &mut S) -> Input + Send>;
 
+/// How a read gets its rows.
+type Transaction = fn(&dyn Store, &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError>;
+
 /// The threads that a pool may use at present.
 type Threads = fn(&dyn Store) -> usize;
 
@@ -60,13 +63,15 @@ impl ReaderThreads {
         run_in: RunIn,
         tasks: &Tracker,
     ) -> std::io::Result<Self> {
-        let reader = Arc::new(Reader { store: Arc::clone(store), clock, events: events.clone() });
+        let with =
+            |transaction| Arc::new(Reader { store: Arc::clone(store), transaction, clock, events: events.clone() });
+        let (reader, for_peers) = (with(Store::read), with(Store::read_scattered));
         Ok(Self {
             short: ReadQueue::start(&reader, "reader", short_threads, run_in, tasks)?,
             long: ReadQueue::start(&reader, "long-reader", long_threads, run_in, tasks)?,
             keys: ReadQueue::start(&reader, "keys", long_threads, run_in, tasks)?,
             live: ReadQueue::start(&reader, "streams", |_| 1, run_in, tasks)?,
-            replication: ReadQueue::start(&reader, "replication", |_| limits::HOSTS_MAX, run_in, tasks)?,
+            replication: ReadQueue::start(&for_peers, "replication", |_| limits::HOSTS_MAX, run_in, tasks)?,
         })
     }
 
@@ -126,6 +131,7 @@ impl<S: Default + Send + 'static> ReadQueue<S> {
 /// What all readers share.
 pub(super) struct Reader {
     store: Arc<dyn Store>,
+    transaction: Transaction,
     clock: Clock,
     events: mpsc::Sender<Event>,
 }
@@ -133,15 +139,19 @@ pub(super) struct Reader {
 impl Reader {
     fn perform<S>(&self, read: impl Fn(&dyn Rows, &mut S) -> Input, state: &mut S) -> Event {
         let state = RefCell::new(state);
-        perform(&*self.store, self.clock, &|rows| read(rows, &mut state.borrow_mut()))
+        perform_in(self.transaction, &*self.store, self.clock, &|rows| read(rows, &mut state.borrow_mut()))
     }
 }
 
 /// Reads in one transaction.
 pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) -> Input) -> Event {
+    perform_in(Store::read, store, clock, read)
+}
+
+fn perform_in(transaction: Transaction, store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) -> Input) -> Event {
     let mut answer = None;
     let started = clock.now().mono;
-    let result = store.read(&mut |rows| answer = Some(read(rows)));
+    let result = transaction(store, &mut |rows| answer = Some(read(rows)));
     let took = clock.now().mono.since(started);
     if took > limits::READ_TRANSACTION_MAX {
         tracing::warn!(?took, "a long read: freed pages could not be used again meanwhile");

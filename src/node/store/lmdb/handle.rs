@@ -11,6 +11,7 @@ use rustix::io::Errno;
 use super::env::{self, Files, Options, StoreEnv, damage_in, is_damaged_page};
 use super::history::History;
 use super::journal::{self, Journal, Place};
+use super::lookups::Lookups;
 use super::packed::RecentPool;
 use super::packing::{PACKING_FREE_BYTES, Packing};
 use super::read_ahead::Pager;
@@ -234,14 +235,14 @@ impl LmdbStore {
         &self,
         batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
     ) -> Result<(T, StoreDisk), StoreError> {
-        self.write_within(self.journal.bytes_for_commits(), batch)
+        self.write_within(self.journal.bytes_for_commits(), |rows| batch(rows))
     }
 
     /// The same, with the journal up to this place.
     fn write_within<T>(
         &self,
         journal_end: u64,
-        batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
+        batch: impl FnOnce(&mut WriteView<'_>) -> Result<T, Fenced>,
     ) -> Result<(T, StoreDisk), StoreError> {
         self.check_not_failed()?;
         self.transact(journal_end, batch).inspect_err(|error| self.on_failed_write(error))
@@ -250,7 +251,7 @@ impl LmdbStore {
     fn transact<T>(
         &self,
         journal_end: u64,
-        batch: impl FnOnce(&mut dyn RowsMut) -> Result<T, Fenced>,
+        batch: impl FnOnce(&mut WriteView<'_>) -> Result<T, Fenced>,
     ) -> Result<(T, StoreDisk), StoreError> {
         let _in_store = InStore::enter();
         // The write lock, which no other process gets before the end.
@@ -264,12 +265,11 @@ impl LmdbStore {
         let (tables, version, history) = (View::new(&self.dbs, &txn, &error), last.version(), &self.history);
         let has_journal = commit::version(&tables) >= self.options.journal_since;
         let mut view = tables.under(std::mem::take(&mut last.newer));
-        view.recent = self.recent.take(txn.id() - 1);
-        view.pager = Some(&self.pager);
+        view.lookups = self.lookups(txn.id() - 1);
         let mut rows = WriteView { view, record: Vec::new() };
         let outcome = batch(&mut rows);
-        let WriteView { view: View { newer, recent, .. }, record } = rows;
-        self.recent.give_back(txn.id() - 1, recent);
+        let WriteView { view: View { newer, lookups, .. }, record } = rows;
+        self.recent.give_back(txn.id() - 1, lookups.recent);
         // Before the outcome, which may be wrong if a row could not be read. Returning here changes nothing.
         if let Some(error) = error.take() {
             return Err(self.row_error(error));
@@ -461,18 +461,28 @@ impl LmdbStore {
         disk_bytes(self.files.folder()).ok().map(|(free, _)| free)
     }
 
+    fn lookups(&self, txn: usize) -> Lookups<'_> {
+        Lookups { recent: self.recent.take(txn), pager: Some(&self.pager), runahead: None }
+    }
+
+    fn read_view(&self, reader: impl FnOnce(&mut View<'_>)) -> Result<(), StoreError> {
+        match self.inspect(reader)? {
+            Some(error) => Err(self.row_error(error)).inspect_err(|error| self.remember(error)),
+            None => Ok(()),
+        }
+    }
+
     /// Runs a read transaction, and returns the first row error without recording it as damage.
-    pub(super) fn inspect(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<Option<RowError>, StoreError> {
+    pub(super) fn inspect(&self, reader: impl FnOnce(&mut View<'_>)) -> Result<Option<RowError>, StoreError> {
         let _in_store = InStore::enter();
         let (txn, place) = self.begin_read()?;
         self.check_catalogue(&txn)?;
         let (version, error) = (place.version(), FirstError::default());
         let mut view = View::new(&self.dbs, &txn, &error).under(place.newer);
         view.history = Some((version, &self.history));
-        view.recent = self.recent.take(txn.id());
-        view.pager = Some(&self.pager);
-        reader(&view);
-        self.recent.give_back(txn.id(), view.recent);
+        view.lookups = self.lookups(txn.id());
+        reader(&mut view);
+        self.recent.give_back(txn.id(), view.lookups.recent);
         Ok(error.take())
     }
 
@@ -523,7 +533,10 @@ impl Store for LmdbStore {
     }
 
     fn commit(&self, epoch: Epoch, wall: Wall, writes: Vec<(WriteId, Write)>) -> Result<Committed, StoreError> {
-        let commit = |writes: &[_]| self.write(|rows| commit::commit(rows, epoch, wall, writes));
+        let end = self.journal.bytes_for_commits();
+        let commit = |writes: &[_]| {
+            self.write_within(end, |view| view.run_ahead(|rows| commit::commit(rows, epoch, wall, writes)))
+        };
         let (mut committed, disk) = match commit(&writes) {
             Err(StoreError::Damaged(reason)) => {
                 let (refused, others): (Vec<_>, Vec<_>) = writes.into_iter().partition(|(_, write)| write.is_retried());
@@ -540,10 +553,11 @@ impl Store for LmdbStore {
     }
 
     fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
-        match self.inspect(reader)? {
-            Some(error) => Err(self.row_error(error)).inspect_err(|error| self.remember(error)),
-            None => Ok(()),
-        }
+        self.read_view(|view| reader(view))
+    }
+
+    fn read_scattered(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
+        self.read_view(|view| view.run_ahead(reader))
     }
 
     fn clear_dead_readers(&self) {

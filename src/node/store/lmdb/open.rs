@@ -100,7 +100,7 @@ fn layout(
     };
     let mut is_mixed = false;
     // A damaged store still opens: the read that needs the damaged row reports it.
-    let _ = store.inspect(&mut |rows| is_mixed = early::has_rows(rows));
+    let _ = store.inspect(|rows| is_mixed = early::has_rows(rows));
     Ok(if is_mixed { Layout::Mixed(store) } else { Layout::Current(store) })
 }
 
@@ -135,7 +135,7 @@ fn migrate(
     let early_rows = view.as_ref().map(|view| view as &dyn Rows);
     let mut converted = Err("its tables are missing".into());
     if let Some(store) = mixed {
-        let read = store.inspect(&mut |rows| converted = early::convert(early_rows.unwrap_or(rows), Some(rows), &new));
+        let read = store.inspect(|rows| converted = early::convert(early_rows.unwrap_or(rows), Some(rows), &new));
         check(read.map_err(|error| damage_or(store.damage_behind(&error), error))?)?;
     } else if let Some(rows) = early_rows {
         converted = early::convert(rows, None, &new);

@@ -30,6 +30,8 @@ const STRIDE_MAX: usize = 64;
 const WIDE_STRIDE_MAX: usize = 4_096;
 /// A wide stride reads two pages with one request if they are at most so far apart.
 const GAP_PAGES_MAX: usize = 12;
+/// The pages that a thread requests before it waits for them, so that users' reads never queue behind many.
+const BATCH_PAGES: usize = 128;
 /// The bytes of the file that are requested at once while it is loaded. A user's read may have to wait behind them.
 const LOAD_BYTES: u64 = 1 << 20;
 
@@ -62,6 +64,15 @@ impl Pager {
         usize::try_from(pages).unwrap_or(usize::MAX).clamp(STRIDE_MAX, WIDE_STRIDE_MAX).next_power_of_two()
     }
 
+    /// Reads sorted pages in parallel, as many as can stay in memory until they are used.
+    pub(super) fn fetch_scattered(&self, wanted: &[Page]) {
+        let max = usize::try_from(self.cached_pages / 2).unwrap_or(usize::MAX).max(WIDE_STRIDE_MAX);
+        for batch in wanted[..wanted.len().min(max)].chunks(BATCH_PAGES) {
+            pages::request(batch);
+            pages::wait_for(batch);
+        }
+    }
+
     fn start_loading(&self) {
         self.loader.get_or_init(|| {
             let file = self.env.try_clone_inner_file().ok()?;
@@ -90,11 +101,10 @@ pub(super) fn fetch(wanted: Vec<Page>) -> Vec<Page> {
     wanted
 }
 
-/// [`fetch`] with fewer and larger requests. It waits for each batch, so that users' reads never queue behind many, and
-/// releases the pages of the gaps at once.
+/// [`fetch`] with fewer and larger requests. It waits for each batch, and releases the pages of the gaps at once.
 fn fetch_across_gaps(wanted: Vec<Page>) -> Vec<Page> {
     let wanted = missing(wanted);
-    for batch in wanted.chunks(2 * STRIDE_MAX) {
+    for batch in wanted.chunks(BATCH_PAGES) {
         let gaps = missing(gaps_in(batch));
         let mut all = [batch, &gaps].concat();
         all.sort_unstable();

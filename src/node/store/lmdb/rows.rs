@@ -13,8 +13,8 @@ use data_encoding::HEXLOWER;
 use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 
 use super::history::History;
-use super::packed::Recent;
-use super::read_ahead::Pager;
+use super::lookups::Lookups;
+use super::runahead::Runahead;
 use super::seal::open_value;
 use super::tables::{Dbs, Layout, Places, Stored, overlay};
 use crate::store::damage::Damage;
@@ -133,9 +133,7 @@ pub(super) struct View<'a> {
     dbs: &'a Dbs,
     txn: &'a RoTxn<'a, AnyTls>,
     layout: Layout,
-    pub(super) recent: Recent,
-    /// Without it, walks do not read ahead.
-    pub(super) pager: Option<&'a Pager>,
+    pub(super) lookups: Lookups<'a>,
     pub(super) newer: Newer,
     /// The version of these rows, and the commits that have led to it.
     pub(super) history: Option<(RowsVersion, &'a History)>,
@@ -146,11 +144,22 @@ impl<'a> View<'a> {
     /// The tables alone.
     pub(super) fn new(dbs: &'a Dbs, txn: &'a RoTxn<'a, AnyTls>, error: &'a FirstError) -> Self {
         let layout = error.check(dbs.layout(txn)).unwrap_or_default();
-        Self { dbs, txn, layout, recent: Recent::default(), pager: None, newer: Newer::default(), history: None, error }
+        Self { dbs, txn, layout, lookups: Lookups::default(), newer: Newer::default(), history: None, error }
     }
 
     pub(super) fn under(self, newer: Newer) -> Self {
         Self { newer, ..self }
+    }
+
+    /// Runs a reader, more than once if it [runs ahead](super::runahead). Only its last run has seen all rows.
+    pub(super) fn run_ahead(&mut self, reader: &mut dyn FnMut(&dyn Rows)) {
+        for pass in 0.. {
+            self.lookups.begin_pass(pass);
+            reader(self);
+            if self.lookups.end_pass() {
+                return;
+            }
+        }
     }
 
     fn places(&self, table: Table) -> Places {
@@ -186,7 +195,7 @@ impl<'a> View<'a> {
         };
         self.error.check(overlay(
             newer,
-            |visit| self.places(table).walk(self.txn, &self.recent, self.pager, range, order, visit),
+            |visit| self.places(table).walk(self.txn, &self.lookups, range, order, visit),
             order,
             show,
         ));
@@ -197,7 +206,7 @@ impl Rows for View<'_> {
     fn count(&self, table: Table) -> u64 {
         let mut count = self.error.check(self.places(table).count(self.txn)).unwrap_or(0);
         for (key, value) in &*self.newer.0[table as usize] {
-            let is_stored = self.error.check(self.places(table).get(self.txn, &self.recent, key)).flatten().is_some();
+            let is_stored = self.error.check(self.places(table).get(self.txn, &self.lookups, key)).flatten().is_some();
             count = (count + u64::from(value.is_some())).saturating_sub(u64::from(is_stored));
         }
         count
@@ -210,7 +219,7 @@ impl Rows for View<'_> {
         if let Some(value) = self.newer.0[table as usize].get(key) {
             return value.as_deref().map(<[u8]>::to_vec);
         }
-        let stored = self.error.check(self.places(table).get(self.txn, &self.recent, key))??;
+        let stored = self.error.check(self.places(table).get(self.txn, &self.lookups, key))??;
         self.verify(table, key, stored).map(Cow::into_owned)
     }
 
@@ -227,7 +236,8 @@ impl Rows for View<'_> {
     }
 
     fn version(&self) -> Option<RowsVersion> {
-        self.history.filter(|_| self.error.is_none()).map(|(version, _)| version)
+        let is_complete = self.error.is_none() && self.lookups.runahead.as_ref().is_none_or(Runahead::is_complete);
+        self.history.filter(|_| is_complete).map(|(version, _)| version)
     }
 
     fn changed(&self, since: RowsVersion, visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
@@ -246,6 +256,21 @@ pub(super) struct WriteView<'a> {
 }
 
 impl WriteView<'_> {
+    /// Runs a batch, more than once if it [runs ahead](super::runahead). Only the changes of its last run remain.
+    pub(super) fn run_ahead<T>(&mut self, batch: impl Fn(&mut dyn RowsMut) -> T) -> T {
+        let (mut pass, length) = (0, self.record.len());
+        while self.view.lookups.begin_pass(pass) {
+            let before = self.view.newer.clone();
+            let result = batch(self);
+            if self.view.lookups.end_pass() {
+                return result;
+            }
+            self.record.truncate(length);
+            (self.view.newer, pass) = (before, pass + 1);
+        }
+        batch(self)
+    }
+
     fn set(&mut self, table: Table, key: &[u8], value: Option<&[u8]>) {
         let row: RecordRow<'_> = (table as u8, key.into(), value.map(Into::into));
         self.record = convert::append(std::mem::take(&mut self.record), &row);

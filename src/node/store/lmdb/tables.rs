@@ -13,9 +13,10 @@ use heed::{Database, RoTxn};
 use serde::{Deserialize, Serialize};
 
 use super::format2::{self, OldBlocks, Row};
-use super::packed::{Packed, Recent, damaged};
+use super::lookups::Lookups;
+use super::packed::{Packed, damaged};
 use super::pages::Page;
-use super::read_ahead::{self, Pager, ReadAhead};
+use super::read_ahead::{self, ReadAhead};
 use super::seal::load_state;
 use gaggle_engine::service::rows::{KEY_BYTES_MAX, KeyRange, Table, Walk, key_range};
 
@@ -136,7 +137,12 @@ impl Places {
         }
     }
 
-    pub(super) fn get<'t>(self, txn: &'t RoTxn<'_>, recent: &Recent, key: &[u8]) -> heed::Result<Option<Stored<'t>>> {
+    pub(super) fn get<'t>(
+        self,
+        txn: &'t RoTxn<'_>,
+        lookups: &Lookups<'_>,
+        key: &[u8],
+    ) -> heed::Result<Option<Stored<'t>>> {
         let stage = self.stage_of(key);
         if stage != Stage::Packed {
             let sealed = match (self.plain.get(txn, key)?, self.old) {
@@ -147,15 +153,14 @@ impl Places {
                 return Ok(sealed.map(Stored::Sealed));
             }
         }
-        Ok(self.packed.get(txn, recent, key)?.map(|value| Stored::Verified(value.into())))
+        Ok(self.packed.get(txn, lookups, key)?.map(|value| Stored::Verified(value.into())))
     }
 
     /// Visits the rows with `from <= key < to` (`to` empty: to the end), such that each has this order to the next.
     pub(super) fn walk(
         self,
         txn: &RoTxn<'_>,
-        recent: &Recent,
-        pager: Option<&Pager>,
+        lookups: &Lookups<'_>,
         range @ (from, to): (&[u8], &[u8]),
         order: Ordering,
         visit: &mut Visit<'_>,
@@ -167,12 +172,12 @@ impl Places {
             Stage::Unpacked => Ok(Walk::On),
             Stage::Mixed | Stage::Packed => self
                 .packed
-                .walk(txn, recent, pager, range, order, &mut |key, value| visit(key, Stored::Verified(value.into()))),
+                .walk(txn, lookups, range, order, &mut |key, value| visit(key, Stored::Verified(value.into()))),
         };
         if self.stage_of(from) == Stage::Packed && self.stage_of(to) == Stage::Packed {
             return packed(visit);
         }
-        let mut ahead = ReadAhead::new(pager, to, order);
+        let mut ahead = ReadAhead::new(lookups.pager, to, order);
         let sealed = self.sealed(txn, range, order)?.inspect(|row| match row {
             Ok((Cow::Borrowed(key), _)) => ahead.at_row(key),
             // Of a row of format 2, only the value is in the map.

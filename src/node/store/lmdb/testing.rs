@@ -35,7 +35,7 @@ impl LmdbStore {
                 Walk::On
             };
             let places = self.dbs.places(&self.dbs.layout(&txn).unwrap(), table);
-            places.walk(&txn, &Default::default(), None, (&[], &[]), std::cmp::Ordering::Less, add).unwrap();
+            places.walk(&txn, &Default::default(), (&[], &[]), std::cmp::Ordering::Less, add).unwrap();
         }
         rows
     }

@@ -9,8 +9,10 @@ use heed::{Database, MdbError, RoTxn};
 
 use super::block::{self, Slot};
 use super::group::Group;
-use super::recent::{Point, Recent, Span};
-use crate::store::lmdb::read_ahead::{Pager, ReadAhead};
+use super::recent::{Point, Span};
+use crate::store::lmdb::lookups::Lookups;
+use crate::store::lmdb::read_ahead::ReadAhead;
+use crate::store::lmdb::runahead::Runahead;
 use gaggle_engine::service::rows::{self, Table, Walk};
 
 /// The longest key of a packed row.
@@ -39,8 +41,15 @@ pub(crate) struct Packed {
 }
 
 impl Packed {
-    pub(crate) fn get(self, txn: &RoTxn<'_>, recent: &Recent, key: &[u8]) -> heed::Result<Option<Vec<u8>>> {
-        let span = self.span(txn, recent, Point::At(key), &mut Vec::new())?;
+    pub(in crate::store::lmdb) fn get(
+        self,
+        txn: &RoTxn<'_>,
+        lookups: &Lookups<'_>,
+        key: &[u8],
+    ) -> heed::Result<Option<Vec<u8>>> {
+        let Some(span) = self.span(txn, lookups, Runahead::skips, Point::At(key), &mut Vec::new())? else {
+            return Ok(None);
+        };
         Ok(span.group.range(key, &[]).next().filter(|row| row.0 == key).map(|row| row.1.to_vec()))
     }
 
@@ -53,22 +62,25 @@ impl Packed {
     pub(in crate::store::lmdb) fn walk(
         self,
         txn: &RoTxn<'_>,
-        recent: &Recent,
-        pager: Option<&Pager>,
+        lookups: &Lookups<'_>,
         (from, to): (&[u8], &[u8]),
         order: Ordering,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> heed::Result<Walk> {
         let (first, last) = (Point::At(from), if to.is_empty() { Point::End } else { Point::Below(to) });
-        let (mut slots, mut ahead) = (Vec::new(), ReadAhead::new(pager, to, order));
-        let mut span = self.span(txn, recent, if order.is_lt() { first } else { last }, &mut slots)?;
+        let (mut slots, mut ahead) = (Vec::new(), ReadAhead::new(lookups.pager, to, order));
+        let start = if order.is_lt() { first } else { last };
+        let Some(mut span) = self.span(txn, lookups, Runahead::skips, start, &mut slots)? else { return Ok(Walk::On) };
         while !in_order(span.group.range(from, to), order).any(|(key, value)| visit(key, value) == Walk::Stop) {
             let next = match order.is_lt() {
                 true => span.end.as_deref().filter(|end| last.reaches(end)).map(Point::At),
                 false => (!first.reaches(&span.start)).then_some(Point::Below(&span.start)),
             };
             let Some(next) = next else { return Ok(Walk::On) };
-            let next = self.span(txn, recent, next, &mut slots)?;
+            // A walk that is under way has its own read-ahead.
+            let Some(next) = self.span(txn, lookups, Runahead::has_skipped, next, &mut slots)? else {
+                return Ok(Walk::On);
+            };
             let (lower, upper) = if order.is_lt() { (&span, &next) } else { (&next, &span) };
             if !lower.is_end_verified || lower.end.as_ref() != Some(&upper.start) {
                 return Err(damaged());
@@ -97,16 +109,17 @@ impl Packed {
         })
     }
 
-    /// The span that contains a point. `slots` keeps the block that a walk is in.
+    /// The span that contains a point, unless the current pass `skips` its block. `slots` keeps the block that a walk is in.
     fn span<'t>(
         self,
         txn: &'t RoTxn<'_>,
-        recent: &Recent,
+        Lookups { recent, runahead, .. }: &Lookups<'_>,
+        skips: fn(&Runahead, &[u8]) -> bool,
         point: Point<'_>,
         slots: &mut Vec<Slot<'t>>,
-    ) -> heed::Result<Arc<Span>> {
+    ) -> heed::Result<Option<Arc<Span>>> {
         if let Some(span) = recent.find(self.table, point) {
-            return Ok(span);
+            return Ok(Some(span));
         }
         let reached = |slots: &[Slot<'_>]| slots.partition_point(|slot| point.reaches(slot.bound));
         if !(1..slots.len()).contains(&reached(slots)) {
@@ -115,6 +128,9 @@ impl Packed {
                 Point::At(key) | Point::Below(key) => self.block_of(txn, key)?,
                 Point::End => self.last(txn)?,
             };
+            if runahead.as_ref().zip(block).is_some_and(|(pass, (_, bytes))| skips(pass, bytes)) {
+                return Ok(None);
+            }
             *slots = block.map_or(Ok(Vec::new()), |block| self.slots(block))?;
         }
         let (below, above) = slots.split_at(reached(slots));
@@ -135,7 +151,7 @@ impl Packed {
             return Err(damaged());
         }
         // In the cache, a wrong end would hide the rows of intact blocks.
-        Ok(if span.is_end_verified { recent.keep(self.table, span) } else { Arc::new(span) })
+        Ok(Some(if span.is_end_verified { recent.keep(self.table, span) } else { Arc::new(span) }))
     }
 
     /// The bound of the block after the one with these groups, and whether a checksum confirms it. LMDB's keys have none.
