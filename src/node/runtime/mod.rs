@@ -21,6 +21,7 @@
 mod backup;
 mod clients;
 mod clock;
+mod commit_size;
 #[doc(hidden)]
 pub mod cores;
 mod driver;

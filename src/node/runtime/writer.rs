@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::mpsc;
 
 use super::clock::Clock;
+use super::commit_size::{CommitSize, Received};
 use super::event::Event;
 use crate::store::{Store, StoreError};
 use gaggle_base::id::Epoch;
@@ -74,7 +75,7 @@ pub(super) fn start(
     tasks: &Tracker,
 ) -> std::io::Result<mpsc::Sender<WriteCommand>> {
     let (sender, commands) = mpsc::channel(COMMANDS_WAITING_MAX);
-    let writer = Writer { store, mark, clock, commands, next: None };
+    let writer = Writer { store, mark, clock, commands, next: None, size: CommitSize::new() };
     match run_in {
         RunIn::Thread => {
             // The thread is never joined, because it may be waiting for a lock that is never released.
@@ -92,6 +93,7 @@ struct Writer {
     commands: mpsc::Receiver<WriteCommand>,
     /// The next command, if it did not fit in the last commit.
     next: Option<WriteCommand>,
+    size: CommitSize,
 }
 
 impl Writer {
@@ -125,13 +127,14 @@ impl Writer {
 
     /// Commits this write, and those that wait behind it under the same epoch.
     fn commit(&mut self, epoch: Epoch, first: (WriteId, Write)) -> Input {
-        let bytes = |write: &Write| if let Write::Batch(batch) = write { batch.bytes() } else { 0 };
-        let mut left = limits::COMMIT_BYTES_MAX.saturating_sub(bytes(&first.1));
+        let mut received = Received::default().with(&first.1);
         let mut batch = vec![first];
         while batch.len() < limits::COMMIT_WRITES_MAX {
             match self.commands.try_recv() {
-                Ok(WriteCommand::Persist(id, same, write)) if same == epoch && bytes(&write) <= left => {
-                    left -= bytes(&write);
+                Ok(WriteCommand::Persist(id, same, write))
+                    if same == epoch && self.size.allows(received, received.with(&write)) =>
+                {
+                    received = received.with(&write);
                     batch.push((id, write));
                 }
                 Ok(other @ (WriteCommand::Persist(..) | WriteCommand::TakeEpoch)) => {
@@ -142,7 +145,11 @@ impl Writer {
             }
         }
         let writes = batch.iter().map(|(id, _)| *id).collect();
+        let begun = self.clock.clock.now().mono;
         let result = self.store.commit(epoch, self.clock.wall(), batch).map_err(commit_error);
+        if result.as_ref().is_ok_and(|committed| !committed.store_state.disk.sync.is_zero()) {
+            self.size.on_committed(received, self.clock.clock.now().mono.since(begun));
+        }
         Input::Persisted { writes, result }
     }
 }
