@@ -12,4 +12,5 @@ pub mod machine;
 pub mod runtime;
 pub mod settings;
 pub mod store;
+pub mod streamed;
 pub mod veto;

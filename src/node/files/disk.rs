@@ -15,6 +15,7 @@ use tempfile::{NamedTempFile, TempDir};
 
 use super::plan::Listed;
 use crate::store::disk_bytes;
+use crate::streamed::Streamed;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_engine::wire::files::Content;
@@ -97,10 +98,19 @@ pub(super) fn mark_used(file: &File) {
 }
 
 /// The hash and size of a whole file. Leaves its position at the start.
-pub fn content_of(mut file: &File) -> io::Result<Content> {
+pub fn content_of(file: &File) -> io::Result<Content> {
+    content_through(file, file)
+}
+
+/// [`content_of`] for a file that should not stay in the page cache.
+pub fn streamed_content_of(file: &File) -> io::Result<Content> {
+    content_through(file, Streamed::new(file))
+}
+
+fn content_through(mut file: &File, reader: impl io::Read) -> io::Result<Content> {
     let mut hasher = blake3::Hasher::new();
     file.rewind()?;
-    let mut reader = BufReader::with_capacity(READ_BYTES, file);
+    let mut reader = BufReader::with_capacity(READ_BYTES, reader);
     while let chunk @ [_, ..] = reader.fill_buf()? {
         let length = chunk.len();
         hasher.update(chunk);

@@ -30,6 +30,7 @@ use crate::store::{
     BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Media, Progress, RestoreError, SUBFOLDER,
     StoreError, disk_bytes, restore_rows, write_backup_with_files,
 };
+use crate::streamed::Streamed;
 use gaggle_base::limits;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::core::node::too_old;
@@ -255,7 +256,7 @@ fn write(
 /// A backup file that leaves free space if it shares a disk with the host's data. On a full disk, the host would reject
 /// posts.
 struct SparingFile<'a> {
-    file: &'a File,
+    file: Streamed<&'a File>,
     folder: PathBuf,
     /// Bytes that stay free.
     spared: u64,
@@ -266,7 +267,7 @@ impl<'a> SparingFile<'a> {
         let is_same_disk = file.metadata()?.dev() == fs::metadata(data)?.dev();
         let (_, size) = disk_bytes(&folder)?;
         let spared = if is_same_disk { limits::disk_low_bytes(size) } else { 0 };
-        Ok(Self { file, folder, spared })
+        Ok(Self { file: Streamed::new(file), folder, spared })
     }
 }
 
@@ -309,9 +310,10 @@ pub fn verify_backup(path: &Path, cancel: &CancellationToken) -> Result<BackupSu
     verify(path, path, cancel).map(|contents| contents.summary)
 }
 
-fn open(path: &Path, name: &Path) -> Result<BackupReader<BufReader<File>>, BackupError> {
+fn open(path: &Path, name: &Path) -> Result<BackupReader<BufReader<Streamed<File>>>, BackupError> {
     let file = File::open(path).map_err(|error| BackupError::io(name, &error))?;
-    BackupReader::open(BufReader::with_capacity(BUFFER_BYTES, file)).map_err(|error| BackupError::invalid(name, &error))
+    BackupReader::open(BufReader::with_capacity(BUFFER_BYTES, Streamed::new(file)))
+        .map_err(|error| BackupError::invalid(name, &error))
 }
 
 /// Like [`verify_backup`], but also reports on the media files. Errors call the file `name`.

@@ -15,6 +15,7 @@ use gaggle_base::limits;
 use gaggle_base::topology::{BackupTarget, BucketConfig};
 use gaggle_node::files::{Content, Objects, disk};
 use gaggle_node::runtime::disk_bytes;
+use gaggle_node::streamed::Streamed;
 
 const BUCKET_HINT: &str = "check the bucket's URL and its credentials";
 const NETWORK_HINT: &str = "check this machine's network, the provider's status and the bucket's URL";
@@ -98,7 +99,7 @@ impl Destination {
 
     /// Stores a file durably, under the key that follows from its checksum, and reads it back.
     pub(super) fn put(&self, file: &File, key: impl FnOnce(&Checksum) -> String) -> Result<Checksum, Error> {
-        let checksum = disk::content_of(file).map_err(local_error)?.into();
+        let checksum = disk::streamed_content_of(file).map_err(local_error)?.into();
         let key = key(&checksum);
         let stored = match &self.store {
             Store::Folder(root) => write(root, &key, file),
@@ -127,7 +128,7 @@ impl Destination {
         let mut out = HashingWriter { out, hasher: blake3::Hasher::new(), bytes_max };
         let copied = match &self.store {
             Store::Folder(root) => {
-                File::open(root.join(key)).and_then(|mut file| io::copy(&mut file, &mut out).map(drop))
+                File::open(root.join(key)).and_then(|file| io::copy(&mut Streamed::new(file), &mut out).map(drop))
             }
             Store::Bucket(objects) => objects.get(key, &mut out),
         };
@@ -187,7 +188,7 @@ fn write(root: &Path, key: &str, mut file: &File) -> io::Result<()> {
     check_space(&folder, file.metadata()?.len())?;
     let mut draft = NamedTempFile::with_prefix_in(format!("{name}."), &folder)?;
     file.rewind()?;
-    io::copy(&mut file, draft.as_file_mut())?;
+    io::copy(&mut Streamed::new(file), &mut Streamed::new(draft.as_file_mut()))?;
     draft.as_file().sync_all()?;
     draft.persist(folder.join(name))?;
     folder.ancestors().take_while(|one| one.starts_with(root)).try_for_each(|one| File::open(one)?.sync_all())

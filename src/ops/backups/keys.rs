@@ -14,6 +14,7 @@ use crate::error::Error;
 use gaggle_base::convert::text::read_file;
 use gaggle_base::limits;
 use gaggle_client::v2::FileHash;
+use gaggle_node::streamed::Streamed;
 
 /// The characters of a recipient that a manifest shows. With all of them, the destination could recognise known media
 /// files by their names, and forge backups.
@@ -48,10 +49,10 @@ impl Encryption {
     pub(super) fn seal(&self, mut file: File, temporary: impl FnOnce() -> io::Result<File>) -> io::Result<File> {
         let Some(recipient) = &self.0 else { return Ok(file) };
         let encryptor = age::Encryptor::with_recipients(once(recipient as &dyn age::Recipient));
-        let mut out = encryptor.map_err(io::Error::other)?.wrap_output(temporary()?)?;
+        let mut out = encryptor.map_err(io::Error::other)?.wrap_output(Streamed::new(temporary()?))?;
         file.rewind()?;
-        io::copy(&mut file, &mut out)?;
-        out.finish()
+        io::copy(&mut Streamed::new(file), &mut out)?;
+        out.finish().map(Streamed::into_inner)
     }
 }
 

@@ -57,7 +57,8 @@ impl Objects {
 
     /// Stores a whole file.
     pub fn put(&self, key: &str, file: &File) -> io::Result<()> {
-        let ((bucket, key), content, file) = (self.at(key), disk::content_of(file)?, Arc::new(file.try_clone()?));
+        let ((bucket, key), content, file) =
+            (self.at(key), disk::streamed_content_of(file)?, Arc::new(file.try_clone()?));
         block_on_transfer_thread(async move { bucket.put_key(key, &file, content).await })?.map_err(plain)
     }
 
