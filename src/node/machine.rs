@@ -1,4 +1,4 @@
-//! The memory that caches and decoders are sized for.
+//! The memory that caches and decoders are sized for, and the share of the cores that background work gets.
 
 use std::fs;
 use std::path::Path;
@@ -6,6 +6,15 @@ use std::sync::LazyLock;
 
 /// The environment variable that lowers it.
 const MEMORY: &str = "GAGGLE_MEMORY_MB";
+
+/// A busy core gives such a thread a tenth of the time that it gives another.
+const BACKGROUND_NICENESS: i32 = 10;
+
+/// Lets users' requests go ahead of this thread, and of the threads that it starts. That cannot be undone.
+pub fn run_in_background() {
+    // It fails if the thread is nicer already.
+    let _ = rustix::process::setpriority_process(None, BACKGROUND_NICENESS);
+}
 
 /// The bytes of memory that this process shares with the others of its host, within the limits of its cgroups.
 pub fn memory_bytes() -> u64 {

@@ -63,6 +63,7 @@ impl CliCommand for Node {
             exit_on_crash(&place, move |problem| output.failure(&report(problem)))
                 .map_err(|error| Failure::failed(error.to_string()))?;
             if self.verify {
+                gaggle_node::machine::run_in_background();
                 let rows = check_data(&place).map_err(|error| report(error.to_string()))?.unwrap_or(0);
                 return output.print(json!({"rows": rows}), &format!("all {rows} rows are intact"));
             }

@@ -67,6 +67,10 @@ enum Action {
 
 impl CliCommand for Backup {
     fn run(self, context: &Context) -> Result<(), Failure> {
+        // During a restore, the host serves nobody.
+        if !matches!(self.action, Action::Restore { .. }) {
+            gaggle_node::machine::run_in_background();
+        }
         on_one_thread(backup(context, self.action))
     }
 }
