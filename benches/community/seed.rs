@@ -17,6 +17,7 @@ use gaggle::store::{LmdbStore, Store, StoreIdentity};
 use gaggle::time::{Hlc, Wall};
 use tokio::time::Instant;
 
+use crate::cluster::copy;
 use crate::{Options, Result};
 
 /// A commit adds this fraction of the entries so far. Larger ones would leave the file with many free pages.
@@ -84,7 +85,8 @@ fn request_id(at: Wall) -> RequestId {
     uuid::Builder::from_unix_timestamp_millis(at.0 / 1_000, &std::array::from_fn(|at| hash[at])).into_uuid().into()
 }
 
-/// Returns the folder of a store with so many accounts and what `fill` adds. It reuses a kept one with this name.
+/// Returns the folder of a store with so many accounts and what `fill` adds. It reuses a kept one with this name, and
+/// upgrades a copy of it if it has an older version.
 pub(crate) fn store(
     options: &Options,
     temporary: &Path,
@@ -92,17 +94,23 @@ pub(crate) fn store(
     fill: impl FnOnce(&mut Seeder) -> Result<()>,
 ) -> Result<PathBuf> {
     let parent = options.stores.as_deref().unwrap_or(temporary);
-    let folder = parent.join(format!("{name}-{}-v{}", accounts.count, options.cluster_version));
+    let kept = |version| parent.join(format!("{name}-{}-v{version}", accounts.count));
+    let folder = kept(options.cluster_version);
     if !folder.exists() {
         fs::create_dir_all(parent)?;
         let draft = tempfile::tempdir_in(parent)?;
-        let mut seeder = Seeder::new(&draft.path().join("a"), options.cluster_version, accounts)?;
-        fill(&mut seeder)?;
-        let megabytes = seeder.flush()? / 1_000_000;
-        seeder.note(&format!("{megabytes} MB without the log"));
-        fs::write(draft.path().join("a").join(NOTES), seeder.notes.join(", "))?;
+        let (new, older) = (draft.path().join("a"), (1..options.cluster_version).map(kept).rfind(|one| one.exists()));
+        older.iter().try_for_each(|older| copy(older, &new))?;
+        let mut seeder = Seeder::open(&new, options.cluster_version, accounts)?;
+        if older.is_none() {
+            (0..accounts.count).try_for_each(|account| seeder.register(account))?;
+            fill(&mut seeder)?;
+            let megabytes = seeder.flush()? / 1_000_000;
+            seeder.note(&format!("{megabytes} MB without the log"));
+            fs::write(new.join(NOTES), seeder.notes.join(", "))?;
+        }
         drop(seeder);
-        fs::rename(draft.path().join("a"), &folder)?;
+        fs::rename(new, &folder)?;
     }
     println!("{} accounts: {}", accounts.count, fs::read_to_string(folder.join(NOTES))?);
     Ok(folder)
@@ -125,15 +133,15 @@ pub(crate) struct Seeder {
 }
 
 impl Seeder {
-    fn new(folder: &Path, version: u16, accounts: Accounts) -> Result<Self> {
+    /// Opens a store, and raises its version.
+    fn open(folder: &Path, version: u16, accounts: Accounts) -> Result<Self> {
         let store = LmdbStore::open(folder, &identity()?)?;
         let epoch = store.take_epoch(&WriterMark { process: "seeder".parse()?, pid: 1, version: 1 })?.epoch;
         let (origin, started) = (Origin { host: identity()?.host, incarnation: 1 }, Instant::now());
         let (users, posts, writes, entries, uncommitted, notes) = Default::default();
-        let mut seeder =
+        let seeder =
             Self { store, epoch, origin, accounts, users, posts, writes, entries, uncommitted, notes, started };
         seeder.commit(vec![Write::RaiseVersion(version)])?;
-        (0..accounts.count).try_for_each(|account| seeder.register(account))?;
         Ok(seeder)
     }
 
