@@ -480,13 +480,15 @@ impl Driver {
     ) {
         let lacks = |(origin, last): (Origin, Seq)| last.0.saturating_sub(from.get(origin).0);
         let mut is_short = high_watermark.iter().map(lacks).sum::<u64>() <= limits::FEED_ENTRIES_MAX as u64;
-        // A store on disk has enough short readers to risk a wrong guess.
+        // A store on disk has enough readers to risk a wrong guess.
         if is_short && !self.channels.store.is_on_disk() {
             // If the store fails here, it fails in the read too.
             let _ = self.channels.store.read(&mut |rows| is_short = log::is_whole(rows, &from, &high_watermark));
         }
-        // A step from the tables reads whole lists, and a stream that is far behind takes many steps. Neither may delay timelines.
-        let readers = self.channels.readers.of(if is_short { Length::Short } else { Length::Long });
+        // A step from the tables reads whole lists, and a stream that is far behind takes many steps. Neither may delay the
+        // short steps, for which the live streams wait.
+        let readers =
+            if is_short { &mut self.channels.readers.resuming } else { self.channels.readers.of(Length::Long) };
         let is_queued = readers.try_push(move |rows, _| {
             let result = Ok(feed::advance_streams(rows, &from, &high_watermark, &streams));
             Input::StreamsRead { read, epoch: commit::epoch(rows), result }

@@ -1,7 +1,7 @@
 //! Reads for users, on other threads than the driver's, so that heartbeats and writes continue whatever is asked.
 //!
-//! Short reads, long reads, keys, live streams and replication each have their own [`Pool`], so that none delays the others. Short
-//! reads may use every core, and long ones half of them. While the store is on disk, they get all their threads on any machine,
+//! Short reads, long reads, keys, live streams, resuming streams and replication each have their own [`Pool`], so that none delays
+//! the others. Short reads may use every core, and long ones half of them. While the store is on disk, they get all their threads on any machine,
 //! so that their page faults overlap.
 //!
 //! A primary evaluates queries on up to eight threads, and searches on up to four more. They start on demand. Its main
@@ -51,6 +51,8 @@ pub(super) struct ReaderThreads {
     pub(super) keys: ReadQueue<()>,
     /// One thread, which owns the index.
     pub(super) live: ReadQueue<StreamIndex>,
+    /// Short steps of streams that are not live yet. After a failover, thousands of them arrive at once.
+    pub(super) resuming: ReadQueue<()>,
     /// Reads for other hosts. With a thread for each, one that catches up does not delay the rest.
     pub(super) replication: ReadQueue<()>,
 }
@@ -71,6 +73,7 @@ impl ReaderThreads {
             long: ReadQueue::start(&reader, "long-reader", long_threads, run_in, tasks)?,
             keys: ReadQueue::start(&reader, "keys", long_threads, run_in, tasks)?,
             live: ReadQueue::start(&reader, "streams", |_| 1, run_in, tasks)?,
+            resuming: ReadQueue::start(&reader, "resuming", long_threads, run_in, tasks)?,
             replication: ReadQueue::start(&for_peers, "replication", |_| limits::HOSTS_MAX, run_in, tasks)?,
         })
     }
