@@ -240,7 +240,7 @@ impl Node {
         if self.serving.is_deposed_by(epoch) {
             self.on_deposed(now, epoch, out);
         } else if let Some(primary) = self.serving.primary_mut() {
-            primary.on_feeds_read(read, result, out);
+            primary.on_feeds_read(now.mono, read, result, out);
         }
     }
 

@@ -48,11 +48,14 @@ impl Primary {
     /// Delivers the events of a finished read, and starts the next reads.
     pub(crate) fn on_feeds_read(
         &mut self,
+        now: Instant,
         read: ReadId,
         result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
         out: &mut Outputs,
     ) {
-        self.feeds.on_read(read, result, &self.token(), out);
+        let seen = self.token();
+        self.feeds.on_read(read, result, &seen, out);
+        self.feeds.announce_cursor(now, &seen, out);
         self.feeds.advance(.., self.progress.high_watermark(), out);
     }
 

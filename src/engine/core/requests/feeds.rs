@@ -9,6 +9,9 @@
 //! so streams that are nearly there are read in *rounds* with the group, to the same high watermark. The next round
 //! begins when all reads of this one are done.
 //!
+//! A member without events gets the group's cursor now and then. Otherwise, after a failover, each idle stream would read the
+//! log on its own from its last event on, which may be hours ago.
+//!
 //! A stream first waits until readers here see everything that its token and its cursor name. Otherwise the host would
 //! deliver posts of an account that the reader has unfollowed, or repeat a post that was delivered elsewhere under
 //! another entry. If no live host has those entries, the stream continues without them.
@@ -18,6 +21,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeBounds;
+use std::time::Duration;
 
 use crate::core::io::{Output, Outputs, ReadId};
 use crate::core::replication::replica_progress::Availability;
@@ -30,6 +34,11 @@ use gaggle_base::id::{ClientId, Epoch, FeedId, SessionToken, UserId, VersionVect
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Readers;
+
+/// The live group's members get its cursor after so many entries and so much time. Shorter intervals cost more frames, and
+/// longer ones more reading after a failover.
+const CURSOR_ENTRIES: u64 = 128;
+const CURSOR_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The step of each stream and the cursor reached, or why all of them end.
 type ReadResult = Result<(Vec<StreamStep>, VersionVector), Refusal>;
@@ -93,6 +102,8 @@ struct LiveGroup {
     /// The changes since the last read began.
     added: BTreeSet<FeedId>,
     removed: Vec<FeedId>,
+    /// When all members last got the cursor, and the number of its entries.
+    announced: Option<(Instant, u64)>,
 }
 
 impl LiveGroup {
@@ -100,6 +111,7 @@ impl LiveGroup {
     fn try_add(&mut self, id: FeedId, position: &Position) -> bool {
         if self.members.is_empty() {
             self.position.clone_from(position);
+            self.announced = None;
         }
         self.position.cursor == position.cursor && self.members.insert(id) && self.added.insert(id)
     }
@@ -298,6 +310,22 @@ impl Feeds {
             }
         }
         self.live.position.cursor = cursor;
+    }
+
+    /// Sends the live group's cursor to its members, if that is due. A member whose client is still reading has a recent one.
+    pub(crate) fn announce_cursor(&mut self, now: Instant, seen: &SessionToken, out: &mut Outputs) {
+        let reached = entries(&self.live.position.cursor);
+        let (at, announced) = *self.live.announced.get_or_insert((now, reached));
+        if now < at + CURSOR_INTERVAL || reached.abs_diff(announced) < CURSOR_ENTRIES {
+            return;
+        }
+        self.live.announced = Some((now, reached));
+        let is_idle = |id: &FeedId| self.feeds[id].unwritten == 0;
+        let (idle, cursor) =
+            (Vec::from_iter(self.live.members.iter().copied().filter(is_idle)), self.live.position.cursor.clone());
+        for feed in idle {
+            self.deliver(StreamStep { feed, events: Ok(Vec::new()) }, &cursor, seen, out);
+        }
     }
 
     fn detach(&mut self, id: FeedId, position: Position) {

@@ -237,3 +237,30 @@ fn a_slow_stream_falls_behind_without_a_gap_and_rejoins_under_steady_writes() {
     finish(&mut feeds, *own, &[FEED], &held(6, 0));
     assert_eq!(advance_live(&mut feeds, &held(7, 0)).1.added.len(), 1);
 }
+
+/// Otherwise each would read the log from its start after a failover.
+#[test]
+fn idle_streams_get_the_cursor_after_enough_entries_and_time() {
+    let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
+    open_at(&mut feeds, 0..2, &held(1, 0));
+    let mut announced_at = |ms: u64, seq: u64, concerned: &[FeedId]| {
+        let (read, _) = advance_live(&mut feeds, &held(seq, 0));
+        finish(&mut feeds, read, concerned, &held(seq, 0));
+        let mut out = Outputs::new();
+        feeds.announce_cursor(at(ms).mono, &SessionToken::default(), &mut out);
+        (0..2).for_each(|number| feeds.on_written(FeedId(number)));
+        let feed_of = |output: &Output| {
+            let Output::Feed { feed, frame: FeedFrame::Items { items, cursor, .. } } = output else {
+                panic!("{output:?}")
+            };
+            assert!(items.is_empty() && *cursor == held(seq, 0));
+            feed.0
+        };
+        Vec::from_iter(out.iter().map(feed_of))
+    };
+    assert!(announced_at(0, 2, &[]).is_empty());
+    assert!(announced_at(2_999, 500, &[]).is_empty(), "it is too soon");
+    assert_eq!(announced_at(3_000, 501, &[]), [0, 1]);
+    assert!(announced_at(60_000, 500 + CURSOR_ENTRIES, &[]).is_empty(), "too little was written");
+    assert_eq!(announced_at(60_000, 501 + CURSOR_ENTRIES, &[FEED]), [0], "the other stream has just got a frame");
+}
