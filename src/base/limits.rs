@@ -221,9 +221,8 @@ pub const BATCH_PARTS_MAX: usize = 256;
 pub const BATCH_PARTS_WAITING_MAX: usize = 2 * BATCHES_IN_FLIGHT_MAX * BATCH_PARTS_MAX;
 /// Bytes of rows in one part of a snapshot. From memory, the driver reads them itself in half a millisecond.
 pub const SNAPSHOT_BYTES_MAX: usize = 128 << 10;
-/// Parts of a snapshot (2 MiB) that are sent and not yet on the receiver's disk. The receiver merges all that have
-/// arrived in one commit, so this bounds how long it holds the write lock: 0.2 s, at 17 us a row. Fewer would need more
-/// syncs.
+/// Parts of a snapshot (2 MiB) that are sent and not yet on the receiver's disk. A fast receiver merges all that have
+/// arrived in one commit, which takes 0.2 s at 17 us a row. Fewer would need more syncs.
 pub const SNAPSHOT_PARTS_IN_FLIGHT_MAX: usize = 16;
 /// Bytes of the key at which a snapshot resumes. Our longest keys, a user and a request id, are shorter, so a peer that
 /// sends a longer one is rejected.
