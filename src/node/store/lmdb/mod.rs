@@ -12,7 +12,6 @@ mod format2;
 mod handle;
 mod history;
 mod journal;
-mod lookups;
 mod open;
 mod packed;
 mod packing;

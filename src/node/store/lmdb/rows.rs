@@ -13,7 +13,7 @@ use data_encoding::HEXLOWER;
 use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 
 use super::history::History;
-use super::lookups::Lookups;
+use super::packed::Lookups;
 use super::runahead::Runahead;
 use super::seal::open_value;
 use super::tables::{Dbs, Layout, Places, Stored, overlay};

@@ -13,8 +13,7 @@ use heed::{Database, RoTxn};
 use serde::{Deserialize, Serialize};
 
 use super::format2::{self, OldBlocks, Row};
-use super::lookups::Lookups;
-use super::packed::{Packed, damaged};
+use super::packed::{Lookups, Packed, damaged};
 use super::pages::Page;
 use super::read_ahead::{self, ReadAhead};
 use super::seal::load_state;

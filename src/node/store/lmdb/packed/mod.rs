@@ -8,10 +8,12 @@
 mod block;
 mod codec;
 mod group;
+mod lookups;
 mod read;
 mod recent;
 mod write;
 
+pub(super) use lookups::Lookups;
 pub(super) use read::{KEY_BYTES_MAX, Packed, carve, damaged};
-pub(super) use recent::{Recent, RecentPool};
+pub(super) use recent::RecentPool;
 pub(super) use write::Change;

@@ -9,8 +9,8 @@ use heed::{Database, MdbError, RoTxn};
 
 use super::block::{self, Slot};
 use super::group::Group;
+use super::lookups::Lookups;
 use super::recent::{Point, Span};
-use crate::store::lmdb::lookups::Lookups;
 use crate::store::lmdb::read_ahead::ReadAhead;
 use crate::store::lmdb::runahead::Runahead;
 use gaggle_engine::service::rows::{self, Table, Walk};
