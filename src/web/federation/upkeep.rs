@@ -152,7 +152,12 @@ async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
         from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
     }
     let mut next = Instant::now() + (max_age / 10).min(PASS_PAUSE_MAX);
+    // A host may have returned just before this pass, with sanctions that have not arrived yet.
+    let mut recheck = Some(Instant::now() + MERGE_WAIT);
     while Instant::now() < next && Site::of(gateway).is_some_and(|now| now.rules == site.rules) {
+        if recheck.take_if(|at| Instant::now() >= *at).is_some() {
+            sanctions::apply_to_all(&site).await?;
+        }
         sleep(PAUSE).await;
         // The other side of a partition has applied the rules that it knew.
         let before = std::mem::replace(&mut hosts, hosts_up().await);
