@@ -178,7 +178,8 @@ impl Seeder {
             let content =
                 RemoteContent { uri: uri.clone(), html: format!("<p>{text}</p>"), ..RemoteContent::default() };
             let (body, _) = Body::split(&uri, &content, usize::MAX).ok_or("a post is too long")?;
-            let remote = Some(RemotePost { key: key_of(&uri), updated: None, body, missing_parent: None });
+            let remote =
+                Some(RemotePost { key: key_of(&uri), updated: None, body, missing_parent: None, update: None });
             post.extension.federated = Some(Box::new(Federated { remote, ..Federated::default() }));
             id.request = format!("ap-{}", key_of(&uri)).parse()?;
         }

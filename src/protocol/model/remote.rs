@@ -84,12 +84,15 @@ impl Federated {
 
     /// The cluster version since which every process understands it.
     pub(super) fn since(&self) -> u16 {
-        if self.missing_parent().is_some() { limits::VERSION_14 } else { limits::VERSION_11 }
+        let has_update = self.remote.as_ref().is_some_and(|remote| remote.update.is_some());
+        if has_update || self.missing_parent().is_some() { limits::VERSION_14 } else { limits::VERSION_11 }
     }
 
-    /// Whether both are versions of a remote post, and this one is not the later one by its server's clock.
+    /// Whether both are versions of a remote post, and this one does not replace the other although it has arrived later.
     pub(super) fn is_outdated_by(&self, other: &Self) -> bool {
-        self.remote.as_ref().zip(other.remote.as_ref()).is_some_and(|(own, other)| own.updated <= other.updated)
+        self.remote.as_ref().zip(other.remote.as_ref()).is_some_and(|(own, other)| {
+            own.updated < other.updated || (own.updated == other.updated && own.update.is_none())
+        })
     }
 }
 
@@ -100,7 +103,7 @@ pub struct RemotePost {
     /// The [`key_of`] its URI.
     #[n(0)]
     pub key: UserId,
-    /// When it was last edited, by its server's clock. An edit that is not later is ignored.
+    /// When it was last edited, by its server's clock. An edit with an earlier date is ignored.
     #[n(1)]
     pub updated: Option<Wall>,
     /// Its [`RemoteContent`].
@@ -109,6 +112,10 @@ pub struct RemotePost {
     /// The [`key_of`] the URI that it replies to, if that post was not stored then. Since cluster version 14.
     #[n(3)]
     pub missing_parent: Option<UserId>,
+    /// In an edit, the [`key_of`] the id of the `Update` that brought it. Only such an edit replaces a version with the same
+    /// date. Since cluster version 14.
+    #[n(4)]
+    pub update: Option<UserId>,
 }
 
 /// A remote post as apps show it.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use url::Url;
 
 use super::accounts::{self, Remote, cut};
+use super::drafts::Via;
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
 use super::{consent, follows, moves, posts};
@@ -12,8 +13,8 @@ use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::{Classification, Report};
-use gaggle_client::v2::federation_model::{Arrival, Object, Received, Toggle};
-use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, reads};
+use gaggle_client::v2::federation_model::{Object, Received, Toggle};
+use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, key_of, reads};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};
 
 /// The result of an activity.
@@ -59,7 +60,7 @@ async fn dispatch(
                     accounts::store(fetcher, &actor).await.map(drop)
                 }
                 Document::Object(note) if note.author == activity.actor => {
-                    Box::pin(post(fetcher, sender, (&note, arrival(activity)), if_unknown)).await
+                    Box::pin(post(fetcher, sender, (&note, via(activity)), if_unknown)).await
                 }
                 _ => Ok(()),
             };
@@ -142,7 +143,7 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
     {
         let note = posts::fetch(fetcher, id).await?;
         let author = accounts::find(fetcher, &note.author).await?;
-        return post(fetcher, &author, (&note, arrival(activity)), Applied::Done).await;
+        return post(fetcher, &author, (&note, via(activity)), Applied::Done).await;
     }
     // Fetching a private post also gives "not found", so only a public post's deletion can be confirmed.
     if let Kind::Delete(object) = &activity.kind
@@ -192,15 +193,16 @@ fn id_of(site: &Site, activity: &Activity) -> String {
     activity.id.as_ref().map_or_else(|| site.client.new_request_id().into(), Url::to_string)
 }
 
-fn arrival(activity: &Activity) -> Arrival {
-    if matches!(activity.kind, Kind::Update(_)) { Arrival::Update } else { Arrival::Create }
+fn via(activity: &Activity) -> Via {
+    let key = || key_of(activity.id.as_ref().map_or("", Url::as_str));
+    if matches!(activity.kind, Kind::Update(_)) { Via::Update(key()) } else { Via::Create }
 }
 
 /// Stores a vote, or a post whose author is followed here or that refers to a local account or a stored post.
 async fn post(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
-    (note, arrival): (&Note, Arrival),
+    (note, via): (&Note, Via),
     if_unknown: Applied,
 ) -> ApiResult<()> {
     let (site, known) = (fetcher.site, posts::references(fetcher.site, note).await?);
@@ -219,7 +221,7 @@ async fn post(
     if !is_wanted || (lacks_parent && if_unknown == Applied::Unknown) {
         return Err(ApiError::not_found());
     }
-    posts::store(fetcher, author, (note, known), arrival).await
+    posts::store(fetcher, author, (note, known), via).await
 }
 
 /// The post that an activity boosts. A group announces the activities of its members.

@@ -6,12 +6,13 @@
 use url::Url;
 
 use super::accounts::{self, Remote};
+use super::drafts::Via;
 use super::fetch::Fetcher;
 use super::posts;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_client::v2::consent::{Interaction, QuoteDecision, Stamps};
-use gaggle_client::v2::federation_model::{self, Arrival, Object, Outgoing, Received};
+use gaggle_client::v2::federation_model::{self, Object, Outgoing, Received};
 use gaggle_client::v2::{Collection, Operation, PostId, RecordKey, Value, reads};
 use gaggle_federation::{Activity, Document, Kind, Reference};
 
@@ -54,7 +55,7 @@ pub(super) async fn decide(
     if let Some(mut note) = note.filter(|note| note.author == request.actor) {
         note.quote.get_or_insert_with(|| object.clone());
         let known = posts::references(site, &note).await?;
-        unless_permanent(posts::store(fetcher, sender, (&note, known), Arrival::Create).await)?;
+        unless_permanent(posts::store(fetcher, sender, (&note, known), Via::Create).await)?;
     }
     let stamp = match posts::stored(site, quoting).await?.filter(|quote| quote.author == sender.user) {
         Some(quote) => approved_quote(site, &quote)

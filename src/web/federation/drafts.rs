@@ -36,13 +36,27 @@ pub(super) struct References {
     pub(super) accounts: Vec<UserId>,
 }
 
+/// How a post has reached the site.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Via {
+    Create,
+    /// An `Update`, with the hash of its id.
+    Update(UserId),
+    Fetch,
+}
+
 /// The draft of a post, and the parts that must be stored before it.
 pub(super) fn of(
     site: &Site,
     author: &Remote,
     (note, known): (&Note, References),
-    arrival: Arrival,
+    via: Via,
 ) -> ApiResult<(RemoteDraft, Vec<BodyPart>)> {
+    let (arrival, update) = match via {
+        Via::Create => (Arrival::Create, None),
+        Via::Update(key) => (Arrival::Update, author.has_recovery().then_some(key)),
+        Via::Fetch => (Arrival::Fetch, None),
+    };
     let followers = author.actor.followers.as_deref().and_then(|url| url.parse().ok());
     let visibility = match note.audience(followers.as_ref()) {
         Audience::Public => Visibility::Public,
@@ -63,6 +77,7 @@ pub(super) fn of(
             updated: note.updated.map(Wall),
             body: Body::default(),
             missing_parent,
+            update,
         },
         text: plain_text(note, warning.as_ref().map_or("", PostText::as_str), space)
             .ok_or_else(|| unavailable("No text"))?,

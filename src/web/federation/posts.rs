@@ -6,13 +6,13 @@ use futures_util::future::join_all;
 use url::Url;
 
 use super::accounts::{self, Remote};
-use super::drafts::{self, References};
+use super::drafts::{self, References, Via};
 use super::fetch::Fetcher;
 use super::policies;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::limits;
-use gaggle_client::v2::federation_model::{Arrival, Object, Received};
+use gaggle_client::v2::federation_model::{Object, Received};
 use gaggle_client::v2::reads;
 use gaggle_client::v2::remote::remote_id;
 use gaggle_client::v2::{Collection, PostId, RecordKey, Value};
@@ -67,7 +67,7 @@ pub(super) async fn fetch(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Not
 pub(super) async fn store_fetched(fetcher: &mut Fetcher<'_>, note: &Note) -> ApiResult<PostId> {
     let author = accounts::find(fetcher, &note.author).await?;
     let references = references(fetcher.site, note).await?;
-    Box::pin(store(fetcher, &author, (note, references), Arrival::Fetch)).await?;
+    Box::pin(store(fetcher, &author, (note, references), Via::Fetch)).await?;
     stored(fetcher.site, &note.id).await?.ok_or_else(ApiError::not_found)
 }
 
@@ -76,7 +76,7 @@ pub(super) async fn store(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
     (note, mut known): (&Note, References),
-    arrival: Arrival,
+    via: Via,
 ) -> ApiResult<()> {
     let site = fetcher.site;
     check_words(site, note)?;
@@ -89,7 +89,7 @@ pub(super) async fn store(
     if fetch_mentioned(fetcher, note, &known).await || !missing.is_empty() {
         known = references(site, note).await?;
     }
-    write(fetcher, author, (note, known), arrival).await
+    write(fetcher, author, (note, known), via).await
 }
 
 /// Stores the post at a gap in a thread, and as many of its ancestors as a thread can show.
@@ -129,7 +129,7 @@ async fn write_fetched(fetcher: &mut Fetcher<'_>, notes: &[Note]) -> ApiResult<(
         if check_words(site, note).is_ok()
             && let Ok(author) = accounts::find(fetcher, &note.author).await
         {
-            unless_permanent(write(fetcher, &author, (note, references(site, note).await?), Arrival::Fetch).await)?;
+            unless_permanent(write(fetcher, &author, (note, references(site, note).await?), Via::Fetch).await)?;
         }
     }
     Ok(())
@@ -194,7 +194,7 @@ async fn write(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
     (note, known): (&Note, References),
-    arrival: Arrival,
+    via: Via,
 ) -> ApiResult<()> {
     if author.state.is_suspended {
         return Err(ApiError::unprocessable("The author of this post is suspended"));
@@ -202,7 +202,7 @@ async fn write(
     if let Some(quoted) = known.quote.as_ref().filter(|_| author.has_full_federation()) {
         Box::pin(policies::verify_stamp(fetcher, author, note, quoted)).await?;
     }
-    let (draft, parts) = drafts::of(fetcher.site, author, (note, known), arrival)?;
+    let (draft, parts) = drafts::of(fetcher.site, author, (note, known), via)?;
     accounts::store_parts(&author.client, parts).await?;
     Ok(author.client.receive(Received::Post(Box::new(draft))).await?)
 }

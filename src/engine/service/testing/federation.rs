@@ -74,7 +74,13 @@ impl Remote<'_> {
     /// A public post whose URI has this path.
     pub(crate) fn note(self, path: &str, words: &str) -> RemoteDraft {
         let mut draft = RemoteDraft {
-            post: RemotePost { key: UserId::NOBODY, updated: None, body: Body::default(), missing_parent: None },
+            post: RemotePost {
+                key: UserId::NOBODY,
+                updated: None,
+                body: Body::default(),
+                missing_parent: None,
+                update: None,
+            },
             text: text(words),
             presentation: Presentation::default(),
             visibility: Visibility::Public,

@@ -12,6 +12,7 @@
 //! | [`reads`] | what gateways need to send, verify and serve |
 //! | [`arrivals`] | distinguishes a retried activity from a new one with the same id |
 //! | [`settle`] | makes likes, boosts, follows, blocks and votes agree with activities that arrive in any order |
+//! | [`versions`] | orders the versions of a remote post |
 //! | [`merges`] | corrects other servers after two hosts have acted concurrently |
 //! | `corrections` | writes records that no request has caused, and defers them during a snapshot |
 //! | [`orphans`], [`missing`] | joins replies to parents that arrive later; hides posts that their server does not find |
@@ -37,6 +38,7 @@ pub(crate) mod reads;
 pub(crate) mod restoration;
 pub(crate) mod settle;
 pub(crate) mod size;
+pub(crate) mod versions;
 
 #[cfg(test)]
 mod tests;

@@ -56,7 +56,9 @@ fn connect(commit: &mut Commit<'_, Payload>, id: &PostId, parent: Option<PostId>
     let (rows, view) = (&commit.rows, View::of_all(&commit.rows));
     let base = || remote::site_url(rows).unwrap_or_default();
     let awaited = || {
-        let uri = post.is_orphan().then(|| remote::content(rows, id.author, &post))??.parent?;
+        // An edit from a host that had the parent does not say that it is missing.
+        let may_lack_parent = post.is_orphan() || (post.reply_to.is_none() && post.cause.revised);
+        let uri = may_lack_parent.then(|| remote::content(rows, id.author, &post))??.parent?;
         reads::lookup(view, &base(), &uri)?.into_post()
     };
     let parent = parent.or_else(awaited).filter(|_| post.reply_to.is_none());

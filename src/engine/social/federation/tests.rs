@@ -12,7 +12,7 @@ use crate::service::commit::Write;
 use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, mark, reply, text};
 use crate::service::testing::federation::{
     BASE, DAY, EVE, FAY, NOW, Remote, connected, connected_at_13, current, expire, indexed, parse, rows_of_version_11,
-    site, snapshot_parts,
+    site, snapshot_parts, upgraded,
 };
 use crate::service::testing::host::{Host, key, refused, user};
 use crate::social::counts;
@@ -22,13 +22,13 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{
-    Activity, Arrival, FederationQuery, Outgoing, Received, RemoteDraft, ServerId, Toggle, account_uri,
+    Activity, FederationQuery, Outgoing, Received, RemoteDraft, ServerId, Toggle, account_uri,
 };
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key};
-use gaggle_protocol::model::remote::{Body, Federated, RemoteContent, RemoteProfile, RemoteState, RemoteTally};
+use gaggle_protocol::model::remote::{Body, Federated, RemoteContent, RemoteProfile, RemoteTally};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::export::ExportCursor;
 use gaggle_protocol::model::requests::operation::Operation;
@@ -175,33 +175,8 @@ fn a_late_repeat_of_an_undone_follow_does_not_replace_the_next_request() {
 }
 
 #[test]
-fn an_update_without_a_date_is_an_edit_if_it_shows_something_new() {
-    let mut host = connected_at_13();
-    let mut arrive = |arrival, words: &str, updated, url: Option<&str>| {
-        let mut draft = RemoteDraft { state: Some((RemoteState::default(), arrival)), ..EVE.note("1", words) };
-        draft.post.updated = updated;
-        let post = host.store_with(EVE, draft, &RemoteContent { url: url.map(Into::into), ..EVE.content("1", words) });
-        let view = host.view(ANN, &post).unwrap();
-        (view.details.remote().unwrap().html.clone(), view.edited_at().is_some())
-    };
-    assert_eq!(arrive(Arrival::Create, "first", None, None), ("first".into(), false));
-    // So Mastodon sends the counts of a poll.
-    assert_eq!(arrive(Arrival::Update, "first", None, Some("https://eve.example/page")), ("first".into(), false));
-    for (arrival, words, updated, shown) in [
-        (Arrival::Update, "second", None, "second"),
-        (Arrival::Update, "third", None, "third"),
-        (Arrival::Update, "second", None, "third"),
-        (Arrival::Create, "late", None, "third"),
-        (Arrival::Update, "dated", Some(Wall(NOW)), "dated"),
-        (Arrival::Update, "undated", None, "dated"),
-    ] {
-        assert_eq!(arrive(arrival, words, updated, None), (shown.into(), true));
-    }
-}
-
-#[test]
 fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
-    let mut host = connected();
+    let mut host = upgraded(connected());
     let names = Vec::from_iter((0..limits::POST_RECIPIENTS_MAX).map(|number| format!("u{number}")));
     names.iter().for_each(|name| host.meet(Remote(name)));
     let [parent, quote] = ["p", "q"].map(|letter| {
@@ -221,7 +196,7 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
             draft.presentation.warning = Some(text(&"語".repeat(100)));
             (draft.visibility, draft.poll, draft.backdated) = (visibility, Some(poll.clone()), Some(Wall(NOW - DAY)));
             (draft.parent, draft.quote) = (Some(parent.clone()), Some(quote.clone()));
-            draft.post.updated = Some(Wall(NOW + version));
+            (draft.post.updated, draft.post.update) = (Some(Wall(NOW + version)), Some(EVE.id()));
             draft.mentions = names.iter().map(|name| Remote(name).id()).collect();
             draft.mentions.retain(|_| version > 0 || visibility == Visibility::Direct);
             let content = EVE.content(path, &"x".repeat(limits::REMOTE_PARTS_MAX * limits::REMOTE_PART_BYTES - 100));

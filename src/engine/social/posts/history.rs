@@ -20,7 +20,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     // Only the request row of an edited post has its first version.
     let Some(Payload::Post(first)) = row.payload.clone() else { return respond(vec![current]) };
     let mut versions = vec![(first, None)];
-    let edits = row.distinct_revisions().filter(|revision| !revision.change.is_late_parent());
+    let edits = posts::edits_among(&row, row.distinct_revisions());
     for revision in edits.filter(|revision| view.upto.holds(revision.entry.id())) {
         let next = versions.last().map(|(post, _)| post.clone().revised(&revision.change));
         versions.extend(next.map(|post| (post, Some(revision.entry.hlc))));

@@ -42,11 +42,11 @@ pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revis
 
 /// The entry since which the post says what an edit would make it say.
 ///
-/// An import stores every edit. So does a host that is cut off, because the post may differ elsewhere; but only up to half
-/// of the limit, so that a script that repeats one text leaves capacity for real edits.
+/// An import stores every edit, and the inbox omits repeats itself. A host that is cut off stores every edit because the post
+/// may differ elsewhere; but only up to half of the limit, so that a script that repeats one text leaves capacity for real edits.
 fn unchanged_since(cx: Context<'_>, row: RequestRow<Payload>, change: &Change) -> Option<Carrier> {
     let may_differ = cx.rules.is_cut_off && row.revisions.len() < limits::POST_EDITS_MAX / 2;
-    if may_differ || cx.is_import() || change.is_delete() {
+    if may_differ || cx.is_import() || cx.is_remote() || change.is_delete() {
         return None;
     }
     let row = row.with_payload(cx.rows, cx.user);
@@ -78,7 +78,9 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
         (change.parent, change.federated) = (before.reply_to.filter(|_| is_upgraded), None);
     } else {
         check_repeats(cx, id, &row, &change)?;
-        publish::check_thread(cx, post)?;
+        if !(row.revisions.is_empty() && posts::restates_first(&row, &change)) {
+            publish::check_thread(cx, post)?;
+        }
         let mut after = before.clone().revised(&change);
         after.extension.federated = after.extension.federated.or(requested.map(|_| Box::default()));
         change.federated = federated::of_edit(cx, &after, requested)?;

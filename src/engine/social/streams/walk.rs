@@ -85,6 +85,7 @@ impl<'a> Walk<'a> {
             Payload::Record(record) => self.pass_record(entry, record),
             Payload::Revision(Revision { post, change, .. }) => match posts::request(self.view.rows, post) {
                 Some(row) if change.is_delete() => self.pass_delete(entry, post, &row),
+                Some(row) if row.revisions.iter().all(|known| posts::restates_first(&row, &known.change)) => 0,
                 Some(row) => self.pass_edit(entry, post, &row) + self.pass_added_mentions(entry, post, change),
                 None => 0,
             },

@@ -14,6 +14,7 @@ use gaggle_base::id::{Hashtag, PostText, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{Audience, Change, Post, PostExtension, PostId, Presentation};
 use gaggle_protocol::model::remote::Federated;
 use gaggle_protocol::model::tagged;
@@ -155,8 +156,32 @@ pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
 
 /// The timestamp of a post's latest edit.
 pub(crate) fn last_edit(rows: &dyn Rows, post: &PostId) -> Option<Hlc> {
-    let edits = request(rows, post)?.revisions.into_iter().filter(|known| !known.change.is_late_parent());
-    edits.map(|known| known.entry.hlc).max()
+    let row = request(rows, post)?;
+    edits_among(&row, row.revisions.iter()).map(|known| known.entry.hlc).max()
+}
+
+/// Those of a post's revisions that readers see as edits. The oldest must come first.
+pub(crate) fn edits_among<'a>(
+    row: &'a RequestRow<Payload>,
+    revisions: impl Iterator<Item = &'a KnownRevision<Change>>,
+) -> impl Iterator<Item = &'a KnownRevision<Change>> {
+    revisions.filter(|known| !known.change.is_late_parent()).skip_while(|known| restates_first(row, &known.change))
+}
+
+/// Whether a change says what the first stored version of a remote post does. A post that arrives already edited gets such
+/// a revision, which becomes an edit if a merge brings an earlier version.
+pub(crate) fn restates_first(row: &RequestRow<Payload>, change: &Change) -> bool {
+    fn options(poll: Option<&Poll>) -> &[String] {
+        poll.map_or(&[], |poll| &poll.options)
+    }
+    let Some(Payload::Post(first)) = &row.payload else { return false };
+    let [Some(old), Some(new)] =
+        [&first.extension.federated, &change.federated].map(|one| one.as_ref()?.remote.as_ref())
+    else {
+        return false;
+    };
+    (old.updated, &old.body, &first.presentation) == (new.updated, &new.body, &change.presentation)
+        && options(first.extension.poll.as_deref()) == options(change.poll.as_deref())
 }
 
 /// What a deleted post replied to, if its delete recorded that.

@@ -47,7 +47,7 @@ pub(crate) fn profile(rows: &dyn Rows, user: UserId) -> Option<RemoteProfile> {
 }
 
 /// Decodes a body of an account's post or profile.
-fn assemble<T: for<'a> Decode<'a, ()>>(rows: &dyn Rows, owner: UserId, body: &Body) -> Option<T> {
+pub(crate) fn assemble<T: for<'a> Decode<'a, ()>>(rows: &dyn Rows, owner: UserId, body: &Body) -> Option<T> {
     let mut bytes = body.head.clone();
     for key in &body.parts {
         bytes.extend_from_slice(&value(rows, owner, Collection::RemotePart, &RecordKey::Id(*key)).get::<ByteVec>()?);

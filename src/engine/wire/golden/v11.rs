@@ -42,7 +42,7 @@ fn body() -> Body {
 }
 
 fn remote_post() -> RemotePost {
-    RemotePost { key: user(), updated: Some(Wall(5)), body: body(), missing_parent: None }
+    RemotePost { key: user(), updated: Some(Wall(5)), body: body(), missing_parent: None, update: None }
 }
 
 fn emojis() -> Vec<RemoteEmoji> {

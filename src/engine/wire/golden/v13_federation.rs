@@ -38,7 +38,7 @@ fn received() -> Vec<Received> {
     };
     let rules = [Interaction::Like, Interaction::Reply, Interaction::Boost, Interaction::Quote].map(rule).into();
     let draft = RemoteDraft {
-        post: RemotePost { key: USER, updated: None, body: Body::default(), missing_parent: None },
+        post: RemotePost { key: USER, updated: None, body: Body::default(), missing_parent: None, update: None },
         text: "t".parse().unwrap(),
         presentation: Presentation::default(),
         visibility: Visibility::Public,

@@ -19,7 +19,7 @@ fn the_inbox_in_version_14_has_its_golden_bytes() {
         suspended_at_origin: Some(true),
         unconfirmed: None,
     };
-    let post = RemotePost { key: user, updated: None, body: Body::default(), missing_parent: Some(user) };
+    let post = RemotePost { key: user, updated: None, body: Body::default(), missing_parent: Some(user), update: None };
     let samples = vec![
         sample("Received.Missing", Value::of(&Received::Missing("u".into()))),
         sample("Query.RemoteAccount", Value::of(&FederationQuery::RemoteAccount(user))),
@@ -27,6 +27,7 @@ fn the_inbox_in_version_14_has_its_golden_bytes() {
         sample("RemotePost", Value::of(&post)),
         sample("RemoteContent", Value::of(&RemoteContent { parent: Some("u".into()), ..RemoteContent::default() })),
         sample("RemoteAccount", Value::of(&account)),
+        sample("RemotePost.update", Value::of(&RemotePost { missing_parent: None, update: Some(user), ..post })),
     ];
     check("wire-14-inbox.txt", samples);
 }

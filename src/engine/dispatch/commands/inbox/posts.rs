@@ -6,6 +6,7 @@ use super::steps::{Sender, name, remove_parts, update};
 use crate::replica::payload::KnownRevision;
 use crate::social::counts::Counter;
 use crate::social::federation::expiry;
+use crate::social::federation::versions::Incoming;
 use crate::social::polls;
 use crate::social::tables::{names, posts, remote};
 use gaggle_base::build;
@@ -16,7 +17,6 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Arrival, RemoteDraft};
-use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::{Poll, Vote};
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision};
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
@@ -38,47 +38,19 @@ fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
 }
 
 pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
-    let (id, mut draft) = (post_id(sender, draft.post.key), draft.clone());
-    let stored = remote::federated(sender.view.rows, &id).and_then(|federated| federated.remote);
-    if let Some((state, arrival)) = draft.state.take() {
-        // Some servers date their edits in whole seconds, and some not at all. Each further edit with the same date is
-        // stored a microsecond later.
-        let latest = stored.as_ref().and_then(|stored| stored.updated);
-        let [last, own] = [latest, draft.post.updated].map(|date| date.map_or(0, |date| date.0));
-        let is_same_date = last.checked_sub(own).is_some_and(|lead| lead <= limits::POST_EDITS_MAX as u64);
-        if arrival == Arrival::Update && is_same_date && stored.is_some() && !is_known_version(sender, &id, &draft) {
-            draft.post.updated = Some(Wall(last + 1));
-        }
-        if arrival != Arrival::Create || stored.is_none() {
-            update(sender, plan, Collection::Remove, RecordKey::Post(id.clone()), Value::Off);
-        }
+    let (rows, id) = (sender.view.rows, post_id(sender, draft.post.key));
+    let incoming = Incoming { rows, post: &id, draft };
+    if let Some((state, arrival)) = &draft.state {
+        let stored = remote::federated(rows, &id).and_then(|federated| federated.remote);
         // A `Create` of a stored post is a retry, with the counts and the policy of its first attempt.
-        if stored.is_none() || (arrival != Arrival::Create && (is_same_date || draft.post.updated >= latest)) {
-            store_state(sender, plan, &id, state);
+        if *arrival != Arrival::Create || stored.is_none() {
+            update(sender, plan, Collection::Remove, RecordKey::Post(id.clone()), Value::Off);
+            if stored.is_none_or(|stored| !incoming.is_older_than(&stored)) {
+                store_state(sender, plan, &id, state.clone());
+            }
         }
     }
-    store_version(sender, plan, id, &draft);
-}
-
-fn is_known_version(sender: Sender<'_>, id: &PostId, draft: &RemoteDraft) -> bool {
-    let rows = sender.view.rows;
-    let Some(row) = posts::request(rows, id).map(|row| row.with_payload(rows, id.author)) else { return false };
-    let Some(Payload::Post(first)) = &row.payload else { return false };
-    let edits = row.revisions.iter().map(|known| (&known.change.federated, &known.change.presentation));
-    // Servers also send an update without a date if only counts have changed, and may then render the post differently.
-    let looks = |post: &RemotePost| {
-        let federated = Federated { remote: Some(post.clone()), ..Federated::default() };
-        let content = remote::view(rows, id, &federated).remote.unwrap_or_default();
-        (Vec::from_iter(content.texts()), content.media.len())
-    };
-    let undated = draft.post.updated.is_none().then(|| looks(&draft.post));
-    let is_same =
-        |one: &RemotePost| one.body == draft.post.body || undated.as_ref().is_some_and(|own| *own == looks(one));
-    edits.chain([(&first.extension.federated, &first.presentation)]).any(|(federated, presentation)| {
-        let remote = federated.as_ref().and_then(|federated| federated.remote.as_ref());
-        remote.is_some_and(|one| is_same(one) && one.updated >= draft.post.updated)
-            && presentation.as_deref() == Some(&draft.presentation)
-    })
+    store_version(sender, plan, incoming);
 }
 
 /// A count that the document omits keeps its last value.
@@ -98,17 +70,21 @@ fn store_state(sender: Sender<'_>, plan: &mut Plan, id: &PostId, state: RemoteSt
     }
 }
 
-fn store_version(sender: Sender<'_>, plan: &mut Plan, id: PostId, draft: &RemoteDraft) {
-    let rows = sender.view.rows;
+fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
+    let (Incoming { rows, draft, .. }, id) = (incoming, incoming.post.clone());
     let (mentions, presentation) = (mentions(sender, draft), Some(Box::new(draft.presentation.clone())));
     let federated =
-        |fetched| Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(draft.post.clone()), fetched }));
-    let edit = |plan: &mut Plan, poll, fetched| {
-        let (text, presentation, federated) = (Some(draft.text.clone()), presentation.clone(), federated(fetched));
+        |remote, fetched| Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(remote), fetched }));
+    let edit = |plan: &mut Plan, poll: Option<Box<Poll>>, federated| {
+        // An empty poll removes that of an earlier version, which only another host may know.
+        let (text, presentation, poll) =
+            (Some(draft.text.clone()), presentation.clone(), Some(poll.unwrap_or_default()));
         let change = build!(Change { text, presentation, poll, federated, ..Change::default() });
-        let version = key_of([&draft.post.key.0[..], &draft.post.updated.unwrap_or(Wall(0)).0.to_be_bytes()].concat());
-        let op = Operation::Revision(Revision::from_parts(id.clone(), change));
-        plan.push_as(derived_id("edit", version), op, Condition::Always);
+        plan.push_as(
+            incoming.edit_id(),
+            Operation::Revision(Revision::from_parts(id.clone(), change)),
+            Condition::Always,
+        );
     };
     // The acknowledgement of a repeat waits for the replicas of the first attempt.
     plan.omitted.push(id.request.clone());
@@ -123,24 +99,20 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, id: PostId, draft: &Remote
             to: mentions.iter().filter(|_| draft.visibility.is_restricted()).copied().map(name).collect(),
             poll: poll.clone(),
             quote: draft.quote.clone(),
-            federated: federated(fetched),
+            federated: federated(RemotePost { update: None, ..draft.post.clone() }, fetched),
             ..NewPost::new(draft.text.clone())
         });
         plan.push_as(id.request.clone(), Operation::Post(post), Condition::Always);
-        // An unreachable host may have stored an earlier version, whose entry would replace this one.
-        if sender.is_cut_off && draft.post.updated.is_some() {
-            edit(plan, poll, fetched);
+        // Another host may have just stored an earlier version. A merge keeps only the first post, but all edits.
+        if draft.post.updated.is_some() || draft.post.update.is_some() {
+            edit(plan, poll, federated(draft.post.clone(), fetched));
         }
     } else if let Some(((at, _), stored)) = posts::find(rows, &id).zip(remote::federated(rows, &id)) {
-        if draft.post.updated <= stored.remote.and_then(|stored| stored.updated) {
+        if let Some(version) = stored.remote.and_then(|stored| incoming.successor_of(&stored)) {
+            edit(plan, poll(draft, at.hlc.wall()), federated(version, stored.fetched));
+        } else {
             let used = remote::parts_of(rows, &id);
             remove_parts(plan, draft.post.body.parts.iter().copied().filter(|key| !used.contains(key)));
-        } else {
-            edit(
-                plan,
-                poll(draft, at.hlc.wall()).or_else(|| polls::find(rows, &id).map(|_| Box::default())),
-                stored.fetched,
-            );
         }
     } else {
         return remove_parts(plan, draft.post.body.parts.iter().copied());

@@ -41,8 +41,6 @@ enum Mutant {
     BareUndoIgnored,
     /// The version of a post that arrives last wins.
     ArrivalOrder,
-    /// A host in a partition behaves as if it could reach all others.
-    NeverCutOff,
     /// An id that has arrived before always counts as a retry.
     KnownIdIgnored,
 }
@@ -180,9 +178,11 @@ impl World {
             self.replicate();
         }
         let (at, skew) = (to_usize(self.roll(HOSTS as u64)), self.roll(5_000));
+        // A host notices a partition only after a while.
+        let has_noticed = self.roll(2) == 0;
         let (host, is_split) = (&mut self.hosts[at], self.sides != [0; HOSTS]);
         host.wall = Wall(host.wall.0.max(NOW + number * 1_000 + skew));
-        host.rules.is_cut_off = is_split && self.mutant != Some(Mutant::NeverCutOff);
+        host.rules.is_cut_off = is_split && has_noticed;
         match (self.mutant, &mut received) {
             (Some(Mutant::FreshIds), Received::Post(draft)) => draft.post.key = key_of(number.to_be_bytes()),
             (Some(Mutant::ArrivalOrder), Received::Post(draft)) => draft.post.updated = Some(Wall(number)),
@@ -243,8 +243,8 @@ fn each_activity_has_one_effect_in_any_order_and_partition() {
 #[test]
 fn the_simulation_catches_its_mutants() {
     use Mutant::*;
-    let mutants = [FreshIds, EarlyDeleteIgnored, UnrelatedUndo, BareUndoIgnored, ArrivalOrder, NeverCutOff];
-    for mutant in mutants.into_iter().chain([KnownIdIgnored]) {
+    let mutants = [FreshIds, EarlyDeleteIgnored, UnrelatedUndo, BareUndoIgnored, ArrivalOrder, KnownIdIgnored];
+    for mutant in mutants {
         let caught = (0..SEEDS).find(|seed| simulate(*seed, Some(mutant)).is_err());
         println!("{mutant:?}: seed {caught:?}");
         assert!(caught.is_some(), "{mutant:?} survives");

@@ -1,7 +1,7 @@
 //! Replies that arrive before their parents.
 
 use crate::service::testing::club::{ANN, merge, text};
-use crate::service::testing::federation::{BASE, EVE, FAY, Remote, connected, current, upgraded};
+use crate::service::testing::federation::{BASE, EVE, FAY, HOUR, Remote, connected, current, upgraded};
 use crate::service::testing::host::{Host, user};
 use crate::social::counts;
 use gaggle_base::build;
@@ -38,6 +38,19 @@ fn a_reply_joins_its_parent_from_the_other_side_of_a_partition() {
         assert_eq!(host.view(ANN, &root).unwrap().details.replies, 1);
         assert_eq!(counts::verify(&host.rows), Some(Vec::new()));
     }
+}
+
+#[test]
+fn a_reply_keeps_the_parent_that_only_the_host_with_its_edit_had() {
+    let [mut one, mut other] = two_hosts();
+    let reply = orphan(&mut one, FAY, "reply", &EVE.url("root"));
+    other.wall.0 += HOUR;
+    let (root, mut draft) = (other.store(EVE, "root", |_| {}), FAY.note("reply", "edited"));
+    (draft.parent, draft.post.updated) = (Some(root.clone()), Some(other.wall));
+    other.store_with(FAY, draft, &RemoteContent { parent: Some(EVE.url("root")), ..FAY.content("reply", "edited") });
+    other.pull(&one);
+    merge(&mut one, &mut other);
+    assert_eq!((parent(&one, &reply), one.view(ANN, &reply).unwrap().text.as_str()), (Some(root), "edited"));
 }
 
 #[test]

@@ -1,0 +1,181 @@
+//! The versions of one remote post, at one host and at two that do not know that they are apart.
+
+use crate::service::testing::club::{ANN, merge, text};
+use crate::service::testing::federation::{EVE, HOUR, NOW, connected_at_13, current, upgraded};
+use crate::service::testing::host::{Host, user};
+use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Arrival, RemoteDraft, remote_post_id};
+use gaggle_protocol::model::posts::poll::Poll;
+use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
+use gaggle_protocol::model::record::{Value, key_of};
+use gaggle_protocol::model::remote::{RemoteContent, RemoteMedia, RemoteState, RemoteTally};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::response::StreamEvent;
+
+/// A version of Eve's post on its way.
+#[derive(Clone)]
+struct Sent {
+    draft: RemoteDraft,
+    content: RemoteContent,
+}
+
+fn sent(arrival: Arrival, words: &str) -> Sent {
+    let (state, mentions) = (Some((RemoteState::default(), arrival)), vec![user(ANN)]);
+    Sent { draft: RemoteDraft { state, mentions, ..EVE.note("1", words) }, content: EVE.content("1", words) }
+}
+
+fn create(words: &str) -> Sent {
+    sent(Arrival::Create, words)
+}
+
+fn update(activity: u8, words: &str) -> Sent {
+    let mut update = sent(Arrival::Update, words);
+    update.draft.post.update = Some(key_of([activity]));
+    update
+}
+
+impl Sent {
+    fn dated(mut self, second: u64) -> Self {
+        self.draft.post.updated = Some(Wall(NOW + second * 1_000_000));
+        self
+    }
+
+    fn with_poll(mut self, option: &str) -> Self {
+        self.draft.poll = Some((Poll::new(&[option.into(), "no".into()], 600), None, RemoteTally::default()));
+        self
+    }
+
+    fn with_file(mut self, path: &str) -> Self {
+        self.content.media = vec![RemoteMedia { url: EVE.url(path), ..RemoteMedia::default() }];
+        self
+    }
+
+    fn arrive(self, host: &mut Host) {
+        host.store_with(EVE, self.draft, &self.content);
+    }
+}
+
+fn post() -> PostId {
+    remote_post_id(EVE.id(), &EVE.url("1"))
+}
+
+/// The texts of the post's versions. The post must show the last, and be marked as edited if there are several.
+#[track_caller]
+fn history(host: &Host) -> Vec<String> {
+    let (view, all) = (host.view(ANN, &post()).unwrap(), host.sees(ANN, Timeline::Versions(post())));
+    assert_eq!((Some(&view.text), view.edited_at().is_some()), (all.last(), all.len() > 1));
+    all
+}
+
+#[track_caller]
+fn history_after(all: impl IntoIterator<Item = Sent>) -> Vec<String> {
+    let mut host = upgraded(connected_at_13());
+    all.into_iter().for_each(|version| version.arrive(&mut host));
+    history(&host)
+}
+
+/// Lets the versions arrive in this order, in each possible division between two hosts. Returns the merged hosts.
+fn in_every_partition(all: &[Sent], visibility: Visibility) -> impl Iterator<Item = Host> {
+    (0..1 << all.len()).map(move |sides: usize| {
+        let first = connected_at_13();
+        let mut hosts = [current("b", Some(&first)), first].map(upgraded);
+        for (index, mut version) in all.iter().cloned().enumerate() {
+            hosts.iter_mut().for_each(|host| host.wall.0 += HOUR);
+            version.draft.visibility = visibility;
+            version.arrive(&mut hosts[(sides >> index) & 1]);
+        }
+        let [mut one, mut other] = hosts;
+        merge(&mut one, &mut other);
+        one
+    })
+}
+
+#[test]
+fn the_last_version_wins_whichever_hosts_get_the_versions() {
+    let cases = [
+        vec![create("a"), update(1, "last").dated(1)],
+        vec![create("a"), create("last").dated(1)],
+        vec![create("a"), sent(Arrival::Fetch, "last").dated(1)],
+        vec![create("a").with_poll("yes"), update(1, "last").dated(1)],
+        vec![update(2, "last").dated(2), create("a"), update(1, "b").dated(1)],
+        vec![create("a"), update(1, "b").dated(1), update(1, "last").dated(1), update(1, "b").dated(1)],
+        vec![create("a"), update(1, "b"), update(2, "c"), update(3, "last")],
+        vec![create("a"), update(1, "b"), update(2, "last"), update(1, "b")],
+    ];
+    for (case, all) in cases.iter().enumerate() {
+        for visibility in [Visibility::Public, Visibility::Private] {
+            for (sides, host) in in_every_partition(all, visibility).enumerate() {
+                let view = host.view(ANN, &post()).unwrap();
+                assert_eq!((view.text.as_str(), view.details.poll), ("last", None), "case {case}, sides {sides:b}");
+                assert_eq!(host.notifiers(ANN).len(), 2, "Eve's follow and one mention");
+            }
+        }
+    }
+}
+
+#[test]
+fn an_edit_that_two_hosts_get_is_one_version() {
+    let all = [create("a"), sent(Arrival::Fetch, "b").dated(1), update(1, "b").dated(1)];
+    in_every_partition(&all, Visibility::Public).for_each(|host| assert_eq!(history(&host), ["a", "b"]));
+}
+
+#[test]
+fn a_post_that_arrives_edited_is_one_version_and_one_event() {
+    for version in [create("a").dated(1), update(1, "a").dated(1), update(1, "a").with_poll("yes")] {
+        let mut host = upgraded(connected_at_13());
+        let since = host.store_state().vector;
+        version.arrive(&mut host);
+        assert_eq!(history(&host), ["a"]);
+        let events = host.events(ANN, Scope::All, StreamKind::By(EVE.handle()), &since);
+        assert!(matches!(events[..], [StreamEvent::Post(_)]), "{events:?}");
+    }
+}
+
+#[test]
+fn a_post_that_may_not_be_edited_here_can_arrive_edited() {
+    let mut host = upgraded(connected_at_13());
+    let root = host.publish(ANN, NewPost::new(text("root")));
+    let mut version = create("a").dated(1);
+    version.draft.parent = Some(host.store(EVE, "reply", |draft| draft.parent = Some(root)));
+    host.run(ANN, Operation::set_account(Collection::Block, EVE.handle(), Value::On));
+    version.arrive(&mut host);
+    assert!(host.lookup(&EVE.url("1")).is_some());
+}
+
+#[test]
+fn only_a_new_activity_returns_to_an_earlier_text() {
+    let all = [create("a"), update(1, "b"), update(2, "a"), update(1, "b"), update(3, "a"), update(4, "b")];
+    assert_eq!(history_after(all[..5].to_vec()), ["a", "b", "a"]);
+    assert_eq!(history_after(all), ["a", "b", "a", "b"]);
+}
+
+#[test]
+fn the_counts_of_a_poll_are_no_edit_even_if_they_are_late() {
+    let all = [create("a"), update(1, "a"), update(3, "b"), update(2, "a")];
+    assert_eq!(history_after(all.map(|version| version.with_poll("yes"))), ["a", "b"]);
+}
+
+#[test]
+fn an_update_without_a_date_can_replace_a_file_or_an_option() {
+    let first = || create("a").with_file("1.png?signature=1");
+    assert_eq!(history_after([first(), update(1, "a").with_file("1.png?signature=2")]).len(), 1);
+    assert_eq!(history_after([first(), update(1, "a").with_file("2.png")]).len(), 2);
+    assert_eq!(history_after([create("a").with_poll("yes"), update(1, "a").with_poll("maybe")]).len(), 2);
+}
+
+#[test]
+fn an_update_without_a_date_is_an_edit_before_and_after_the_upgrade() {
+    let (mut host, old) = (connected_at_13(), |words| sent(Arrival::Update, words));
+    let mut rendered_again = old("a");
+    rendered_again.content.url = Some(EVE.url("page"));
+    for version in [create("a"), rendered_again, old("b"), old("c"), old("b"), create("late")] {
+        version.arrive(&mut host);
+    }
+    let mut host = upgraded(host);
+    for version in [update(1, "d"), update(2, "dated").dated(1), update(3, "undated")] {
+        version.arrive(&mut host);
+    }
+    assert_eq!(history(&host), ["a", "b", "c", "d", "dated"]);
+}
