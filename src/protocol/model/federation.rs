@@ -461,12 +461,15 @@ pub enum FederationQuery {
     /// The quote that an account has approved with this stamp: `Option<PostId>`.
     #[n(11)]
     Stamped(#[n(0)] UserId, #[n(1)] String),
-    /// `Option<RemoteAccount>`. This query and the next are new in version 14.
+    /// `Option<RemoteAccount>`. This query and the next two are new in version 14.
     #[n(12)]
     RemoteAccount(#[n(0)] UserId),
     /// The missing remote posts whose next fetch is due between two times: `Vec<PostId>`.
     #[n(13)]
     MissingPosts(#[n(0)] Wall, #[n(1)] Wall),
+    /// Whether this host has a federated or deleted post, and this account may know of it: `bool`.
+    #[n(14)]
+    KnowsPost(#[n(0)] UserId, #[n(1)] PostId),
     /// Like `Inboxes`, with those that wait for the end of a block: `Page<Recipient>`. Version 14, as are the next two.
     #[n(20)]
     Recipients(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),

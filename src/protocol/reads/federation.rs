@@ -64,6 +64,11 @@ pub fn post(reader: UserId, post: PostId) -> Read<Option<PostView>> {
     Read::new(Query::Federation(FederationQuery::Post(reader, post)), decoder!(Posts { mut posts, .. } => posts.pop()))
 }
 
+/// Whether the host has a federated or deleted post, and `reader` may know of it.
+pub fn knows_post(reader: UserId, post: PostId) -> Read<bool> {
+    Read::tagged(Query::Federation(FederationQuery::KnowsPost(reader, post)))
+}
+
 /// The URL of a file of a remote post or profile, by the hash of that URL.
 pub fn media(owner: Object, key: UserId) -> Read<Option<String>> {
     Read::tagged(Query::Federation(FederationQuery::Media(owner, key)))

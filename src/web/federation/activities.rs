@@ -26,16 +26,25 @@ pub(super) enum Applied {
     Unknown,
 }
 
-/// Applies an activity that its actor has signed, and returns `if_unknown` if it refers to something that this host
-/// does not know. With `Done`, a reply is stored even if its local parent is missing.
+/// How much this host has of the other hosts' writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Knowledge {
+    /// It has not compared them, or is cut off from most hosts. Only then does a reply wait for its local parent.
+    Unchecked,
+    /// A host is down or lags. Every post is stored, because a user of that host may follow its author.
+    Partial,
+    Complete,
+}
+
+/// Applies an activity that its actor has signed.
 pub(super) async fn apply(
     fetcher: &mut Fetcher<'_>,
     sender: &Remote,
     activity: &Activity,
-    if_unknown: Applied,
+    knowledge: Knowledge,
 ) -> ApiResult<Applied> {
-    match dispatch(fetcher, sender, activity, if_unknown).await {
-        Err(error) if error.is_not_found() => Ok(if_unknown),
+    match dispatch(fetcher, sender, activity, knowledge).await {
+        Err(error) if error.is_not_found() => Ok(Applied::Unknown),
         result => unless_permanent(result).map(|_| Applied::Done),
     }
 }
@@ -45,7 +54,7 @@ async fn dispatch(
     fetcher: &mut Fetcher<'_>,
     sender: &Remote,
     activity: &Activity,
-    if_unknown: Applied,
+    knowledge: Knowledge,
 ) -> ApiResult<()> {
     let site = fetcher.site;
     let received = match &activity.kind {
@@ -60,7 +69,7 @@ async fn dispatch(
                     accounts::store(fetcher, &actor).await.map(drop)
                 }
                 Document::Object(note) if note.author == activity.actor => {
-                    Box::pin(post(fetcher, sender, (&note, via(activity)), if_unknown)).await
+                    Box::pin(post(fetcher, sender, (&note, via(activity)), knowledge)).await
                 }
                 _ => Ok(()),
             };
@@ -84,7 +93,7 @@ async fn dispatch(
         Kind::Accept(object) | Kind::Reject(object) if follower(site, object).is_none() => {
             return consent::apply_response(site, sender, activity, object).await;
         }
-        Kind::Accept(follow) => return Box::pin(accept(site, sender, follow, if_unknown)).await,
+        Kind::Accept(follow) => return Box::pin(accept(site, sender, follow, knowledge)).await,
         Kind::Reject(follow) => follower(site, follow).map(Received::Reject),
         Kind::Flag { objects, comment } => {
             report(site, sender, objects, comment).await?.map(|report| Received::Report(id_of(site, activity), report))
@@ -143,7 +152,7 @@ pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activi
     {
         let note = posts::fetch(fetcher, id).await?;
         let author = accounts::find(fetcher, &note.author).await?;
-        return post(fetcher, &author, (&note, via(activity)), Applied::Done).await;
+        return post(fetcher, &author, (&note, via(activity)), Knowledge::Complete).await;
     }
     // Fetching a private post also gives "not found", so only a public post's deletion can be confirmed.
     if let Kind::Delete(object) = &activity.kind
@@ -203,7 +212,7 @@ async fn post(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
     (note, via): (&Note, Via),
-    if_unknown: Applied,
+    knowledge: Knowledge,
 ) -> ApiResult<()> {
     let (site, known) = (fetcher.site, posts::references(fetcher.site, note).await?);
     if let Some(option) = note.vote() {
@@ -213,12 +222,13 @@ async fn post(
     }
     let mut named = note.recipients.iter().chain(note.mentions.iter().map(|mention| &mention.href));
     let is_wanted = author.state.is_followed
+        || knowledge == Knowledge::Partial
         || known.parent.is_some()
         || known.quote.is_some()
         || (!known.accounts.is_empty() && named.any(|uri| site.is_local(uri)))
         || posts::stored(site, &note.id).await?.is_some();
     let lacks_parent = known.parent.is_none() && note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri));
-    if !is_wanted || (lacks_parent && if_unknown == Applied::Unknown) {
+    if !is_wanted || (lacks_parent && knowledge == Knowledge::Unchecked) {
         return Err(ApiError::not_found());
     }
     posts::store(fetcher, author, (note, known), via).await
@@ -281,10 +291,10 @@ fn follower(site: &Site, follow: &Reference) -> Option<UserId> {
     Object::of_local_uri(site.base(), uri)?.into_account()
 }
 
-async fn accept(site: &Site, sender: &Remote, follow: &Reference, if_unknown: Applied) -> ApiResult<()> {
+async fn accept(site: &Site, sender: &Remote, follow: &Reference, knowledge: Knowledge) -> ApiResult<()> {
     let Some(follower) = follower(site, follow) else { return Ok(()) };
     match follows::accept(site, sender, follower, follow).await {
-        Err(error) if error.is_not_found() && if_unknown == Applied::Done => {
+        Err(error) if error.is_not_found() && knowledge != Knowledge::Unchecked => {
             follows::disown(site, sender, follower, follow).await
         }
         result => result,

@@ -77,6 +77,12 @@ pub(super) async fn decide(
     Ok(site.client.write_all(Vec::from_iter(write)).await?)
 }
 
+/// The URI of the quote or the reply that a response is about, from the URI that the response names.
+pub(super) fn subject(uri: &str) -> (&str, Interaction) {
+    let reply = (uri.trim_end_matches("/activity"), Interaction::Reply);
+    uri.strip_suffix(REQUEST_SUFFIX).map_or(reply, |quote| (quote, Interaction::Quote))
+}
+
 /// Applies an `Accept` or a `Reject` of a local quote, reply, like or boost. A rejected reply stays, as its author's text.
 pub(super) async fn apply_response(
     site: &Site,
@@ -91,9 +97,7 @@ pub(super) async fn apply_response(
         let op = site.client.read(reads::federation::retraction(user, sender.user, id)).await?;
         return Ok(site.client.as_account(user).write_all(vec![op.ok_or_else(ApiError::not_found)?]).await?);
     }
-    let (uri, interaction) = uri
-        .strip_suffix(REQUEST_SUFFIX)
-        .map_or((uri.trim_end_matches("/activity"), Interaction::Reply), |quote| (quote, Interaction::Quote));
+    let (uri, interaction) = subject(uri);
     if local(uri).is_none() {
         return Ok(());
     }

@@ -3,19 +3,14 @@
 //! Activities cross, and a late one can end a newer follow or begin an ended one. Both servers then settle on no follow,
 //! which reveals nothing and which the user can see. Like any activity, a correction is sent only while it still holds.
 
-use axum::http::StatusCode;
-
 use super::accounts::Remote;
-use super::site::Site;
+use super::site::{Site, known_elsewhere};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{Activity, Outgoing, Received, Toggle, is_of_gaggle};
 use gaggle_client::v2::{Collection, RecordKey, Value, reads};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_federation::Reference;
-
-/// The code of the 500 for an `Accept` or a `Reject` that must be sent again. After a 503, its server would hold back all its activities.
-pub(super) const UNKNOWN_FOLLOW: &str = "unknown_follow";
 
 /// Stores an activity. If a follow is refused, or ends without an undo of its own, its server gets a `Reject`.
 pub(super) async fn receive(site: &Site, sender: &Remote, received: Received) -> ApiResult<()> {
@@ -49,10 +44,10 @@ async fn reject(site: &Site, sender: &Remote, follower: UserId) -> ApiResult<()>
         && !site.hosts_catch_up().await?
         && site.client.status().await?.hosts.iter().all(|host| host.up)
     {
-        return Err(unknown_follow());
+        return Err(known_elsewhere("follow"));
     }
     match sender.client.receive(Received::Reject(follower)).await {
-        Err(ClientError::Refused(error)) if error.code == ErrorCode::NotJoined => Err(unknown_follow()),
+        Err(ClientError::Refused(error)) if error.code == ErrorCode::NotJoined => Err(known_elsewhere("follow")),
         result => Ok(result?),
     }
 }
@@ -86,14 +81,9 @@ pub(super) async fn disown(site: &Site, sender: &Remote, follower: UserId, follo
     let is_local = site.client.account_state(follower).await?.is_some_and(|state| state.actor.is_none());
     let Some(id) = id_of(follow).filter(|_| is_local && sender.has_recovery()) else { return Ok(()) };
     if site.client.status().await?.hosts.iter().any(|host| !host.up || host.lag > 0) {
-        return Err(unknown_follow());
+        return Err(known_elsewhere("follow"));
     }
     queue_undo(site, sender, follower, id).await
-}
-
-fn unknown_follow() -> ApiError {
-    let message = "This host does not know that follow, but another one may. Try again later";
-    ApiError::oauth(StatusCode::INTERNAL_SERVER_ERROR, UNKNOWN_FOLLOW, message)
 }
 
 /// If the account follows again, another Gaggle gets that follow instead, and responds to it.

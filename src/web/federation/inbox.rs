@@ -3,12 +3,8 @@
 //! Other servers take most errors as final. So whatever may be this host's fault is a 503.
 //!
 //! What only takes something back counts even from a blocked server or a suspended account, if its key is stored.
-//!
-//! An activity that names an unknown local object is tried again after half a second, because it may respond to a write
-//! that is still replicating.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::{Bytes, to_bytes};
 use axum::extract::{Request, State};
@@ -17,19 +13,16 @@ use axum::http::request::Parts;
 use axum::response::IntoResponse;
 
 use super::accounts::Remote;
-use super::activities::{self, Applied};
+use super::activities::{self, Applied, Knowledge};
 use super::fetch::Fetcher;
-use super::site::{Site, is_transient, unavailable, unless_permanent};
-use super::{accounts, followers, follows, relays, sanctions, signer};
+use super::site::{KNOWN_ELSEWHERE, Site, is_transient, unavailable, unless_permanent};
+use super::{accounts, followers, relays, sanctions, signer, unknown};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::routing::post;
 use crate::server::state::{Gateway, Routes};
 use gaggle_federation::limits::DOCUMENT_BYTES_MAX;
 use gaggle_federation::{Activity, Document, Kind, authority};
-
-/// How long a write of another host may take to arrive, if an activity responds to it at once.
-const REPLICATION_WAIT: Duration = Duration::from_millis(500);
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/inbox", post(receive)).route("/ap/{user}/inbox", post(receive))
@@ -40,7 +33,7 @@ async fn receive(State(gateway): State<Arc<Gateway>>, request: Request) -> ApiRe
     let body = to_bytes(body, DOCUMENT_BYTES_MAX).await.map_err(ApiError::bad_request)?;
     match Box::pin(accept(&site, &parts, body)).await {
         Ok(()) => Ok(StatusCode::ACCEPTED.into_response()),
-        Err(error) if error.has_code(follows::UNKNOWN_FOLLOW) => Err(error),
+        Err(error) if error.has_code(KNOWN_ELSEWHERE) => Err(error),
         Err(error) if is_transient(&error) && !error.is_rate_limited() => Err(unavailable(error.message())),
         Err(error) => Err(error),
     }
@@ -87,17 +80,9 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
     if !is_own {
         return unless_permanent(activities::apply_forwarded(fetcher, &activity).await).map(drop);
     }
-    if activities::apply(fetcher, &sender, &activity, Applied::Unknown).await? == Applied::Done {
-        return Ok(());
-    }
-    tokio::time::sleep(REPLICATION_WAIT).await;
-    // A host that is cut off cannot tell whether the others know more.
-    let error = site.not_found().await;
-    let sender = accounts::stored(site, &sender.actor.uri).await?.unwrap_or(sender);
-    let if_unknown = if error.is_not_found() { Applied::Done } else { Applied::Unknown };
-    match activities::apply(fetcher, &sender, &activity, if_unknown).await? {
+    match activities::apply(fetcher, &sender, &activity, Knowledge::Unchecked).await? {
         Applied::Done => Ok(()),
-        Applied::Unknown => Err(error),
+        Applied::Unknown => unknown::apply_again(fetcher, sender, &activity).await,
     }
 }
 

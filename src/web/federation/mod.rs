@@ -11,6 +11,7 @@
 //! | [`links`] | verifies the links in profiles |
 //! | [`relays`] | subscribes to relays, and stores what they pass on |
 //! | [`inbox`], [`activities`] | verify an activity, and apply it |
+//! | [`unknown`] | an activity about something that only another host may know |
 //! | [`follows`] | corrects a server that believes in a follow which this site lacks |
 //! | [`moves`] | carries follows, blocks and the like over to an account's successor |
 //! | [`resolve`], [`backfill`] | fetch what a user searches for or opens |
@@ -51,6 +52,7 @@ pub mod serve;
 mod signer;
 pub mod site;
 mod threads;
+mod unknown;
 pub(crate) mod upkeep;
 
 use crate::server::state::Routes;

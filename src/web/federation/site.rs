@@ -41,6 +41,15 @@ pub(crate) fn unavailable(message: impl Into<String>) -> ApiError {
     ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
+/// The code of [`known_elsewhere`].
+pub(super) const KNOWN_ELSEWHERE: &str = "known_elsewhere";
+
+/// The 500 for one activity that must be sent again. After a 503, its server would hold back all its activities.
+pub(super) fn known_elsewhere(what: &str) -> ApiError {
+    let message = format!("This host does not know that {what}, but another one may. Try again later");
+    ApiError::oauth(StatusCode::INTERNAL_SERVER_ERROR, KNOWN_ELSEWHERE, message)
+}
+
 /// Whether the same request may succeed later.
 pub(crate) fn is_transient(error: &ApiError) -> bool {
     !error.is_client_error() || error.is_rate_limited()

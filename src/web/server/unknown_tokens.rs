@@ -18,7 +18,7 @@ use gaggle_client::v2::entrance::Decision;
 use gaggle_client::v2::{Client, reads};
 
 /// A host that still counts as up after this has reported what it held before.
-const REPORT_WAIT: Duration = Duration::from_secs(2);
+pub(crate) const REPORT_WAIT: Duration = Duration::from_secs(2);
 /// How often, and how far apart, the lookup is repeated until this host holds that too.
 const LOOKUPS: usize = 10;
 const LOOKUP_PAUSE: Duration = Duration::from_millis(100);

@@ -5,6 +5,7 @@
 //! `docs/design/testing.md` lists the environment variables.
 
 mod checks;
+mod cut_off;
 mod host;
 mod network;
 mod options;
@@ -23,32 +24,46 @@ const TEST: &str = "two_sites::two_sites_agree_once_messages_flow_again";
 /// As for a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
-/// Writes the trace to standard error, and returns whether the seed passes.
-fn simulate(seed: u64) -> bool {
-    let mut world = World::new(seed, Options::of(seed));
-    let run = AssertUnwindSafe(|| {
-        let mut community = Community::join(&mut world);
-        world.start_faults();
-        for _ in 0..world.options.steps {
-            world.change_faults();
-            community.act(&mut world);
-            let pause = world.dice.below(world.options.pause_ms);
-            world.pass(pause);
-        }
-        world.end_faults();
-        checks::all(&mut world, &mut community)
+/// Runs a script that returns the remaining problems, and writes its trace to standard error.
+fn simulate(seed: u64, options: Options, script: fn(&mut World) -> Vec<String>) {
+    let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
+        let mut world = World::new(seed, options);
+        let problems =
+            catch_unwind(AssertUnwindSafe(|| script(&mut world))).unwrap_or_else(|_| vec!["a panic".to_owned()]);
+        eprintln!("--- seed {seed}: {:?}\n{}", world.options, world.trace.text());
+        problems.iter().for_each(|problem| eprintln!("seed {seed} fails: {problem}"));
+        problems.is_empty()
     });
-    let problems = catch_unwind(run).unwrap_or_else(|_| vec!["a panic".to_owned()]);
-    eprintln!("--- seed {seed}: {:?}\n{}", world.options, world.trace.text());
-    problems.iter().for_each(|problem| eprintln!("seed {seed} fails: {problem}"));
-    problems.is_empty()
+    assert!(thread.unwrap().join().unwrap());
+}
+
+fn act_at_random(world: &mut World) -> Vec<String> {
+    let mut community = Community::join(world);
+    world.start_faults();
+    for _ in 0..world.options.steps {
+        world.change_faults();
+        community.act(world);
+        let pause = world.dice.below(world.options.pause_ms);
+        world.pass(pause);
+    }
+    world.end_faults();
+    checks::all(world, &mut community)
+}
+
+#[test]
+fn most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off() {
+    if let Some(seed) = replay::own_seed() {
+        return simulate(seed, cut_off::options(), cut_off::run);
+    }
+    let run = Replay::build().run("two_sites::most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off", 0);
+    println!("{}", run.report);
+    assert!(run.has_passed);
 }
 
 #[test]
 fn two_sites_agree_once_messages_flow_again() {
     if let Some(seed) = replay::own_seed() {
-        let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(move || simulate(seed));
-        return assert!(thread.unwrap().join().unwrap());
+        return simulate(seed, Options::of(seed), act_at_random);
     }
     let (replay, first) = (Replay::build(), variable::<u64>("FIRST", 0));
     let fails = |&seed: &u64| {

@@ -38,6 +38,10 @@ struct Flight {
 pub(super) struct Network {
     pub(super) faults: Vec<Fault>,
     pub(super) deliveries: Vec<Delivery>,
+    /// The host that gets all requests for its site, in place of a random one.
+    pub(super) pinned: Option<usize>,
+    /// How long a request takes without a fault.
+    pub(super) delay_ms: usize,
     dice: Dice,
     /// The requests of each host.
     sources: Vec<mpsc::Receiver<(Request<Vec<u8>>, Responder)>>,
@@ -53,7 +57,15 @@ fn summary(value: &Value) -> String {
 
 impl Network {
     pub(super) fn new(dice: Dice) -> Self {
-        Self { faults: Vec::new(), deliveries: Vec::new(), dice, sources: Vec::new(), flights: Vec::new() }
+        Self {
+            faults: Vec::new(),
+            deliveries: Vec::new(),
+            pinned: None,
+            delay_ms: 0,
+            dice,
+            sources: Vec::new(),
+            flights: Vec::new(),
+        }
     }
 
     /// Connects the next host.
@@ -119,7 +131,7 @@ impl Network {
             trace.note(format!("    {label}: {status} from a proxy"));
             return drop(responder.send(Response::builder().status(status).body(Body::empty()).unwrap()));
         }
-        let delay = if self.strikes(Fault::Delay, 8) { self.dice.below(DELAY_MS) } else { 0 };
+        let delay = if self.strikes(Fault::Delay, 8) { self.dice.below(DELAY_MS) } else { self.delay_ms };
         let is_lost = is_delivery && self.strikes(Fault::Repeat, 12);
         let mut copies = vec![if is_lost { (" (no response)", delay, None) } else { ("", delay, Some(responder)) }];
         if is_delivery && self.strikes(Fault::Repeat, 5) {
@@ -128,7 +140,8 @@ impl Network {
         let targets = Vec::from_iter((0..hosts.len()).filter(|index| hosts[*index].site != from.site));
         for (remark, delay, responder) in copies {
             let (label, request) = (format!("{label}{remark}"), Some(request.clone()));
-            let to = targets[self.dice.below(targets.len())];
+            let pinned = self.pinned.filter(|host| targets.contains(host));
+            let to = pinned.unwrap_or_else(|| targets[self.dice.below(targets.len())]);
             self.flights.push(Flight { label, request, to, due_ms: now + delay, response: None, responder, delivery });
         }
     }

@@ -86,7 +86,7 @@ impl User {
         self.call(world, &format!("open {}", post.uri), &line, &Value::Null)
     }
 
-    fn relate(&self, world: &mut World, verb: &str, other: &Self) -> Option<Value> {
+    pub(super) fn relate(&self, world: &mut World, verb: &str, other: &Self) -> Option<Value> {
         let resource = if matches!(verb, "authorize" | "reject") { "follow_requests" } else { "accounts" };
         let line = format!("POST v1/{resource}/{}/{verb}", ids::of_user(other.ids[self.site]));
         self.call(world, &format!("{verb} {}", other.name), &line, &json!({}))
@@ -131,20 +131,40 @@ pub(super) struct Community {
 }
 
 impl Community {
-    /// Registers the users and lets some follow others. One account may be locked.
-    pub(super) fn join(world: &mut World) -> Self {
+    pub(super) fn register(world: &mut World) -> Self {
         let users = Vec::from_iter((0..NAMES.len()).map(|number| User::register(world, number)));
-        let locked = world.dice.below(2 * ACTIVE);
-        if let Some(user) = users[..ACTIVE].get(locked) {
-            user.lock(world, &json!(true));
-            world.pass(100);
+        Self {
+            users,
+            posts: Vec::new(),
+            steady: BTreeSet::new(),
+            estranged: BTreeSet::new(),
+            focus: (0, 1),
+            last_like: None,
+            deleted: BTreeSet::new(),
         }
+    }
+
+    /// Makes each site fetch the other's active users.
+    pub(super) fn introduce(&self, world: &mut World) {
+        let users = &self.users;
         for (number, user) in users[..ACTIVE].iter().enumerate() {
             // An account is published once all hosts know it.
             let found = (0..100).find_map(|_| users[others(number)[0]].resolve(world, "accounts", &user.uri));
             assert!(found.is_some(), "{} is not found", user.name);
         }
         world.pass(200);
+    }
+
+    /// Registers the users and lets some follow others. One account may be locked.
+    pub(super) fn join(world: &mut World) -> Self {
+        let community = Self::register(world);
+        let users = &community.users;
+        let locked = world.dice.below(2 * ACTIVE);
+        if let Some(user) = users[..ACTIVE].get(locked) {
+            user.lock(world, &json!(true));
+            world.pass(100);
+        }
+        community.introduce(world);
         let steady = BTreeSet::from_iter(pairs().filter(|_| world.dice.one_in(2)));
         for (user, other) in &steady {
             users[*user].relate(world, "follow", &users[*other]).expect("a follow fails");
@@ -161,15 +181,7 @@ impl Community {
                 users[locked].relate(world, "authorize", &users[*user]);
             }
         }
-        Self {
-            users,
-            posts: Vec::new(),
-            steady,
-            estranged: BTreeSet::new(),
-            focus: (0, 1),
-            last_like: None,
-            deleted: BTreeSet::new(),
-        }
+        Self { steady, ..community }
     }
 
     /// One random act.

@@ -33,6 +33,8 @@ pub(super) struct World {
     pub(super) was_split: [bool; 2],
     /// Whether either site has ever blocked the other.
     pub(super) had_block: bool,
+    /// The host that all users of its site use, in place of a random one.
+    pub(super) pinned: Option<usize>,
     /// The host of each site that is cut off.
     isolated: [Option<usize>; 2],
     /// The site that blocks the other.
@@ -63,6 +65,7 @@ impl World {
             hosts,
             was_split,
             had_block,
+            pinned: None,
             isolated,
             blocker,
             blocked_ms,
@@ -124,7 +127,8 @@ impl World {
     }
 
     pub(super) fn any_host(&mut self, site: usize) -> usize {
-        site * self.options.hosts[0] + self.dice.below(self.options.hosts[site])
+        let pinned = self.pinned.filter(|host| self.hosts[*host].site == site);
+        pinned.unwrap_or_else(|| site * self.options.hosts[0] + self.dice.below(self.options.hosts[site]))
     }
 
     /// Runs a task with the operators' client of a host's gateway.
@@ -150,7 +154,6 @@ impl World {
             let may_split = self.options.faults.contains(&Fault::Partition) && self.options.hosts[site] > 1;
             if may_split && self.dice.one_in(if is_split { 16 } else { 6 }) {
                 let host = self.any_host(site);
-                self.was_split[site] = true;
                 self.isolate(site, (!is_split).then_some(host));
             }
         }
@@ -185,8 +188,8 @@ impl World {
         }
     }
 
-    fn isolate(&mut self, site: usize, isolated: Option<usize>) {
-        self.isolated[site] = isolated;
+    pub(super) fn isolate(&mut self, site: usize, isolated: Option<usize>) {
+        (self.isolated[site], self.was_split[site]) = (isolated, true);
         self.trace.note(format!(
             "CUT OFF in {}: {}",
             DOMAINS[site],

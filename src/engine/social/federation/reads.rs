@@ -12,7 +12,7 @@ use crate::social::tables::records::RecordRow;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{names, records, remote};
+use crate::social::tables::{names, posts, records, remote};
 use crate::social::viewer::{Filter, Reader, Viewer, consent};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
@@ -49,6 +49,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
         FederationQuery::RemoteAccounts(after) => Value::of(&remote_accounts(view, *after)),
         FederationQuery::RemoteAccount(user) => Value::of(&remote_account(view, *user)),
         FederationQuery::MissingPosts(from, to) => Value::of(&missing::due(view, *from..*to)),
+        FederationQuery::KnowsPost(reader, post) => Value::of(&knows_post(view, *reader, post)),
         FederationQuery::Outbox(after) => Value::of(&outbox(view, Collection::Outbox, *after)),
         FederationQuery::Delayed(after) => Value::of(&outbox(view, Collection::Delayed, *after)),
         FederationQuery::Inboxes(outgoing, after) => Value::of(&reach::inboxes(view, outgoing, *after)),
@@ -84,6 +85,11 @@ pub(super) fn lookup(view: View<'_>, base: &str, uri: &str) -> Option<Object> {
             remote::post_by_uri(rows, uri).map(Object::Post).or_else(|| account().map(Object::Account))
         }
     }
+}
+
+fn knows_post(view: View<'_>, reader: UserId, post: &PostId) -> bool {
+    let stays_on_site = posts::find(view.rows, post).is_some() && remote::federated(view.rows, post).is_none();
+    !stays_on_site && Viewer::new(view, reader, Scope::All).may_know_stored_post(post)
 }
 
 fn uri(view: View<'_>, base: &str, object: &Object) -> Option<String> {

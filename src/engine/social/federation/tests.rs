@@ -9,7 +9,7 @@ use crate::replica::entry;
 use crate::replica::rows::Table;
 use crate::replica::trim::RetentionLimits;
 use crate::service::commit::Write;
-use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, mark, reply, text};
+use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, mark, new_post, reply, text};
 use crate::service::testing::federation::{
     BASE, DAY, EVE, FAY, NOW, Remote, connected, connected_at_13, current, expire, indexed, parse, rows_of_version_11,
     site, snapshot_parts, upgraded,
@@ -172,6 +172,27 @@ fn a_late_repeat_of_an_undone_follow_does_not_replace_the_next_request() {
     }
     let request = remote::value(&host.rows, EVE.id(), Collection::FollowActivity, &RecordKey::Account(user(ANN)));
     assert_eq!((request.get(), host.drain().len()), (Some(EVE.url("again")), 1));
+}
+
+#[test]
+fn a_hidden_post_is_as_unknown_as_one_that_the_host_lacks() {
+    let mut host = upgraded(connected());
+    let [public, private, local] =
+        [(Visibility::Public, false), (Visibility::Private, false), (Visibility::Public, true)].map(
+            |(visibility, stays)| {
+                host.publish(ANN, build!(NewPost { local_only: Some(stays), ..new_post(visibility, "hi") }))
+            },
+        );
+    let absent = PostId { author: user(ANN), request: "absent".parse().unwrap() };
+    let known = |host: &Host, post: &PostId| {
+        [EVE, FAY].map(|reader| host.federation::<bool>(FederationQuery::KnowsPost(reader.id(), post.clone())))
+    };
+    assert_eq!([known(&host, &local), known(&host, &absent)], [[false; 2]; 2]);
+    for (post, expected) in [(public, [true, true]), (private, [true, false])] {
+        assert_eq!(known(&host, &post), expected);
+        host.run(ANN, Operation::delete(post.clone()));
+        assert_eq!(known(&host, &post), expected, "after its delete");
+    }
 }
 
 #[test]

@@ -4,6 +4,7 @@ use super::{check, sample};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::federation::{FederationQuery, Received, RemoteAccount, SanctionState};
+use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::remote::{Body, RemoteContent, RemotePost};
 
@@ -20,6 +21,7 @@ fn the_inbox_in_version_14_has_its_golden_bytes() {
         unconfirmed: None,
     };
     let post = RemotePost { key: user, updated: None, body: Body::default(), missing_parent: Some(user), update: None };
+    let id = PostId { author: user, request: "p".parse().unwrap() };
     let samples = vec![
         sample("Received.Missing", Value::of(&Received::Missing("u".into()))),
         sample("Query.RemoteAccount", Value::of(&FederationQuery::RemoteAccount(user))),
@@ -28,6 +30,7 @@ fn the_inbox_in_version_14_has_its_golden_bytes() {
         sample("RemoteContent", Value::of(&RemoteContent { parent: Some("u".into()), ..RemoteContent::default() })),
         sample("RemoteAccount", Value::of(&account)),
         sample("RemotePost.update", Value::of(&RemotePost { missing_parent: None, update: Some(user), ..post })),
+        sample("Query.KnowsPost", Value::of(&FederationQuery::KnowsPost(user, id))),
     ];
     check("wire-14-inbox.txt", samples);
 }

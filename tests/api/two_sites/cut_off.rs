@@ -1,0 +1,70 @@
+//! Ann uses a host that is cut off from two others, while Bob's server reaches only those two.
+//!
+//! The random runs seldom have a partition for long enough that one side responds to what the other has published.
+
+use serde_json::{Value, json};
+
+use super::checks;
+use super::options::Options;
+use super::users::Community;
+use super::world::World;
+
+const ANN: usize = 0;
+const BOB: usize = 1;
+const CUT_OFF: usize = 2;
+/// Long enough to notice a partition, and for a delivery.
+const PAUSE_MS: usize = 4_000;
+
+pub(super) fn options() -> Options {
+    Options { hosts: [3, 1], faults: Vec::new(), ..Options::of(0) }
+}
+
+/// Returns the problems that remain.
+pub(super) fn run(world: &mut World) -> Vec<String> {
+    let mut community = Community::register(world);
+    community.introduce(world);
+    community.users[BOB].relate(world, "follow", &community.users[ANN]).unwrap();
+    world.pass(1_000);
+    (world.pinned, world.network.pinned) = (Some(0), Some(0));
+    community.publish(world, ANN, "public", None).unwrap();
+    world.pass(1_000);
+    world.isolate(0, Some(CUT_OFF));
+    world.pass(PAUSE_MS);
+    let mut problems = Vec::from_iter(like_of_a_deleted_post(world, &community));
+
+    world.pinned = Some(CUT_OFF);
+    community.publish(world, ANN, "public", None).unwrap();
+    community.users[ANN].relate(world, "follow", &community.users[BOB]).unwrap();
+    world.network.pinned = Some(CUT_OFF);
+    world.pass(PAUSE_MS);
+    world.network.pinned = Some(0);
+    community.publish(world, BOB, "private", None).unwrap();
+    community.publish(world, BOB, "public", None).unwrap();
+    community.steady.insert((ANN, BOB));
+    like(world, &community, BOB, 1);
+    world.pass(PAUSE_MS);
+
+    (world.pinned, world.network.pinned) = (None, None);
+    world.end_faults();
+    problems.extend(checks::all(world, &mut community));
+    problems
+}
+
+/// A host that is down for long must not make other servers repeat what no host can apply.
+fn like_of_a_deleted_post(world: &mut World, community: &Community) -> Option<String> {
+    let (ann, post) = (&community.users[ANN], &community.posts[0]);
+    world.network.delay_ms = 1_000;
+    like(world, community, BOB, 0);
+    let line = format!("DELETE v1/statuses/{}", ann.find(world, post).unwrap());
+    ann.call(world, "delete p0", &line, &Value::Null).unwrap();
+    world.pass(PAUSE_MS);
+    world.network.delay_ms = 0;
+    let likes = world.network.deliveries.iter().filter(|one| one.activity["object"] == post.uri);
+    let responses = Vec::from_iter(likes.map(|like| like.answered_ms.is_some()));
+    (responses != [true]).then(|| format!("the attempts to like a deleted post were final: {responses:?}"))
+}
+
+fn like(world: &mut World, Community { users, posts, .. }: &Community, user: usize, post: usize) {
+    let line = format!("POST v1/statuses/{}/favourite", users[user].find(world, &posts[post]).unwrap());
+    users[user].call(world, &format!("favourite p{post}"), &line, &json!({})).unwrap();
+}
