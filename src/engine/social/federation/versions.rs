@@ -6,11 +6,13 @@
 #[cfg(test)]
 mod tests;
 
+use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::social::tables::{posts, remote};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_protocol::model::federation::{Arrival, RemoteDraft};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::Poll;
@@ -55,6 +57,11 @@ impl Incoming<'_> {
         derived_id("edit", key_of(tagged::encode(&(own.key, own.updated, self.distinguishing_update(), fingerprint))))
     }
 
+    /// The request id that records an `Update` without an effect. Its retry would otherwise undo a later edit.
+    pub(crate) fn marker_id(self) -> Option<RequestId> {
+        self.distinguishing_update().map(|_| Purpose::Activity.id(key_of(self.edit_id().as_str())))
+    }
+
     /// The activity, if only that distinguishes a return to an earlier text from a retry. It does not for a poll, whose
     /// counts arrive in ever new activities with the text of their time.
     fn distinguishing_update(self) -> Option<UserId> {
@@ -63,6 +70,9 @@ impl Incoming<'_> {
 
     /// Whether it shows what the post shows now, or is the retry of an earlier version.
     fn is_repeat(self) -> bool {
+        if self.marker_id().is_some_and(|id| RequestRow::<Payload>::get(self.rows, self.post.author, &id).is_some()) {
+            return true;
+        }
         let Some(row) = posts::request(self.rows, self.post) else { return false };
         let row = row.with_payload(self.rows, self.post.author);
         let (Some(Payload::Post(first)), Some(Payload::Post(current))) = (&row.payload, row.effect()) else {

@@ -13,7 +13,7 @@ mod steps;
 use std::convert::Infallible;
 
 pub(crate) use steps::Sender;
-use steps::{name, update};
+use steps::{marker, name, update};
 
 use crate::replica::rows;
 use crate::social::context::bad_request;
@@ -231,9 +231,4 @@ fn undo(Sender { view, user, .. }: Sender<'_>, plan: &mut Plan, uri: &str, toggl
         id(Form::Write)
     };
     plan.push_as(id, set(toggle, Value::Off), Condition::UnlessDone);
-}
-
-/// A write without an effect. Its id says that an activity or an undo has arrived.
-fn marker(user: UserId) -> Operation {
-    Operation::set_account(Collection::FollowActivity, name(user), Value::Off)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::steps::{Sender, name, remove_parts, update};
+use super::steps::{Sender, marker, name, remove_parts, update};
 use crate::replica::payload::KnownRevision;
 use crate::social::counts::Counter;
 use crate::social::federation::expiry;
@@ -111,6 +111,9 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
         if let Some(version) = stored.remote.and_then(|stored| incoming.successor_of(&stored)) {
             edit(plan, poll(draft, at.hlc.wall()), federated(version, stored.fetched));
         } else {
+            if let Some(id) = incoming.marker_id() {
+                plan.push_as(id, marker(sender.user), Condition::UnlessDone);
+            }
             let used = remote::parts_of(rows, &id);
             remove_parts(plan, draft.post.body.parts.iter().copied().filter(|key| !used.contains(key)));
         }

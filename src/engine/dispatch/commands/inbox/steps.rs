@@ -52,3 +52,8 @@ pub(super) fn remove_parts(plan: &mut Plan, parts: impl IntoIterator<Item = User
         );
     }
 }
+
+/// A write without an effect. Its id says that an activity or an undo has arrived.
+pub(super) fn marker(user: UserId) -> Operation {
+    Operation::set_account(Collection::FollowActivity, name(user), Value::Off)
+}

@@ -1,7 +1,7 @@
 //! The versions of one remote post, at one host and at two that do not know that they are apart.
 
 use crate::service::testing::club::{ANN, merge, text};
-use crate::service::testing::federation::{EVE, HOUR, NOW, connected_at_13, current, upgraded};
+use crate::service::testing::federation::{EVE, HOUR, NOW, connected_at_13, current, expire_all, size, upgraded};
 use crate::service::testing::host::{Host, user};
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
@@ -149,6 +149,25 @@ fn only_a_new_activity_returns_to_an_earlier_text() {
     let all = [create("a"), update(1, "b"), update(2, "a"), update(1, "b"), update(3, "a"), update(4, "b")];
     assert_eq!(history_after(all[..5].to_vec()), ["a", "b", "a"]);
     assert_eq!(history_after(all), ["a", "b", "a", "b"]);
+}
+
+#[test]
+fn the_retry_of_an_update_without_an_effect_undoes_no_edit() {
+    let all = [create("a"), update(1, "a"), update(2, "a"), update(3, "b"), update(1, "a"), update(2, "a")];
+    assert_eq!(history_after(all), ["a", "b"]);
+}
+
+#[test]
+fn updates_without_an_effect_expire() {
+    let [few, many] = [1, 200].map(|count| {
+        let mut host = upgraded(connected_at_13());
+        create("a").arrive(&mut host);
+        (0..count).for_each(|activity| update(activity, "a").arrive(&mut host));
+        expire_all(&mut host);
+        assert_eq!(history(&host), ["a"]);
+        size(&host).0
+    });
+    assert_eq!(few, many);
 }
 
 #[test]
