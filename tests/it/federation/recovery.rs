@@ -76,6 +76,23 @@ fn a_blocked_server_takes_things_back(peer: &Peer, ann: &App) {
     assert_eq!([&ties["followed_by"], &ties["following"]], [false; 2]);
     assert_eq!([is_shown(ann, &deleted), is_shown(ann, &of_leaver)], [false; 2]);
     assert_eq!(ann.get(&path(&post, ""))["favourites_count"], 0);
+
+    // Deliveries keep their order, so the followers-only post would arrive before the message.
+    let [_, message] = [("private", "secret".to_owned()), ("direct", format!("@{} hello", peer.handle("bob")))]
+        .map(|(visibility, words)| send(ann, "statuses", json!({"status": words, "visibility": visibility})));
+    let mut created = std::iter::repeat_with(|| peer.take("Create")["object"]["id"].clone());
+    assert_eq!(created.find(|id| *id != post["uri"]).unwrap(), message["uri"]);
+}
+
+fn an_undated_edit_counts_once_and_can_be_reverted(peer: &Peer, ann: &App) {
+    let note = peer.note("bob", "first", json!({}));
+    let status = copy(ann, &note);
+    let shown = || texts(&[ann.get(&path(&status, ""))]);
+    let edit = peer.act("bob", "Update", &with(note.clone(), json!({"content": "<p>second</p>"})));
+    assert_eq!(shown(), ["second"]);
+    peer.act("bob", "Update", &note);
+    peer.deliver("bob", edit);
+    assert_eq!(shown(), ["first"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -84,15 +101,17 @@ async fn the_inbox_accepts_what_is_true_now() {
         a_follow_counts_again_under_the_same_id,
         a_server_that_believes_in_a_follow_is_corrected,
         a_blocked_server_takes_things_back,
+        an_undated_edit_counts_once_and_can_be_reverted,
     ])
     .await;
 }
 
-fn a_post_returns_after_404_but_not_after_410(peer: &Peer, ann: &App) {
-    for (error, cause) in [(404, "search"), (404, "edit"), (410, "search"), (410, "edit")] {
+fn a_post_returns_after_404_but_not_after_410_or_a_tombstone(peer: &Peer, ann: &App) {
+    for (error, cause) in [(404, "search"), (404, "edit"), (410, "search"), (410, "edit"), (200, "edit")] {
         let note = peer.note("bob", "fragile", json!({}));
         let status = copy(ann, &note);
-        peer.serve(&text(&note["id"]), Served::Error(error));
+        let tombstone = Served::Document(json!({"id": note["id"], "type": "Tombstone"}));
+        peer.serve(&text(&note["id"]), if error == 200 { tombstone } else { Served::Error(error) });
         open(ann, &status, "ancestors");
         until(false, || is_shown(ann, &status));
         peer.put(note.clone());
@@ -159,7 +178,7 @@ fn a_search_follows_a_page_to_its_alternate(peer: &Peer, ann: &App) {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_failed_fetch_is_final() {
     run(&[
-        a_post_returns_after_404_but_not_after_410,
+        a_post_returns_after_404_but_not_after_410_or_a_tombstone,
         a_thread_is_whole_when_it_is_opened,
         a_private_reply_joins_a_parent_that_arrives_later,
         a_search_follows_a_page_to_its_alternate,

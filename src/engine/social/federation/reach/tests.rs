@@ -3,7 +3,9 @@
 use crate::dispatch::admission::OperationRequest;
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANN, BOB, CAT, mark, merge, new_post, reply, text};
-use crate::service::testing::federation::{DAY, EVE, FAY, NOW, connected_at_13, current, inboxes, indexed, upgraded};
+use crate::service::testing::federation::{
+    DAY, EVE, FAY, NOW, Remote, connected_at_13, current, inboxes, indexed, upgraded,
+};
 use crate::service::testing::host::{Host, user};
 use crate::social::counts;
 use gaggle_base::{build, limits};
@@ -222,4 +224,20 @@ fn nothing_new_waits_for_a_blocked_server_once_every_host_knows_of_the_block() {
     ));
     merge(&mut first, &mut second);
     assert_eq!((unconfirmed(&second), withheld_retractions(&mut second, &mut first)), (None, 0));
+}
+
+#[test]
+fn a_delete_reaches_the_fetchers_of_its_post_up_to_their_limit() {
+    let mut host = upgraded(connected_at_13());
+    let post = host.publish(BOB, NewPost::new(text("hello")));
+    host.drain();
+    for number in 0..=limits::POST_FETCHERS_MAX {
+        let fetcher = Remote(&format!("u{number}"));
+        host.meet(fetcher);
+        let result = host.perform(fetcher.key(), Action::Operations(vec![mark(Collection::Fetched, &post)]));
+        assert_eq!(result.is_ok(), number < limits::POST_FETCHERS_MAX);
+    }
+    host.run(BOB, Operation::delete(post.clone()));
+    let sent = Vec::from_iter(host.drain().into_iter().map(|(activity, inboxes)| (activity, inboxes.len())));
+    assert_eq!(sent, [(Activity::Delete(post), limits::POST_FETCHERS_MAX)]);
 }
