@@ -131,11 +131,12 @@ async fn undo(site: &Site, activity: &Activity, object: &Reference) -> ApiResult
 async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Activity) -> ApiResult<Option<Received>> {
     let is_for_followers =
         activity.recipients.iter().any(|uri| sender.actor.followers.as_deref() == Some(uri.as_str()));
-    let Some(object) =
-        boosted(activity).filter(|_| is_for_followers && sender.state.is_followed && sender.has_full_federation())
-    else {
+    let Some(object) = boosted(activity).filter(|_| is_for_followers && sender.has_full_federation()) else {
         return Ok(None);
     };
+    if !may_be_followed(fetcher.site, sender).await? {
+        return Ok(None);
+    }
     Ok(Some(Received::PrivateBoost(id_of(fetcher.site, activity), posts::find(fetcher, object).await?)))
 }
 
@@ -267,19 +268,27 @@ async fn toggle(site: &Site, activity: &Activity) -> ApiResult<Option<Toggle>> {
     })
 }
 
-/// Like [`toggle`], but first fetches the post that a followed account boosts. Pixelfed identifies that post by the URL
+/// Like [`toggle`], but fetches an unknown post that a followed account boosts. Pixelfed identifies that post by the URL
 /// of its web page.
 async fn toggle_with_fetch(
     fetcher: &mut Fetcher<'_>,
     sender: &Remote,
     activity: &Activity,
 ) -> ApiResult<Option<Toggle>> {
-    if let Some(object) = boosted(activity).filter(|_| sender.state.is_followed)
-        && let Some(post) = unless_permanent(posts::find(fetcher, object).await)?
+    let known = toggle(fetcher.site, activity).await?;
+    if let Some(object) = boosted(activity).filter(|_| known.is_none())
+        && may_be_followed(fetcher.site, sender).await?
     {
-        return Ok(Some(Toggle::Boost(post)));
+        return Ok(unless_permanent(posts::find(fetcher, object).await)?.map(Toggle::Boost));
     }
-    toggle(fetcher.site, activity).await
+    Ok(known)
+}
+
+/// Whether a local account follows the sender, or may do so at a host that is down or lags.
+async fn may_be_followed(site: &Site, sender: &Remote) -> ApiResult<bool> {
+    Ok(sender.state.is_followed
+        || !site.hosts_catch_up().await?
+        || site.client.account_state(sender.user).await?.is_some_and(|state| state.is_followed))
 }
 
 /// The local account whose follow an `Accept` or a `Reject` names. The id of a follow starts with that account's URI.

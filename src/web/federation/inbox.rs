@@ -13,10 +13,9 @@ use axum::http::request::Parts;
 use axum::response::IntoResponse;
 
 use super::accounts::Remote;
-use super::activities::{self, Applied, Knowledge};
 use super::fetch::Fetcher;
 use super::site::{KNOWN_ELSEWHERE, Site, is_transient, unavailable, unless_permanent};
-use super::{accounts, followers, relays, sanctions, signer, unknown};
+use super::{accounts, activities, followers, relays, sanctions, signer, unknown};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::routing::post;
@@ -80,10 +79,7 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
     if !is_own {
         return unless_permanent(activities::apply_forwarded(fetcher, &activity).await).map(drop);
     }
-    match activities::apply(fetcher, &sender, &activity, Knowledge::Unchecked).await? {
-        Applied::Done => Ok(()),
-        Applied::Unknown => unknown::apply_again(fetcher, sender, &activity).await,
-    }
+    unknown::apply(fetcher, sender, &activity).await
 }
 
 /// Whether an activity has no effect because its sender is suspended or deleted.

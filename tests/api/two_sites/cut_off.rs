@@ -11,6 +11,7 @@ use super::world::World;
 
 const ANN: usize = 0;
 const BOB: usize = 1;
+const BEN: usize = 3;
 const CUT_OFF: usize = 2;
 /// Long enough to notice a partition, and for a delivery.
 const PAUSE_MS: usize = 4_000;
@@ -41,12 +42,23 @@ pub(super) fn run(world: &mut World) -> Vec<String> {
     community.publish(world, BOB, "private", None).unwrap();
     community.publish(world, BOB, "public", None).unwrap();
     community.steady.insert((ANN, BOB));
-    like(world, &community, BOB, 1);
-    world.pass(PAUSE_MS);
+    community.publish(world, BEN, "public", None).unwrap();
+    mark(world, &community, BOB, "reblog", 4);
+    let bob = &community.users[BOB];
+    let quote = json!({"status": "look", "quoted_status_id": bob.find(world, &community.posts[1])});
+    bob.call(world, "quote p1", "POST v1/statuses", &quote).unwrap();
+    // A like by Bob would wait behind his quote.
+    mark(world, &community, BEN, "favourite", 1);
+    world.pass(3 * PAUSE_MS);
 
     (world.pinned, world.network.pinned) = (None, None);
     world.end_faults();
     problems.extend(checks::all(world, &mut community));
+    let home = community.users[ANN].call(world, "", "GET v1/timelines/home", &Value::Null).unwrap();
+    for (path, post) in [("/reblog/uri", 4), ("/quote/quoted_status/uri", 1)] {
+        let shows = |status: &Value| status.pointer(path).is_some_and(|uri| *uri == community.posts[post].uri);
+        problems.extend((!home.as_array().unwrap().iter().any(shows)).then(|| format!("Ann's home lacks {path}")));
+    }
     problems
 }
 
@@ -54,7 +66,7 @@ pub(super) fn run(world: &mut World) -> Vec<String> {
 fn like_of_a_deleted_post(world: &mut World, community: &Community) -> Option<String> {
     let (ann, post) = (&community.users[ANN], &community.posts[0]);
     world.network.delay_ms = 1_000;
-    like(world, community, BOB, 0);
+    mark(world, community, BOB, "favourite", 0);
     let line = format!("DELETE v1/statuses/{}", ann.find(world, post).unwrap());
     ann.call(world, "delete p0", &line, &Value::Null).unwrap();
     world.pass(PAUSE_MS);
@@ -64,7 +76,7 @@ fn like_of_a_deleted_post(world: &mut World, community: &Community) -> Option<St
     (responses != [true]).then(|| format!("the attempts to like a deleted post were final: {responses:?}"))
 }
 
-fn like(world: &mut World, Community { users, posts, .. }: &Community, user: usize, post: usize) {
-    let line = format!("POST v1/statuses/{}/favourite", users[user].find(world, &posts[post]).unwrap());
-    users[user].call(world, &format!("favourite p{post}"), &line, &json!({})).unwrap();
+fn mark(world: &mut World, Community { users, posts, .. }: &Community, user: usize, action: &str, post: usize) {
+    let line = format!("POST v1/statuses/{}/{action}", users[user].find(world, &posts[post]).unwrap());
+    users[user].call(world, &format!("{action} p{post}"), &line, &json!({})).unwrap();
 }

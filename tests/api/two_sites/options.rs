@@ -55,8 +55,8 @@ impl Options {
         let names = variable("FAULTS", format!("delay,repeat,refuse,fetch{more}"));
         let faults = Vec::from_iter(names.split_terminator(',').map(parse));
         let (is_split, bit) = (faults.contains(&Partition), |bit: u64| seed & bit != 0);
-        let hosts = [("HOSTS_A", is_split), ("HOSTS_B", is_split && bit(4) != bit(2))]
-            .map(|(name, has_two)| variable(name, 1 + usize::from(has_two)));
+        let hosts = [("HOSTS_A", 2 + usize::from(bit(32) && bit(64))), ("HOSTS_B", 1 + usize::from(bit(4) != bit(2)))]
+            .map(|(name, count)| variable(name, if is_split { count } else { 1 }));
         Self {
             steps: variable("STEPS", 30),
             pause_ms: variable("PAUSE_MS", 500),
