@@ -1,21 +1,18 @@
 //! Applies the verified activities of remote accounts.
 
-use std::collections::BTreeSet;
-
 use url::Url;
 
-use super::accounts::{self, Remote, cut};
+use super::accounts::{self, Remote};
 use super::drafts::Via;
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
-use super::{consent, follows, moves, posts};
+use super::{consent, follows, moves, posts, reports};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
-use gaggle_client::v2::admin_model::{Classification, Report};
 use gaggle_client::v2::federation_model::{Object, Received, Toggle};
-use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, key_of, reads};
-use gaggle_federation::{Activity, Document, Kind, Note, Reference, authority, same_origin};
+use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, key_of};
+use gaggle_federation::{Activity, Document, Kind, Note, Reference, same_origin};
 
 /// The result of an activity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,12 +75,6 @@ async fn dispatch(
             return Ok(sender.client.finish_deletion().await.map(drop)?);
         }
         Kind::Delete(object) => same_origin(object, &activity.actor).then(|| Received::Delete(object.to_string())),
-        Kind::Announce(object)
-            if let Some(Document::Activity(inner)) = object.embedded()
-                && changed(inner).is_some() =>
-        {
-            return Box::pin(apply_announced(fetcher, inner)).await;
-        }
         Kind::Announce(_) if !activity.is_public => Box::pin(private_boost(fetcher, sender, activity)).await?,
         Kind::Follow(_) | Kind::Block(_) | Kind::Like(_) | Kind::Announce(_) => {
             let toggle = toggle_with_fetch(fetcher, sender, activity).await?;
@@ -96,7 +87,8 @@ async fn dispatch(
         Kind::Accept(follow) => return Box::pin(accept(site, sender, follow, knowledge)).await,
         Kind::Reject(follow) => follower(site, follow).map(Received::Reject),
         Kind::Flag { objects, comment } => {
-            report(site, sender, objects, comment).await?.map(|report| Received::Report(id_of(site, activity), report))
+            let report = reports::of(site, sender, objects, comment).await?;
+            report.map(|report| Received::Report(id_of(site, activity), report))
         }
         Kind::Add { object, target } | Kind::Remove { object, target } => {
             return pin(fetcher, sender, &activity.kind, (object, target)).await;
@@ -140,76 +132,18 @@ async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Ac
     Ok(Some(Received::PrivateBoost(id_of(fetcher.site, activity), posts::find(fetcher, object).await?)))
 }
 
-/// Applies an activity that was signed by an account other than its actor, such as a reply that is forwarded to a
-/// thread's readers. The forwarded copy is not trusted, so the object is fetched from its origin.
-pub(super) async fn apply_forwarded(fetcher: &mut Fetcher<'_>, activity: &Activity) -> ApiResult<()> {
-    let site = fetcher.site;
-    if changed(activity) == Some(&activity.actor) {
-        let is_known = accounts::stored(site, activity.actor.as_str()).await?.is_some_and(|one| !one.state.is_deleted);
-        return if is_known { accounts::refresh(fetcher, &activity.actor).await.map(drop) } else { Ok(()) };
-    }
-    if let Kind::Create(object) | Kind::Update(object) = &activity.kind
-        && let Some(id) = object.id()
-    {
-        let note = posts::fetch(fetcher, id).await?;
-        let author = accounts::find(fetcher, &note.author).await?;
-        return post(fetcher, &author, (&note, via(activity)), Knowledge::Complete).await;
-    }
-    // Fetching a private post also gives "not found", so only a public post's deletion can be confirmed.
-    if let Kind::Delete(object) = &activity.kind
-        && let Some(author) = accounts::stored(site, activity.actor.as_str()).await?
-        && let Some(id) = posts::stored(site, object).await?.filter(|post| post.author == author.user)
-        && (posts::is_missing(site, &id).await? || site.client.federated_post(UserId::NOBODY, id).await?.is_some())
-    {
-        return match posts::fetch(fetcher, object).await {
-            // Anybody can claim to forward a delete, and a 404 may come from a proxy.
-            Err(error) if error.is_not_found() && !error.is_gone() && author.has_recovery() => {
-                Ok(author.client.receive(Received::Missing(object.to_string())).await?)
-            }
-            Err(error) if error.is_not_found() => {
-                Ok(author.client.receive(Received::Delete(object.to_string())).await?)
-            }
-            result => result.map(drop),
-        };
-    }
-    if let Kind::Delete(object) = &activity.kind {
-        consent::apply_forwarded_revocation(fetcher, &activity.actor, object).await?;
-    }
-    Ok(())
-}
-
-/// What an activity edits or deletes.
-fn changed(activity: &Activity) -> Option<&Url> {
-    if let Kind::Update(object) = &activity.kind {
-        return object.id();
-    }
-    if let Kind::Delete(object) = &activity.kind { Some(object) } else { None }
-}
-
-/// Applies the edit or the delete of something stored, which a relay or a group has wrapped in an `Announce`.
-async fn apply_announced(fetcher: &mut Fetcher<'_>, inner: &Activity) -> ApiResult<()> {
-    if let Some(uri) = changed(inner)
-        && fetcher.site.client.lookup_uri(uri.as_str()).await?.is_some()
-        // An error would make the sender back off, although only the origin is at fault.
-        && let Err(error) = apply_forwarded(fetcher, inner).await
-    {
-        tracing::debug!(error = error.message(), "an announced change is not confirmed");
-    }
-    Ok(())
-}
-
 /// The URI of an activity. An activity without one gets a new id, so its redelivery is not recognised.
 fn id_of(site: &Site, activity: &Activity) -> String {
     activity.id.as_ref().map_or_else(|| site.client.new_request_id().into(), Url::to_string)
 }
 
-fn via(activity: &Activity) -> Via {
+pub(super) fn via(activity: &Activity) -> Via {
     let key = || key_of(activity.id.as_ref().map_or("", Url::as_str));
     if matches!(activity.kind, Kind::Update(_)) { Via::Update(key()) } else { Via::Create }
 }
 
 /// Stores a vote, or a post whose author is followed here or that refers to a local account or a stored post.
-async fn post(
+pub(super) async fn post(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
     (note, via): (&Note, Via),
@@ -308,44 +242,6 @@ async fn accept(site: &Site, sender: &Remote, follow: &Reference, knowledge: Kno
         }
         result => result,
     }
-}
-
-/// A report about a local account, or about remote posts that address one. It has the posts that the reporter may read.
-async fn report(site: &Site, sender: &Remote, objects: &[Url], comment: &str) -> ApiResult<Option<Report>> {
-    let origin = sender.actor.uri.parse().ok();
-    if origin.and_then(|uri| site.rules.of(authority(&uri))).is_some_and(|rule| rule.rejects_reports) {
-        return Ok(None);
-    }
-    let mut uris = Vec::from_iter(objects);
-    uris.sort_by_key(|uri| !site.is_local(uri));
-    let is_local = uris.first().is_some_and(|uri| site.is_local(uri));
-    let uris = uris
-        .into_iter()
-        .filter(|uri| site.is_local(uri) == is_local)
-        .take(limits::REPORT_POSTS_MAX)
-        .map(Url::to_string)
-        .collect();
-    let found = site.client.read(reads::federation::lookup(uris)).await?;
-    let account = match found.iter().flatten().next().ok_or_else(ApiError::not_found)? {
-        Object::Account(user) => *user,
-        Object::Post(post) => post.author,
-    };
-    let (mut posts, mut addressed) = (Vec::new(), BTreeSet::new());
-    for post in found.into_iter().flatten().filter_map(Object::into_post).filter(|post| post.author == account) {
-        let Some(view) = site.client.federated_post(sender.user, post.clone()).await? else { continue };
-        addressed
-            .extend(view.details.mentioned_ids().chain(view.details.reply_to.as_ref().map(|parent| parent.author)));
-        posts.push(post);
-    }
-    if !is_local {
-        let accounts = addressed.into_iter().take(limits::ANSWER_PEOPLE_MAX).map(Object::Account).collect();
-        let uris = site.client.read(reads::federation::uris(accounts)).await?;
-        if !uris.iter().flatten().any(|uri| Object::of_local_uri(site.base(), uri).is_some()) {
-            return Ok(None);
-        }
-    }
-    let comment = cut(comment, limits::POST_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX).map(String::from);
-    Ok(Some(Report { account, posts, comment: comment.unwrap_or_default(), classification: Classification::default() }))
 }
 
 async fn pin(fetcher: &mut Fetcher<'_>, sender: &Remote, kind: &Kind, (object, target): (&Url, &Url)) -> ApiResult<()> {

@@ -11,6 +11,7 @@
 //! | [`links`] | verifies the links in profiles |
 //! | [`relays`] | subscribes to relays, and stores what they pass on |
 //! | [`inbox`], [`activities`] | verify an activity, and apply it |
+//! | [`forwarded`], [`reports`] | an activity that another account passes on; a `Flag` |
 //! | [`unknown`] | an activity about something that only another host may know |
 //! | [`follows`] | corrects a server that believes in a follow which this site lacks |
 //! | [`moves`] | carries follows, blocks and the like over to an account's successor |
@@ -37,6 +38,7 @@ mod fetch;
 mod fetchers;
 mod followers;
 mod follows;
+mod forwarded;
 mod inbox;
 pub mod links;
 mod missing;
@@ -46,6 +48,7 @@ mod posts;
 mod profiles;
 mod recipients;
 mod relays;
+mod reports;
 pub mod resolve;
 mod sanctions;
 pub mod serve;

@@ -9,12 +9,12 @@ use super::options::Options;
 use super::users::Community;
 use super::world::World;
 
-const ANN: usize = 0;
-const BOB: usize = 1;
-const BEN: usize = 3;
-const CUT_OFF: usize = 2;
+pub(super) const ANN: usize = 0;
+pub(super) const BOB: usize = 1;
+pub(super) const BEN: usize = 3;
+pub(super) const CUT_OFF: usize = 2;
 /// Long enough to notice a partition, and for a delivery.
-const PAUSE_MS: usize = 4_000;
+pub(super) const PAUSE_MS: usize = 4_000;
 
 pub(super) fn options() -> Options {
     Options { hosts: [3, 1], faults: Vec::new(), ..Options::of(0) }

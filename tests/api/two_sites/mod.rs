@@ -9,6 +9,7 @@ mod cut_off;
 mod host;
 mod network;
 mod options;
+mod other_programs;
 mod replay;
 mod users;
 mod world;
@@ -50,14 +51,24 @@ fn act_at_random(world: &mut World) -> Vec<String> {
     checks::all(world, &mut community)
 }
 
-#[test]
-fn most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off() {
+/// Runs the script of the test with this name on three hosts.
+fn run_script(test: &str, script: fn(&mut World) -> Vec<String>) {
     if let Some(seed) = replay::own_seed() {
-        return simulate(seed, cut_off::options(), cut_off::run);
+        return simulate(seed, cut_off::options(), script);
     }
-    let run = Replay::build().run("two_sites::most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off", 0);
+    let run = Replay::build().run(&format!("two_sites::{test}"), 0);
     println!("{}", run.report);
     assert!(run.has_passed);
+}
+
+#[test]
+fn most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off() {
+    run_script("most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off", cut_off::run);
+}
+
+#[test]
+fn forwarded_activities_reports_and_votes_survive_a_partition() {
+    run_script("forwarded_activities_reports_and_votes_survive_a_partition", other_programs::run);
 }
 
 #[test]

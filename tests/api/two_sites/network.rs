@@ -42,6 +42,10 @@ pub(super) struct Network {
     pub(super) pinned: Option<usize>,
     /// How long a request takes without a fault.
     pub(super) delay_ms: usize,
+    /// Whether deliveries get 202 without arriving.
+    pub(super) drops_deliveries: bool,
+    /// The URIs that give 410. A Gaggle responds with 404 for a deleted post.
+    pub(super) gone: Vec<String>,
     dice: Dice,
     /// The requests of each host.
     sources: Vec<mpsc::Receiver<(Request<Vec<u8>>, Responder)>>,
@@ -62,6 +66,8 @@ impl Network {
             deliveries: Vec::new(),
             pinned: None,
             delay_ms: 0,
+            drops_deliveries: false,
+            gone: Vec::new(),
             dice,
             sources: Vec::new(),
             flights: Vec::new(),
@@ -118,6 +124,10 @@ impl Network {
     ) {
         assert_eq!(request.uri().host(), Some(DOMAINS[1 - from.site]));
         let (is_delivery, now) = (request.method() == Method::POST, trace.now_ms);
+        if (is_delivery && self.drops_deliveries) || self.gone.contains(&request.uri().to_string()) {
+            let status = if is_delivery { 202 } else { 410 };
+            return drop(responder.send(Response::builder().status(status).body(Body::empty()).unwrap()));
+        }
         let activity: Value = serde_json::from_slice(request.body()).unwrap_or_default();
         let what = if is_delivery { summary(&activity) } else { format!("GET {}", request.uri()) };
         let (label, delivery) = (format!("{}@{now} {what}", from.name), is_delivery.then_some(self.deliveries.len()));
