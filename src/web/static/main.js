@@ -325,7 +325,7 @@ function useLive(account) {
     if (!account) return;
     const home = listAt(HOME);
     deliver();
-    const stopKeeping = keepForOffline(home);
+    const stopKeeping = keepForOffline(home, account.id);
     const unwatch = written.watch((status) => home.add(status.id, { isOwn: true }));
     const leave = follow("user", (event, payload) => {
       if (event === "notification") takeNotification(payload);

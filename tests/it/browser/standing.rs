@@ -6,6 +6,19 @@ use super::{Page, in_browser};
 use gaggle_testkit::http::browser::{Browser, PASSWORD};
 use gaggle_testkit::processes::app::text;
 
+/// Lets the check of the session end before the page's first effects run, as on a slow device.
+const LATE_EFFECTS: &str = "{
+    const [frame, timer, ask] = [requestAnimationFrame, setTimeout, fetch];
+    let isChecked = false, finish;
+    const checked = new Promise((done) => (finish = done)).then(() => (isChecked = true));
+    window.requestAnimationFrame = (run) => (isChecked ? frame(run) : void checked.then(run));
+    window.setTimeout = (run, ms) => (isChecked || ms !== 100 ? timer(run, ms) : 0);
+    window.fetch = (url, options) => {
+        if (`${url}`.endsWith('/gaggle/standing')) finish();
+        return `${url}`.endsWith('/verify_credentials') ? ask(url, options) : checked.then(() => ask(url, options));
+    };
+}";
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
 async fn a_suspended_user_appeals_and_leaves() {
@@ -48,8 +61,13 @@ async fn a_suspended_user_appeals_and_leaves() {
         eve.wait_for_text("Appeal approved");
         eve.check_accessibility("standing");
 
+        // An open page would notice the suspension, and forget the account.
+        eve.open(&format!("{gateway}/robots.txt"));
         admin.post(&action, json!({"type": "suspend"})).ok();
+        let command = |cmd: &str, params| eve.send("/goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
+        let script = command("Page.addScriptToEvaluateOnNewDocument", json!({"source": LATE_EFFECTS}));
         eve.open(gateway);
+        command("Page.removeScriptToEvaluateOnNewDocument", script);
         eve.click("[data-action=delete-account]");
         eve.write("dialog [name=current_password]", PASSWORD);
         eve.click("[data-action=confirm]");

@@ -48,10 +48,10 @@ function save(by, ids) {
 /**
  * Saves a list's top whenever the user leaves or hides the page, which is also the last event that a phone guarantees.
  * @param {import("../lists.js").List} list
+ * @param {string} by The id of the list's account, whose session may have ended already.
  * @returns {() => void} Stops that.
  */
-export function keepForOffline(list) {
-  const by = me.value.id;
+export function keepForOffline(list, by) {
   const onChange = () => list.state.value.next !== list.path && save(by, list.state.value.ids);
   document.addEventListener("visibilitychange", onChange);
   return () => document.removeEventListener("visibilitychange", onChange);
