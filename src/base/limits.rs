@@ -434,6 +434,8 @@ pub const EMOJI_MAX: usize = 1_000;
 pub const LARGE_RECORD_BYTES_MAX: usize = POST_BYTES_MAX;
 /// Bytes of one part of a remote post or profile, which is such a record.
 pub const REMOTE_PART_BYTES: usize = LARGE_RECORD_BYTES_MAX - 16;
+/// Bytes of one part of a received activity that waits for a host. The rest of its record identifies it.
+pub const DEFERRED_PART_BYTES: usize = LARGE_RECORD_BYTES_MAX - 64;
 /// The scheduled posts of an account. More are rejected.
 pub const SCHEDULED_POSTS_MAX: usize = 300;
 /// The subscriptions of an account that get its pushes. Older ones get none.

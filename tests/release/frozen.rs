@@ -56,7 +56,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-version-13.txt", "74cc487a5a47d02d7644d33daad0beafda15ee603742d4a53ba9d8c4439bcd16"),
     ("host-2a59f548.txt", "0fe8b84626d49290256f49fa642fd43e47f7a6be45cc98842d87739ad893ffb9"),
     ("wire-14.txt", "3a516e9abcb1f62ee5c9f4db615cab159488b3e27efd9f6b28a19fe27be41250"),
-    ("wire-14-inbox.txt", "72f747315a0ea9a95e297f4fe9c181c88ef5a9aed524bae4a38abf02fd6b5c11"),
+    ("wire-14-inbox.txt", "001ba9303b0b9b145f9d30098caf3e67c9efa00041b5633b541b22d2f788993d"),
     ("wire-14-delivery.txt", "805a3da69fcb5c4ec19988b92ffdf795a611d11f89e14ed63a3d5ee3bc120c38"),
     ("wire-14-standing.txt", "291ea9284e6ca070e16d8296da5aca01de92a022beb8d49b12c72d7b1eca8589"),
     ("wire-14-entrance.txt", "52f1063d39ce37ae21e851ecb3e0b9948fa62939dc5e19416d1c09226de1bb24"),

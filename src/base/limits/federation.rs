@@ -50,3 +50,7 @@ pub const MISSING_POST_FETCHES: u32 = 14;
 pub const POST_FETCHERS_MAX: usize = 500;
 /// The ids that are undone when a toggle ends. It has several after a repeated follow, or after a partition.
 pub const UNDONE_IDS_MAX: usize = 8;
+/// Parts of the received activities that wait for a host. A gateway reads them all whenever it adds one.
+pub const DEFERRED_PARTS_MAX: usize = 1_000;
+/// How long such an activity waits, which is as long as Gaggle retries its own.
+pub const DEFERRED_WAIT: Duration = Duration::from_secs(7 * 86_400);

@@ -368,6 +368,8 @@ collections! {
         Fetched = 181,
         /// Every host holds the suspension of this remote account whose timestamp is the value.
         KnownSuspension = 182,
+        /// A part of a received activity whose target only an absent host can have.
+        Deferred = 183,
     }
     since limits::VERSION_14 => {
         /// What the posts of a spam wave have in common.

@@ -44,6 +44,19 @@ pub struct DeliveryRetry {
     pub id: UserId,
 }
 
+/// A part of a received activity that waits for a host. Since version 14.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct DeferredPart {
+    /// The hash of the whole document.
+    #[n(0)]
+    pub activity: UserId,
+    #[n(1)]
+    pub index: u32,
+    #[cbor(n(2), with = "minicbor::bytes")]
+    pub bytes: Vec<u8>,
+}
+
 impl Activity {
     /// Whether it only adds something, so that a server which never gets it holds nothing wrong.
     pub fn is_news(&self) -> bool {

@@ -5,7 +5,7 @@ use minicbor::{Decode, Encode};
 use super::cluster::alert::Incident;
 use super::cluster::{acme, host};
 use super::collection::Collection;
-use super::delivery::DeliveryRetry;
+use super::delivery::{DeferredPart, DeliveryRetry};
 use super::federation::{DomainRule, FederationSite, ServerStatus};
 use super::job;
 use super::relay::Relay;
@@ -85,6 +85,10 @@ impl OperatorRecord for ServerStatus {
 
 impl OperatorRecord for DeliveryRetry {
     const COLLECTION: Collection = Collection::DeliveryRetry;
+}
+
+impl OperatorRecord for DeferredPart {
+    const COLLECTION: Collection = Collection::Deferred;
 }
 
 impl OperatorRecord for Relay {

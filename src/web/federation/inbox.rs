@@ -82,11 +82,11 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
     if let Some(change) = forwarded::announced_change(&activity) {
         return unless_permanent(Box::pin(forwarded::apply_announced(fetcher, change)).await).map(drop);
     }
-    unknown::apply(fetcher, sender, &activity).await
+    unknown::apply(fetcher, sender, &activity, &body).await
 }
 
 /// Whether an activity has no effect because its sender is suspended or deleted.
-async fn is_ignored(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
+pub(super) async fn is_ignored(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
     if sender.state.is_deleted || !sender.state.is_suspended {
         return Ok(sender.state.is_deleted);
     }
@@ -101,7 +101,7 @@ async fn is_ignored(site: &Site, sender: &Remote, activity: &Activity) -> ApiRes
 }
 
 /// Whether an activity only takes something back. None of these causes a fetch.
-fn is_retraction(activity: &Activity) -> bool {
+pub(super) fn is_retraction(activity: &Activity) -> bool {
     matches!(activity.kind, Kind::Undo(_) | Kind::Delete(_) | Kind::Reject(_) | Kind::Block(_) | Kind::Remove { .. })
 }
 

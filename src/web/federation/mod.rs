@@ -13,6 +13,7 @@
 //! | [`inbox`], [`activities`] | verify an activity, and apply it |
 //! | [`forwarded`], [`reports`] | an activity that another account passes on; a `Flag` |
 //! | [`unknown`] | an activity about something that only another host may know |
+//! | [`deferred`], [`replay`] | store such an activity, and apply it later |
 //! | [`follows`] | corrects a server that believes in a follow which this site lacks |
 //! | [`moves`] | carries follows, blocks and the like over to an account's successor |
 //! | [`resolve`], [`backfill`] | fetch what a user searches for or opens |
@@ -30,6 +31,7 @@ mod accounts;
 mod activities;
 pub mod backfill;
 mod consent;
+mod deferred;
 mod delivery;
 mod documents;
 mod drafts;
@@ -48,6 +50,7 @@ mod posts;
 mod profiles;
 mod recipients;
 mod relays;
+mod replay;
 mod reports;
 pub mod resolve;
 mod sanctions;

@@ -6,8 +6,8 @@
 //! | this host | a post that nobody here wants | an activity that needs an unknown local post or account |
 //! |---|---|---|
 //! | has caught up with all others | is ignored | is applied without that, or ignored |
-//! | reaches most hosts, but one is down or lags | is stored | gets 500 |
-//! | is cut off from most hosts | gets 503 | gets 503 |
+//! | reaches most hosts, but one is down or lags | is stored | is [deferred] |
+//! | is cut off from most hosts | gets 503 | gets 503; a post is deferred |
 
 use std::time::Duration;
 
@@ -15,9 +15,9 @@ use url::Url;
 
 use super::accounts::{self, Remote};
 use super::activities::{self, Applied, Knowledge};
-use super::consent;
 use super::fetch::Fetcher;
-use super::site::{Site, known_elsewhere};
+use super::site::Site;
+use super::{consent, deferred};
 use crate::error::ApiResult;
 use crate::server::unknown_tokens::REPORT_WAIT;
 use gaggle_base::limits;
@@ -29,7 +29,12 @@ use gaggle_federation::{Activity, Document, Kind};
 const REPLICATION_WAIT: Duration = Duration::from_millis(500);
 
 /// Applies an activity that its actor has signed. If this host lacks something for that, it tries to catch up first.
-pub(super) async fn apply(fetcher: &mut Fetcher<'_>, sender: Remote, activity: &Activity) -> ApiResult<()> {
+pub(super) async fn apply(
+    fetcher: &mut Fetcher<'_>,
+    sender: Remote,
+    activity: &Activity,
+    body: &[u8],
+) -> ApiResult<()> {
     let site = fetcher.site;
     // A post could be stored without its quote or a recipient, but neither can be added later.
     let is_post = matches!(activity.kind, Kind::Create(_) | Kind::Update(_));
@@ -47,7 +52,7 @@ pub(super) async fn apply(fetcher: &mut Fetcher<'_>, sender: Remote, activity: &
         true => Knowledge::Partial,
     };
     if knowledge != Knowledge::Complete && lacks_target(site, &sender, activity).await? {
-        return Err(if knowledge == Knowledge::Partial { known_elsewhere("post or account") } else { error });
+        return if is_post || knowledge == Knowledge::Partial { deferred::store(site, body).await } else { Err(error) };
     }
     let sender = accounts::stored(site, &sender.actor.uri).await?.unwrap_or(sender);
     let applied = activities::apply(fetcher, &sender, activity, knowledge).await?;
@@ -56,14 +61,18 @@ pub(super) async fn apply(fetcher: &mut Fetcher<'_>, sender: Remote, activity: &
 
 /// Whether an activity needs a local post or account that only another host can have. A post that the sender may not know
 /// of counts too, so that the response does not reveal it (P12).
-async fn lacks_target(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
+pub(super) async fn lacks_target(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
+    // An older cluster cannot defer it.
+    if !sender.has_recovery() {
+        return Ok(false);
+    }
     let Targets { post, accounts } = Targets::of(activity);
     let local = |uri: &str| Object::of_local_uri(site.base(), uri);
     let accounts = accounts.into_iter().filter(|uri| matches!(local(uri.as_str()), Some(Object::Account(_))));
     let accounts = Vec::from_iter(accounts.take(limits::ANSWER_PEOPLE_MAX).map(Url::to_string));
     let mut is_lacking =
         !accounts.is_empty() && site.client.read(reads::federation::lookup(accounts)).await?.contains(&None);
-    if let Some(Object::Post(post)) = post.and_then(local).filter(|_| sender.has_recovery()) {
+    if let Some(Object::Post(post)) = post.and_then(local) {
         is_lacking |= !site.client.read(reads::federation::knows_post(sender.user, post)).await?;
     }
     Ok(is_lacking && site.client.status().await?.hosts.len() > 1)

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::site::{Site, unavailable};
-use super::{delivery, missing, relays, sanctions};
+use super::{delivery, missing, relays, replay, sanctions};
 use crate::error::{ApiError, ApiResult};
 use crate::readiness::leader;
 use crate::server::federation::Federation;
@@ -46,6 +46,7 @@ pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
                 () = until_leader_is(me, Leader::Another) => {}
                 () = repeat("cannot deliver to other servers", async || delivery::run(&gateway).await) => {}
                 () = repeat("cannot subscribe to relays", async || relays::maintain(&gateway).await) => {}
+                () = repeat("cannot apply deferred activities", async || replay::pass(&gateway).await) => {}
                 () = repeat("cannot fetch missing posts", async || missing::run(&gateway).await) => {}
                 () = repeat("cannot maintain remote accounts and posts", async || maintain(&gateway).await) => {}
             }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use super::network::Delivery;
 use super::users::{ACTIVE, Community, Post, others, pairs};
 use super::world::World;
+use gaggle_client::v2::delivery_model::DeferredPart;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{Collection, PostView, RecordKey, Value, reads};
 
@@ -53,6 +54,7 @@ fn is_quiet(world: &mut World) -> bool {
         world.at(host, async |client| {
             let hosts = client.status().await?.hosts;
             Ok(hosts.iter().all(|host| host.up && host.vector == hosts[0].vector)
+                && client.records::<DeferredPart>().await?.is_empty()
                 && client.read(reads::federation::outbox(None)).await?.items.is_empty()
                 && client.read(reads::federation::delayed(None)).await?.items.is_empty())
         })

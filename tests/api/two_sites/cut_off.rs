@@ -47,7 +47,6 @@ pub(super) fn run(world: &mut World) -> Vec<String> {
     let bob = &community.users[BOB];
     let quote = json!({"status": "look", "quoted_status_id": bob.find(world, &community.posts[1])});
     bob.call(world, "quote p1", "POST v1/statuses", &quote).unwrap();
-    // A like by Bob would wait behind his quote.
     mark(world, &community, BEN, "favourite", 1);
     world.pass(3 * PAUSE_MS);
 

@@ -2,6 +2,8 @@
 //!
 //! The script signs them itself. The second site only serves their objects.
 
+use std::time::Duration;
+
 use axum::body::Bytes;
 use axum::http::{Request, Response};
 use serde_json::{Value, json};
@@ -11,19 +13,25 @@ use super::cut_off::{ANN, BEN, BOB, CUT_OFF, PAUSE_MS};
 use super::host::DOMAINS;
 use super::users::{Community, User};
 use super::world::World;
-use gaggle_base::build;
+use gaggle_base::{build, limits};
+use gaggle_client::v2::delivery_model::DeferredPart;
 use gaggle_client::v2::federation_model::{Object, account_uri};
-use gaggle_client::v2::{TimeRange, key_of, reads};
+use gaggle_client::v2::{Collection, Operation, RecordKey, TimeRange, key_of, reads};
 use gaggle_federation::signature::{SigningKey, sign};
 use gaggle_protocol::model::users::admin::ReportFilter;
 use gaggle_testkit::processes::app::text;
+
+/// Long enough for a pass over the deferred activities.
+const REPLAY_MS: usize = 11_000;
+const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Returns the problems that remain.
 pub(super) fn run(world: &mut World) -> Vec<String> {
     let mut community = Community::register(world);
     community.introduce(world);
     world.network.drops_deliveries = true;
-    let cases = [forwarded_posts, forwarded_changes, unconfirmed_delete, report, vote_and_message, short_partition];
+    let cases =
+        [forwarded_posts, forwarded_changes, unconfirmed_delete, report, deferred, short_partition, absent_host];
     cases.iter().flat_map(|case| case(world, &mut community)).collect()
 }
 
@@ -102,42 +110,83 @@ fn report(world: &mut World, community: &mut Community) -> Vec<String> {
     Vec::from_iter((comment != format!("rude\n{post}")).then(|| format!("a report lacks its post: {comment:?}")))
 }
 
-fn vote_and_message(world: &mut World, Community { users, .. }: &mut Community) -> Vec<String> {
-    let (ann, bob) = (&users[ANN], &users[BOB]);
+/// Each is delivered once: a vote, a long quote, a like that is undone, and a like by an account that is then suspended.
+fn deferred(world: &mut World, Community { users, .. }: &mut Community) -> Vec<String> {
+    let [ann, bob, ben] = [ANN, BOB, BEN].map(|user| &users[user]);
     cut_off(world);
-    let poll = json!({"status": "Tea?", "poll": {"options": ["yes", "no"], "expires_in": 3_600}});
+    let poll = json!({"status": "Tea?", "poll": {"options": ["yes", "no"], "expires_in": 86_400}});
     let poll = ann.call(world, "write a poll", "POST v1/statuses", &poll).unwrap();
-    let stranger = account_uri(&format!("https://{}", DOMAINS[0]), key_of("stranger"));
-    let notes = [
-        json!({"id": format!("{}/vote", bob.uri), "name": "yes", "inReplyTo": poll["uri"], "to": [ann.uri]}),
-        json!({"id": format!("{}/message", bob.uri), "content": "hello", "to": [stranger]}),
-    ];
-    let creates = notes.map(|mut note| {
-        note["type"] = "Note".into();
-        note["attributedTo"] = bob.uri.as_str().into();
-        activity("Create", bob, &note)
-    });
-    assert_eq!(creates.each_ref().map(|create| deliver(world, bob, create)), [500; 2]);
+    let vote = create(bob, json!({"name": "yes", "inReplyTo": poll["uri"], "to": [ann.uri]}));
+    let quote = json!({"content": "long ".repeat(10_000), "quote": poll["uri"], "to": [gaggle_federation::PUBLIC]});
+    let like = activity("Like", bob, &poll["uri"]);
+    for activity in [&vote, &create(bob, quote), &like, &activity("Undo", bob, &like["id"])] {
+        assert_eq!(deliver(world, bob, activity), 202);
+    }
+    assert_eq!(deliver(world, ben, &activity("Like", ben, &poll["uri"])), 202);
+    let suspend = |world: &mut World, value| {
+        let op = Operation::set_account(Collection::Suspend, format!("~{}", ben.ids[0]), value);
+        world.at(0, async move |client| client.write_all(vec![op]).await);
+    };
+    suspend(world, gaggle_client::v2::Value::On);
+    world.skip(HOUR);
     heal(world);
-    assert_eq!(creates.each_ref().map(|create| deliver(world, bob, create)), [202; 2]);
+    world.pass(REPLAY_MS);
+    suspend(world, gaggle_client::v2::Value::Off);
+    assert_eq!(waiting(world), 0);
     let poll = ann.call(world, "", &format!("GET v1/statuses/{}", text(&poll["id"])), &Value::Null).unwrap();
-    Vec::from_iter((poll["poll"]["votes_count"] != 1).then(|| "a vote is lost".to_owned()))
+    let counts = json!([poll["poll"]["votes_count"], poll["quotes_count"], poll["favourites_count"]]);
+    Vec::from_iter((counts != json!([1, 1, 0])).then(|| format!("the votes, quotes and likes are {counts}")))
 }
 
-/// A like waits two seconds for its post. It either counts, or its server is told to retry.
+/// A like waits two seconds for its post before it is deferred.
 fn short_partition(world: &mut World, community: &mut Community) -> Vec<String> {
-    let problem = |(span_ms, expected): (usize, (u16, u64))| {
+    let problem = |(span_ms, deferred)| {
         cut_off(world);
         let status = community.publish(world, ANN, "public", None).unwrap();
         let [ann, bob] = [ANN, BOB].map(|user| &community.users[user]);
         let response = start(world, bob, &activity("Like", bob, &status["uri"]));
         world.pass(span_ms);
+        assert_eq!(waiting(world), deferred);
         heal(world);
+        world.pass(deferred * REPLAY_MS);
+        assert_eq!(world.wait(response).status(), 202);
         let status = ann.call(world, "", &format!("GET v1/statuses/{}", text(&status["id"])), &Value::Null).unwrap();
-        let found = (world.wait(response).status().as_u16(), status["favourites_count"].as_u64().unwrap());
-        (found != expected).then(|| format!("after {span_ms} ms, the response and the likes are {found:?}"))
+        (status["favourites_count"] != 1).then(|| format!("a like is lost after {span_ms} ms"))
     };
-    [(500, (202, 1)), (2_500, (500, 0))].into_iter().filter_map(problem).collect()
+    [(500, 0), (2_500, 1)].into_iter().filter_map(problem).collect()
+}
+
+/// A host stays away, so messages with an unknown recipient reach both limits.
+fn absent_host(world: &mut World, Community { users, .. }: &mut Community) -> Vec<String> {
+    cut_off(world);
+    let part = |index| {
+        let part = DeferredPart { activity: key_of("interrupted"), index, bytes: Vec::new() };
+        let key = RecordKey::Id(key_of(index.to_string()));
+        Operation::set(Collection::Deferred, key, gaggle_client::v2::Value::of(&part))
+    };
+    let parts = (0..).map(part).take(limits::DEFERRED_PARTS_MAX - 1).collect();
+    world.at(0, async move |client| client.write_in_batches(parts).await);
+    let to = [users[ANN].uri.clone(), account_uri(&format!("https://{}", DOMAINS[0]), key_of("stranger"))];
+    let messages = ["fits", "too many"].map(|content| create(&users[BOB], json!({"content": content, "to": to})));
+    assert_eq!(messages.each_ref().map(|message| deliver(world, &users[BOB], message)), [202, 500]);
+    for (span, expected) in [(limits::DEFERRED_WAIT.saturating_sub(HOUR), limits::DEFERRED_PARTS_MAX), (HOUR, 0)] {
+        world.skip(span);
+        world.pass(REPLAY_MS + PAUSE_MS);
+        assert_eq!(waiting(world), expected);
+    }
+    Vec::from_iter(shown(world, &messages[0]["object"]["id"]).is_none().then(|| "a message is lost".to_owned()))
+}
+
+/// The number of parts of deferred activities.
+fn waiting(world: &mut World) -> usize {
+    world.at(0, async |client| client.records::<DeferredPart>().await).len()
+}
+
+fn create(author: &User, mut note: Value) -> Value {
+    note["id"] = format!("{}/{}", author.uri, key_of(note.to_string())).into();
+    note["type"] = "Note".into();
+    note["attributedTo"] = author.uri.as_str().into();
+    activity("Create", author, &note)
 }
 
 fn cut_off(world: &mut World) {
@@ -180,7 +229,7 @@ fn start(world: &mut World, signer: &User, activity: &Value) -> oneshot::Receive
     let now = world.at(0, async |client| Ok(client.cluster_time())).0 / 1_000_000;
     let headers = sign(&key, &id, "POST", &inbox.parse().unwrap(), Some(&body), now);
     let request = headers.into_iter().fold(Request::post(inbox), |request, (name, value)| request.header(name, value));
-    world.trace.note(format!("{} signs {activity}", signer.name));
+    world.trace.note(format!("{} signs {:.300}", signer.name, activity.to_string()));
     world.hosts[0].request(request.body(body).unwrap())
 }
 

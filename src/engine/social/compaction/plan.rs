@@ -34,7 +34,9 @@ use gaggle_protocol::unknown_variant;
 
 /// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.
 pub(super) fn drops_tombstones(collection: Collection) -> bool {
-    collection.is_outbox() || matches!(collection.policy().writers, Writers::Owner(max) if max < usize::MAX)
+    collection.is_outbox()
+        || collection == Collection::Deferred
+        || matches!(collection.policy().writers, Writers::Owner(max) if max < usize::MAX)
 }
 
 /// Whether a collection's old values must leave the store, even if that saves no space.

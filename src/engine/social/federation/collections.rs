@@ -6,7 +6,7 @@ use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::consent::Stamps;
-use gaggle_protocol::model::delivery::DeliveryRetry;
+use gaggle_protocol::model::delivery::{DeferredPart, DeliveryRetry};
 use gaggle_protocol::model::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
 use gaggle_protocol::model::relay::Relay;
 use gaggle_protocol::model::remote::{Migration, RemoteActor, RemoteState, RemoteTally, VerifiedLink};
@@ -47,6 +47,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::VerifiedLinks, Account, large::<Vec<VerifiedLink>>(), Operators, Local),
     declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster).admission(check_relay),
     declare(Collection::DeliveryRetry, Id, typed::<DeliveryRetry>(), Operators, Cluster),
+    declare(Collection::Deferred, Id, large::<DeferredPart>(), Operators, Cluster).flags(&[Erased, ConfiguresHosts]),
     declare(Collection::KnownSuspension, Account, typed::<Hlc>(), Operators, Local),
     declare(Collection::Fetched, Post, Toggle, Owner(ANY), Local)
         .verb("fetch", "fetched")

@@ -3,6 +3,8 @@
 use super::{check, sample};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::delivery::DeferredPart;
 use gaggle_protocol::model::federation::{FederationQuery, Received, RemoteAccount, SanctionState};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::Value;
@@ -31,6 +33,10 @@ fn the_inbox_in_version_14_has_its_golden_bytes() {
         sample("RemoteAccount", Value::of(&account)),
         sample("RemotePost.update", Value::of(&RemotePost { missing_parent: None, update: Some(user), ..post })),
         sample("Query.KnowsPost", Value::of(&FederationQuery::KnowsPost(user, id))),
+        sample(
+            "Deferred",
+            (Collection::Deferred, Value::of(&DeferredPart { activity: user, index: 1, bytes: vec![2] })),
+        ),
     ];
     check("wire-14-inbox.txt", samples);
 }

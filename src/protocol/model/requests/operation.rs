@@ -184,10 +184,10 @@ impl Operation {
         matches!(self, Self::Record(Record { collection: BulkAction | BulkPart | BulkUndo, .. }))
     }
 
-    /// Whether it records the progress of delivery, which only operators can, and which no quota must stop.
+    /// Whether it records the progress of a delivery in either direction, which only operators can, and which no quota must stop.
     pub(crate) fn records_delivery(&self) -> bool {
         let Self::Record(Record { collection, .. }) = self else { return false };
-        collection.is_outbox() || *collection == Collection::ServerStatus
+        collection.is_outbox() || matches!(collection, Collection::ServerStatus | Collection::Deferred)
     }
 
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.
