@@ -210,11 +210,13 @@ pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
         let Some(derived) = derived.filter(|_| item.kind == Kind::Post) else { continue };
         // Skips the run of posts that the viewer does not know, as far as one that names the viewer.
         let unknown = if knows_private_posts(viewer, author) { Visibility::Direct } else { Visibility::Private };
-        let last = |index, end| derived.newest(index, Some(end)).next().map(|(at, _)| at);
         let after = |at: Hlc| Hlc(at.0.saturating_add(1));
-        let start = last(Index::Runs(author, unknown), after(item.timestamp.hlc));
-        let addressed = last(Index::Addressed(author, viewer.user), item.timestamp.hlc).map(after);
-        items = before(Some(Timestamp::first_of(start.max(addressed)?)?));
+        let last = |index| derived.newest(index, Some(after(item.timestamp.hlc))).next().map(|(at, _)| at);
+        let stop = last(Index::Runs(author, unknown)).max(last(Index::Addressed(author, viewer.user)))?;
+        // Posts of several hosts can share that time, and the indexes do not order those.
+        if stop < item.timestamp.hlc {
+            items = before(Timestamp::first_of(after(stop)));
+        }
     }
 }
 

@@ -138,9 +138,28 @@ fn followers_with_the_same_timestamp_have_the_order_of_a_scan() {
     site.run(0, Operation::set_own(Collection::Locked, Value::On));
     site.run_all((1..ACCOUNTS).map(|who| (who, Operation::follow(name(0)))));
     site.run(0, Operation::set_own(Collection::Locked, Value::Off));
+    assert_responses_of_a_scan(&mut site, &post);
+}
+
+#[test]
+fn a_public_post_is_the_last_one_although_a_private_one_has_the_same_time() {
+    let [mut site, mut other] = [Site::new(limits::VERSION_14, ACCOUNTS), Site::at("b", limits::VERSION_14)];
+    let post = site.run(0, with_poll());
+    other.host.pull(&site.host);
+    site.host.wall.0 += 1_000_000;
+    other.host.wall = site.host.wall;
+    let tied = [site.run(0, Operation::post(text("public"))), other.run(0, private("hidden"))];
+    other.run(0, private("later"));
+    site.host.pull(&other.host);
+    let [public, hidden] = tied.map(|id| crate::social::tables::posts::find(&site.host.rows, &id).unwrap().0);
+    assert!(public.hlc == hidden.hlc && public < hidden);
+    assert_responses_of_a_scan(&mut site, &post);
+}
+
+fn assert_responses_of_a_scan(site: &mut Site, post: &PostId) {
     site.settle();
     let plain = site.backup();
-    for (label, who, query) in requests::queries(&site, &post) {
+    for (label, who, query) in requests::queries(site, post) {
         let request = site.request(who, query);
         assert_eq!(request.evaluate(&site.metered()), request.evaluate(&plain), "{label}");
     }
