@@ -1,13 +1,25 @@
 //! Advice to the kernel about pages of the store's map. It never changes what a read returns, so failures are ignored.
+//!
+//! The systemd units forbid `mincore`, so a process cannot ask what the page cache holds. It asks which pages it has mapped
+//! instead: those that it has read, and that the kernel has not reclaimed since. Mistaking a cached page for a missing one
+//! is cheap, because [`request`] skips it, and [`release`] spares it if another process uses it.
 
-#![expect(unsafe_code, reason = "`madvise` and `mincore` have no safe wrapper")]
+#![expect(unsafe_code, reason = "`madvise` and `getrusage` have no safe wrapper")]
 
 use std::ffi::{c_int, c_void};
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::sync::LazyLock;
 
 use rustix::param::page_size;
 
 /// The pages of one request. The kernel truncates a request to the disk's read-ahead, which is 128 KiB by default.
 pub(super) const RUN_PAGES_MAX: usize = 32;
+
+/// The page table of this process, with eight bytes for each page. Without it, no page counts as mapped.
+static PAGE_TABLE: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/pagemap").ok());
+/// The bit of an entry that says that its page is in memory.
+const PRESENT: u64 = 1 << 63;
 
 /// A page of the address space, by its number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,17 +37,36 @@ impl Page {
         (Self::of(bytes).0..end).take(RUN_PAGES_MAX).map(Self)
     }
 
-    /// Whether reading it would wait for the disk.
-    pub(super) fn is_on_disk(self) -> bool {
+    /// Whether reading it would cause a page fault, which may wait for the disk.
+    pub(super) fn is_unmapped(self) -> bool {
+        let mut entry = [0; 8];
+        let read = PAGE_TABLE.as_ref().and_then(|table| table.read_exact_at(&mut entry, self.0 as u64 * 8).ok());
+        read.is_none() || u64::from_ne_bytes(entry) & PRESENT == 0
+    }
+
+    /// Whether the page cache holds it.
+    #[cfg(test)]
+    pub(super) fn is_cached(self) -> bool {
         let mut state = 0;
         // SAFETY: The kernel checks the address, and writes one byte for the one page.
         let result = unsafe { libc::mincore(self.address(), 1, &raw mut state) };
-        result == 0 && state & 1 == 0
+        result == 0 && state & 1 == 1
     }
 
     fn address(self) -> *mut c_void {
         std::ptr::without_provenance_mut(self.0 * page_size())
     }
+}
+
+/// The number of this thread's page faults that have waited for the disk.
+pub(super) fn major_faults() -> usize {
+    // SAFETY: The struct consists of integers, and the kernel writes only into it.
+    let usage = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        libc::getrusage(libc::RUSAGE_THREAD, &raw mut usage);
+        usage
+    };
+    usize::try_from(usage.ru_majflt).unwrap_or_default()
 }
 
 /// Starts to read sorted pages, and does not wait for them.

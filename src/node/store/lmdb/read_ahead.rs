@@ -5,7 +5,7 @@
 //! - If the store fits in memory, the first scan that misses a page also has the whole file read in order, which takes far
 //!   fewer requests. After a reboot, that scan is the scrub.
 //! - Otherwise a walk towards the end of a table releases what it has requested, so that a backup does not evict the pages
-//!   that users need. Pages that were in memory before stay there.
+//!   that users need. Pages that any running process had read before stay in memory.
 //! - Such a walk also widens its window, and reads across small gaps. A table's blocks are scattered, but among thousands of
 //!   them most have close neighbours, and rented disks limit requests more tightly than bytes.
 
@@ -94,7 +94,7 @@ fn load(file: &File) {
     }
 }
 
-/// Requests those of the pages that are not in memory, and returns them in order.
+/// Requests those of the pages that are not mapped, and returns them in order.
 pub(super) fn fetch(wanted: Vec<Page>) -> Vec<Page> {
     let wanted = missing(wanted);
     pages::request(&wanted);
@@ -124,7 +124,7 @@ fn gaps_in(wanted: &[Page]) -> Vec<Page> {
 fn missing(mut wanted: Vec<Page>) -> Vec<Page> {
     wanted.sort_unstable();
     wanted.dedup();
-    wanted.retain(|page| page.is_on_disk());
+    wanted.retain(|page| page.is_unmapped());
     wanted
 }
 

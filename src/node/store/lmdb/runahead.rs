@@ -2,16 +2,16 @@
 //! a snapshot, applying a backlog of entries, or a step of an index build.
 //!
 //! Only the work itself knows its keys, so it runs ahead, as a processor does after a cache miss. A *pass* skips the blocks
-//! that are on disk, as if they had no rows, and notes their pages. Its result is then discarded, the disk reads those pages
+//! that may be on disk, as if they had no rows, and notes their pages. Its result is then discarded, the disk reads those pages
 //! in parallel, and the work is repeated. The engine is pure and tolerates missing rows, so a discarded pass has no effect.
 //!
 //! A pass that has skipped nothing is the real one. It waits for the disk while misses are rare, so small transactions and
 //! those on cached rows run once.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 
-use super::pages::Page;
+use super::pages::{self, Page};
 
 /// The passes that may skip blocks. The second finds the keys that come from the rows which the first has missed.
 pub(super) const PASSES_MAX: usize = 2;
@@ -24,27 +24,30 @@ const LOOKUPS_PER_WAIT: usize = 16;
 #[derive(Default)]
 pub(super) struct Runahead {
     lookups: Cell<usize>,
-    waits: Cell<usize>,
+    /// The thread's major faults at the first unmapped block. Such a block may be cached, and then costs no wait.
+    faults_before: OnceCell<usize>,
     skipped: RefCell<BTreeSet<Page>>,
 }
 
 impl Runahead {
     /// Whether a lookup must do without the block with these bytes.
     pub(super) fn skips(&self, block: &[u8]) -> bool {
-        self.decide(block, Page::is_on_disk)
+        self.decide(block, Page::is_unmapped, || {
+            let faults = pages::major_faults();
+            faults.saturating_sub(*self.faults_before.get_or_init(|| faults))
+        })
     }
 
-    fn decide(&self, block: &[u8], is_on_disk: impl FnOnce(Page) -> bool) -> bool {
+    fn decide(&self, block: &[u8], is_unmapped: impl FnOnce(Page) -> bool, waits: impl FnOnce() -> usize) -> bool {
         self.lookups.update(|lookups| lookups + 1);
         // Another thread may have read it meanwhile, but rows must not appear within a pass.
         if self.has_skipped(block) {
             return true;
         }
-        if !is_on_disk(Page::of(block)) {
+        if !is_unmapped(Page::of(block)) {
             return false;
         }
-        if self.is_complete() && self.waits.get() < WAITS_MIN + self.lookups.get() / LOOKUPS_PER_WAIT {
-            self.waits.update(|waits| waits + 1);
+        if self.is_complete() && waits() < WAITS_MIN + self.lookups.get() / LOOKUPS_PER_WAIT {
             return false;
         }
         self.skipped.borrow_mut().extend(Page::all_of(block));
@@ -75,7 +78,11 @@ mod tests {
     fn skipped(period: usize) -> usize {
         let (pass, size) = (Runahead::default(), rustix::param::page_size());
         let memory = vec![0; 1_000 * size];
-        memory.chunks(size).enumerate().filter(|(at, page)| pass.decide(&page[..1], |_| at % period == 0)).count()
+        memory
+            .chunks(size)
+            .enumerate()
+            .filter(|(at, page)| pass.decide(&page[..1], |_| at % period == 0, || at / period))
+            .count()
     }
 
     #[test]
@@ -87,9 +94,10 @@ mod tests {
 
     #[test]
     fn a_skipped_block_stays_hidden_when_it_arrives() {
-        let (pass, block) = (Runahead { waits: Cell::new(WAITS_MIN), ..Runahead::default() }, [0]);
-        assert!(!pass.decide(&block, |_| false) && pass.is_complete());
-        assert!(pass.decide(&block, |_| true) && pass.decide(&block, |_| false));
+        let (pass, block) = (Runahead::default(), [0]);
+        let skips = |is_unmapped| pass.decide(&block, |_| is_unmapped, || WAITS_MIN);
+        assert!(!skips(false) && pass.is_complete());
+        assert!(skips(true) && skips(false));
         assert_eq!(pass.into_skipped(), [Page::of(&block)]);
     }
 }

@@ -65,7 +65,7 @@ impl LmdbStore {
         let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
         let map = maps.lines().find(|line| line.ends_with(path.to_str().unwrap())).unwrap();
         let first = usize::from_str_radix(map.split_once('-').unwrap().0, 16).unwrap() / rustix::param::page_size();
-        (0..=self.env.info().last_page_number).filter(|page| !Page(first + page).is_on_disk()).collect()
+        (0..=self.env.info().last_page_number).filter(|page| Page(first + page).is_cached()).collect()
     }
 
     pub(in crate::store) fn fetch_blocks<'k>(&self, keys: impl Iterator<Item = (Table, &'k [u8])>) {

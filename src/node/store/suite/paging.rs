@@ -91,12 +91,15 @@ fn a_scan_of_a_large_store_leaves_the_page_cache_as_it_was() {
     // With some memory, the strides are wide.
     for (plain_rows, cached_bytes) in [(PACKED, 0), (PACKED, 2 << 20), (PLAIN, 0)] {
         let Some((store, _folder)) = cold(plain_rows, cached_bytes) else { return };
+        // Opening the file has made the kernel read a few pages that nobody uses.
+        let unused = store.cached_pages();
         (3_000..3_300).for_each(|number| get(&store, number));
         let before = store.cached_pages();
         store.read(&mut |rows| assert_eq!(ascending(rows, Table::Posts, &[], &[]).len(), usize::from(ROWS))).unwrap();
         assert!(store.is_on_disk());
         let after = store.cached_pages();
-        assert!(before.iter().all(|page| after.contains(page)));
+        assert!(before.len() > unused.len() + 40);
+        assert!(before.iter().all(|page| after.contains(page) || unused.contains(page)));
         assert!(after.len() < before.len() + 200, "from {} to {} pages", before.len(), after.len());
     }
 }
@@ -145,6 +148,19 @@ fn scattered_lookups_overlap_and_the_last_pass_sees_every_row() {
     assert!(waits[1] < 50 && waits[2] == 0, "{waits:?}");
     // Only the first long read runs twice, and its incomplete rows have no version under which a cache could keep them.
     assert_eq!(passes, [(true, true), (false, false), (true, true), (true, true)]);
+}
+
+#[test]
+fn a_new_process_reads_cached_rows_in_one_pass() {
+    let Some((store, folder)) = cold(PACKED, 0) else { return };
+    std::fs::read(folder.path().join("store/data.mdb")).unwrap();
+    let mut passes = 0;
+    let reader = &mut |rows: &dyn Rows| {
+        passes += 1;
+        (0..ROWS).step_by(100).for_each(|number| _ = rows.get(Table::Posts, &number.to_be_bytes()));
+    };
+    store.read_scattered(reader).unwrap();
+    assert_eq!(passes, 1);
 }
 
 /// Commits follows between scattered accounts. Later ones undo or repeat some of the earlier ones.
