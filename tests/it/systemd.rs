@@ -8,7 +8,21 @@ use rustix::process::Signal;
 
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::keeper::Up;
-use gaggle_testkit::processes::{Cluster, PATIENCE, Ups};
+use gaggle_testkit::processes::single::Single;
+use gaggle_testkit::processes::{App, Cluster, PATIENCE, Ups};
+
+/// A table needs several pages before a scan of it reads ahead.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_store_is_scanned_under_the_system_call_filter() {
+    let mut site = Single::prepare();
+    site.start().await;
+    let ann = App::register(vec![site.gateway()], "ann");
+    (0..200).for_each(|number| _ = ann.post(&format!("goose{number} {}", "honk ".repeat(150))));
+    site.gaggle(&["backup", "create", "backup", "--host", "a", "--json"], b"").await.json();
+    site.stop();
+    site.start().await;
+    assert_eq!(ann.get("/api/v2/search?q=goose199")["statuses"].as_array().unwrap().len(), 1);
+}
 
 #[test]
 fn systemd_gets_ready_and_watchdog_notifications_across_a_reload() {

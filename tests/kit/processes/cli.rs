@@ -9,13 +9,15 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::time::timeout;
 
-use super::PATIENCE;
 use super::cluster::Cluster;
+use super::{PATIENCE, sandbox};
 
-/// The path of the program under test. Cargo builds it into the parent of the folder that holds the test programs.
+/// The path that starts the program under test in the [`sandbox`].
 pub fn binary() -> &'static str {
-    static PATH: LazyLock<PathBuf> =
-        LazyLock::new(|| std::env::current_exe().unwrap().parent().unwrap().with_file_name("gaggle"));
+    // Cargo builds it into the parent of the folder that holds the test programs.
+    static PATH: LazyLock<PathBuf> = LazyLock::new(|| {
+        sandbox::launcher(&std::env::current_exe().unwrap().parent().unwrap().with_file_name("gaggle"))
+    });
     PATH.to_str().unwrap()
 }
 

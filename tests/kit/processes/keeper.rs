@@ -151,9 +151,13 @@ impl Up {
 impl Drop for Up {
     fn drop(&mut self) {
         self.note_descendants();
-        self.end();
+        let status = self.end();
         self.descendants.get_mut().kill();
         self.descendants.get_mut().wait();
+        // A failover or a restart hides such a death from most tests.
+        let log = std::fs::read_to_string(&self.log).unwrap_or_default();
+        let was_killed = status == Some(128 + Signal::SYS.as_raw()) || log.contains("SIGSYS");
+        assert!(!was_killed || std::thread::panicking(), "a forbidden system call\n{}", self.log_tail());
     }
 }
 

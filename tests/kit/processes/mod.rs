@@ -14,6 +14,7 @@ pub mod pebble;
 pub mod ports;
 pub mod postgres;
 pub mod preload;
+mod sandbox;
 pub mod single;
 pub mod site;
 pub mod slow_disk;

@@ -15,10 +15,7 @@ impl Preload {
         // The temporary folder may be mounted `noexec`.
         let program = std::env::current_exe().unwrap();
         let folder = TempDir::with_prefix_in("preload-", program.parent().unwrap()).unwrap();
-        std::fs::write(folder.path().join("preload.c"), source).unwrap();
-        let mut compiler = Command::new("cc");
-        compiler.args(["-shared", "-fPIC", "-o", "preload.so", "preload.c"]).current_dir(folder.path());
-        assert!(compiler.status().unwrap().success());
+        compile(folder.path(), source, &["-shared", "-fPIC"]);
         Self(folder)
     }
 
@@ -28,6 +25,14 @@ impl Preload {
 
     /// The value for `LD_PRELOAD`.
     pub fn library(&self) -> PathBuf {
-        self.folder().join("preload.so")
+        self.folder().join("compiled")
     }
+}
+
+/// Compiles C source in a folder, and returns the path of the result.
+pub(super) fn compile(folder: &Path, source: &str, flags: &[&str]) -> PathBuf {
+    std::fs::write(folder.join("source.c"), source).unwrap();
+    let status = Command::new("cc").args(flags).args(["-o", "compiled", "source.c"]).current_dir(folder).status();
+    assert!(status.unwrap().success());
+    folder.join("compiled")
 }
