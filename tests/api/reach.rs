@@ -78,6 +78,23 @@ fn a_held_message_is_no_conversation_until_it_is_accepted_and_staff_get_through(
 }
 
 #[test]
+fn a_message_without_a_notification_becomes_a_request_when_its_sender_is_silenced() {
+    let site = Site::start();
+    let [ada, pat, eve, ivy] = site.users(["ada", "pat", "eve", "ivy"]);
+    let admin = appoint(&ada);
+    message(&eve, "@pat dismissed");
+    act(&pat, &format!("/api/v1/notifications/{}/dismiss", each(&pat.get("/api/v1/notifications"), "/id")[0]));
+    act(&pat, &status(&message(&ivy, "@pat muted"), "/mute"));
+    for sender in [&eve, &ivy] {
+        act(&admin, &format!("/api/v1/admin/accounts/{}/action?type=silence", sender.id));
+        assert_eq!(accounts(&pat, "notifications/requests"), [&*sender.name]);
+        act(&pat, &format!("/api/v1/notifications/requests/{}/accept", sender.id));
+    }
+    assert_eq!(conversations(&pat), ["ivy", "eve"]);
+    assert_eq!(accounts(&pat, "notifications"), NOBODY);
+}
+
+#[test]
 fn the_answer_to_ones_own_message_is_not_held() {
     let site = Site::start();
     let [ann, bob] = site.users(["ann", "bob"]);
