@@ -25,6 +25,7 @@ use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::entrance::IpSeverity;
 use gaggle_client::v2::{Operation, reads};
 use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
+use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::users::browser;
 
 /// The error code of a login that has the right password, and no valid two-factor code.
@@ -146,8 +147,9 @@ fn device_name(token: &Token, name: &str) -> String {
 /// Names a token in the user's list of devices.
 pub async fn name_device(gateway: &Gateway, token: &Token, name: &str) -> ApiResult<()> {
     if let Ok(name) = device_name(token, name).parse() {
-        let key = token.key();
-        gateway.client().on_behalf_of(key).write(Operation::name_device(UserId::of(&key), name)).await?;
+        let (client, device) = (gateway.client().on_behalf_of(token.key()), UserId::of(&token.key()));
+        let id = if token.is_session() { derived_id(browser::SESSION, device) } else { client.new_request_id() };
+        client.write(Operation::name_device(device, name)).id(id).await?;
     }
     Ok(())
 }

@@ -66,6 +66,11 @@ impl<'a> Ids<'a> {
         Self { rows, table: Table::SettingsBySubject, prefix: key.subject(collection) }
     }
 
+    /// Everything that has written a record: accounts, apps and the operators.
+    pub(crate) fn record_owners(rows: &'a dyn Rows) -> Self {
+        Self { rows, table: Table::Settings, prefix: Vec::new() }
+    }
+
     /// All registered accounts.
     pub(crate) fn accounts(rows: &'a dyn Rows) -> Self {
         Self { rows, table: Table::Users, prefix: Vec::new() }

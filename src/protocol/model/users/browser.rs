@@ -1,4 +1,7 @@
-//! The names of browsers in the list of devices. Only its name marks a device as a browser session, in every release.
+//! The names of browsers in the list of devices.
+
+/// The purpose in the request id of the write that names a browser session. Up to release 822c9c7a, only the name marks one.
+pub const SESSION: &str = "session";
 
 /// A part of a user agent, and its name. Most user agents also name other browsers, so the order matters.
 const BROWSERS: [(&str, &str); 5] =
