@@ -52,9 +52,9 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         }
         AdminQuery::Post(moderator, at) => Value::of(&annotate(view.rows, posts::at(view, *moderator, *at)?)),
         AdminQuery::Selected(wanted, range) => {
-            Value::of(&annotate(view.rows, fit(selection::page(view, wanted, *range, |id| accounts::read(view, id))?)))
+            Value::of(&annotate(view.rows, fit(selection::list(view, wanted, *range)?)))
         }
-        AdminQuery::SelectedIds(wanted, range) => Value::of(&selection::page(view, wanted, *range, Some)?),
+        AdminQuery::SelectedIds(wanted, range) => Value::of(&selection::ids(view, wanted, *range)?),
         AdminQuery::Invitations(users) => Value::of(&selection::invitations(view, users)),
         AdminQuery::Applicant(after) => Value::of(&selection::applicant(view, *after)),
         AdminQuery::History(account, range) => Value::of(&history::page(view, *account, *range)),

@@ -14,20 +14,49 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::DomainRule;
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
-use gaggle_protocol::model::requests::admin_views::Listing;
+use gaggle_protocol::model::requests::admin_views::{AccountView, Listing};
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::selection::{AccountOrigin, Invitation, Selection};
 
 /// One page of a selection, by the time at which the site first stored each account.
-pub(super) fn page<T: minicbor::Encode<()>>(
+pub(super) fn ids(view: View<'_>, selection: &Selection, range: TimeRange) -> Result<Listing<UserId>, Refusal> {
+    page(view, selection, range, candidates(view, selection, range), Some)
+}
+
+/// The accounts of [`ids`], except that a search by name lists members before remote accounts: scripts act on its first result.
+pub(super) fn list(view: View<'_>, selection: &Selection, range: TimeRange) -> Result<Listing<AccountView>, Refusal> {
+    let load = |user| accounts::read(view, user);
+    if selection.filter.name.is_none() || selection.origin.is_some() {
+        return page(view, selection, range, candidates(view, selection, range), load);
+    }
+    let placed = |(at, user)| ((!names::is_remote(view.rows, user), at), user);
+    let mut all = Vec::from_iter(candidates(view, selection, TimeRange::ALL).map(placed));
+    // A cursor is the timestamp of an account, and means that account's place. Any other bound is a time.
+    let bound = |at: Hlc| {
+        let cursor = all.iter().map(|(place, _)| *place).find(|(_, stored)| *stored == at);
+        move |is_member| cursor.unwrap_or((is_member, at))
+    };
+    let (before, after) = (range.before.map(bound), range.after.map(bound));
+    all.retain(|&(place @ (is_member, _), _)| {
+        before.is_none_or(|before| place < before(is_member)) && after.is_none_or(|after| place > after(is_member))
+    });
+    all.sort_unstable();
+    if !range.from_oldest {
+        all.reverse();
+    }
+    page(view, selection, range, all.into_iter().map(|((_, at), user)| (at, user)), load)
+}
+
+fn page<T: minicbor::Encode<()>>(
     view: View<'_>,
     selection: &Selection,
     range: TimeRange,
+    candidates: impl Iterator<Item = (Hlc, UserId)>,
     load: impl Fn(UserId) -> Option<T>,
 ) -> Result<Listing<T>, Refusal> {
     bulk::check_version(view)?;
     let mut pager = Pager::new(range);
-    for (at, user) in candidates(view, selection, range).filter(|(_, user)| matches(view, selection, *user)) {
+    for (at, user) in candidates.filter(|(_, user)| matches(view, selection, *user)) {
         if load(user).is_some_and(|item| !pager.push(at, item)) {
             break;
         }
