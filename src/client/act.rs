@@ -39,6 +39,8 @@ pub struct AppRequest {
     pub(crate) sender: Arc<dyn Sender>,
     /// The earliest time at which the user can have acted.
     pub(crate) acted_at: Instant,
+    /// The date of a write that was acknowledged before that. A fast clock on any host can put it in the future.
+    pub(crate) previous: Wall,
     timing: Timing,
     /// The writes of the requests that it has waited for.
     pub(crate) follows: Option<Predecessors>,
@@ -61,7 +63,13 @@ struct Key {
 impl AppRequest {
     /// An act without a key.
     pub fn new(sender: Arc<dyn Sender>, acted_at: Instant, timing: Timing, follows: Option<Predecessors>) -> Self {
-        Self { sender, acted_at, timing, follows, key: None, has_written: AtomicBool::new(false) }
+        Self { sender, acted_at, previous: Wall(0), timing, follows, key: None, has_written: AtomicBool::new(false) }
+    }
+
+    /// The same act, which follows its user's write with this date, whatever the clocks say.
+    #[must_use]
+    pub fn after(self, previous: Wall) -> Self {
+        Self { previous, ..self }
     }
 
     /// The same act with an `Idempotency-Key`. `request` is a hash of all that identifies the request and its sender.

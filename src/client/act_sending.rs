@@ -32,6 +32,7 @@ impl Client {
         loop {
             let sent = Instant::now();
             let mut terms = attempts.terms(self.time(), act.acted_at.elapsed(), is_waiting);
+            terms.acted_at = terms.acted_at.map(|at| at.max(act.previous));
             (terms.follows, terms.is_keyed) = (act.follows, body.write_id().is_some_and(|id| act.has_made(id)));
             terms.key_lifetime = act.key_lifetime().filter(|_| terms.is_keyed);
             let result = self.exchange(body.clone(), Some(terms), deadline).await;

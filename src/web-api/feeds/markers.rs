@@ -13,7 +13,8 @@ use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
-use gaggle_web::server::caller::User;
+use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::exchange::Batch;
 
 /// Each marker's name, and the setting that stores it.
 const MARKERS: [(&str, Collection); 2] =
@@ -63,22 +64,48 @@ struct Position {
     last_read_id: Option<String>,
 }
 
-async fn save(User(caller): User, Params(params): Params<SaveParams>) -> ApiResult {
+/// The positions in the home timeline and in the notifications.
+type Positions = (Option<Hlc>, Option<Hlc>);
+
+fn positions(params: SaveParams) -> ApiResult<Positions> {
     let invalid = || ApiError::unprocessable("last_read_id is not a valid id");
     let parse =
         |position: Position| position.last_read_id.map(|id| ids::timestamp(&id).ok_or_else(invalid)).transpose();
-    let (home, mut notifications) = (parse(params.home)?, parse(params.notifications)?);
-    if let Some(read) = &mut notifications {
-        // An app that has the id from a stream has stored no checkpoint.
-        Window::open(&caller.client).await?;
+    Ok((parse(params.home)?, parse(params.notifications)?))
+}
+
+/// The one action that has the effect of saving these positions in order.
+async fn merge(caller: &Caller, all: Vec<Positions>) -> ApiResult<Action> {
+    let (home, mut notifications) = (all.iter().rev().find_map(|(home, _)| *home), None::<Hlc>);
+    for read in all.into_iter().filter_map(|(_, notifications)| notifications) {
+        if notifications.is_none() {
+            // An app that has the id from a stream has stored no checkpoint.
+            Window::open(&caller.client).await?;
+        }
         // Some apps count unread notifications up to the one with exactly this id.
-        *read = inbox::find(&caller, *read).await?.map_or(*read, |one| one.timestamp.hlc);
+        let read = inbox::find(caller, read).await?.map_or(read, |one| one.timestamp.hlc);
+        // As in the planner, this marker moves back only from the future.
+        notifications = notifications.filter(|earlier| earlier.wall() <= caller.client.cluster_time()).max(Some(read));
     }
-    let outcome = caller.client.perform(Action::MarkRead { home, notifications }).await?;
+    Ok(Action::MarkRead { home, notifications })
+}
+
+/// Apps save markers while their user scrolls, which can be more often than a disk commits.
+async fn save(User(caller): User, mut batch: Batch, Params(params): Params<SaveParams>) -> ApiResult {
+    let own @ (home, mut notifications) = positions(params)?;
+    let mut outcome = None;
+    if !batch.is_saved() {
+        let action = merge(&caller, [vec![own], batch.take_successors(positions)].concat()).await?;
+        outcome = Some(caller.client.perform(action).await?);
+        batch.on_saved();
+    }
     if let Some(read) = &mut notifications {
         let marker = reads::records::value(Collection::NotificationsRead, RecordKey::Own);
-        let stored = caller.client.read_after(outcome, marker).await?.into_text();
-        *read = stored.and_then(|id| ids::timestamp(id.as_str())).unwrap_or(*read);
+        let stored = match outcome {
+            Some(outcome) => caller.client.read_after(outcome, marker).await?,
+            None => caller.client.read(marker).await?,
+        };
+        *read = stored.into_text().and_then(|id| ids::timestamp(id.as_str())).unwrap_or(*read);
     }
     let mut saved = Map::new();
     for ((name, _), read) in MARKERS.into_iter().zip([home, notifications]) {

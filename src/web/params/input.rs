@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Multipart, Request};
 use axum::http::header::CONTENT_TYPE;
+use axum::http::request::Parts;
 use serde_json::Value;
 
 use crate::error::ApiError;
@@ -18,9 +19,14 @@ const NAMES_MAX: usize = 256;
 
 /// The values of each name, in the order in which they were sent.
 #[derive(Debug, Default)]
-pub(super) struct Input(pub(super) BTreeMap<String, Vec<String>>);
+pub(crate) struct Input(pub(crate) BTreeMap<String, Vec<String>>);
 
 impl Input {
+    /// The parameters of a request that its handler has yet to read. Malformed ones count as none.
+    pub(crate) async fn peek(parts: &Parts, body: &[u8]) -> Self {
+        Self::read(Request::from_parts(parts.clone(), body.to_vec().into())).await.unwrap_or_default()
+    }
+
     pub(super) async fn read(request: Request) -> Result<Self, ApiError> {
         let mut params = Self::default();
         params.add_form(request.uri().query().unwrap_or_default().as_bytes());

@@ -29,6 +29,7 @@ use serde::de::{DeserializeOwned, value};
 use serde::{Deserialize, Deserializer};
 
 pub use self::de::is_true;
+pub(crate) use self::input::Input;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::id::UserId;
@@ -40,16 +41,21 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Params<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
-        let input = checked_input(request).await?;
-        de::from_input(&input).map(Self).map_err(|error| ApiError::unprocessable(error.to_string()))
+        checked_input(request).await?.parse().map(Self)
+    }
+}
+
+impl Input {
+    pub(crate) fn parse<T: DeserializeOwned>(&self) -> ApiResult<T> {
+        de::from_input(self).map_err(|error| ApiError::unprocessable(error.to_string()))
     }
 }
 
 /// Boxed, so that it is compiled once and not for every handler.
-fn checked_input(request: Request) -> BoxFuture<'static, ApiResult<input::Input>> {
+fn checked_input(request: Request) -> BoxFuture<'static, ApiResult<Input>> {
     Box::pin(async {
         let rules = request.extensions().get::<rules::Rules>().copied();
-        let input = input::Input::read(request).await?;
+        let input = Input::read(request).await?;
         rules.map_or(Ok(()), |rules| rules.check(&input))?;
         Ok(input)
     })

@@ -5,56 +5,70 @@
 //!
 //! The rate limits on requests in flight bound the queues.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use super::connection::Connection;
+use super::subject::Subject;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_protocol::model::record::key_of;
 use gaggle_protocol::model::requests::accepted::Accepted;
 use gaggle_protocol::model::requests::act::Predecessors;
 
-/// The thing that a write to this path changes, or `None` for a new post or upload. An act and its undoing have the same.
-pub(super) fn subject(path: &str) -> Option<String> {
-    // Versions of the API share their things.
-    let segments = Vec::from_iter(path.split('/').skip(3));
-    let is_id = |segment: &&str| segment.bytes().all(|byte| byte.is_ascii_hexdigit());
-    Some(match segments[..] {
-        ["statuses" | "media"] => return None,
-        // A post's toggles are independent. Those of an account are not: a block also unfollows.
-        ["statuses" | "tags", id, toggle] => format!("{id}/{}", toggle.trim_start_matches("un")),
-        _ => segments.iter().copied().find(is_id).map_or_else(|| segments.join("/"), str::to_owned),
-    })
+/// The acknowledged writes that a gateway remembers. A request needs one only while its timestamp is ahead of the clock.
+const RECENT_WRITES_MAX: usize = 4_096;
+
+/// A waiting request that an earlier one may save along with its own.
+#[derive(Debug)]
+pub(super) struct Mergeable {
+    pub(super) subject: Arc<Subject>,
+    pub(super) connection: Arc<Connection>,
+    pub(super) is_saved: AtomicBool,
+}
+
+/// A write whose request has had its acknowledgement.
+#[derive(Debug)]
+struct RecentWrite {
+    /// A hash of its user and its thing.
+    key: UserId,
+    acknowledged: Instant,
+    timestamp: Hlc,
 }
 
 /// A request in a queue.
 #[derive(Debug)]
 struct Queued {
+    subject: Arc<Subject>,
     token: PublicKey,
     /// Known once the request is authenticated.
     user: Option<UserId>,
     /// What the same user's earlier requests have written.
     follows: Option<Predecessors>,
+    mergeable: Option<Arc<Mergeable>>,
     left: CancellationToken,
 }
 
 impl Queued {
-    fn new(token: PublicKey) -> Self {
-        Self { token, user: None, follows: None, left: CancellationToken::new() }
+    fn new(subject: Arc<Subject>, token: PublicKey) -> Self {
+        Self { subject, token, user: None, follows: None, mergeable: None, left: CancellationToken::new() }
     }
 
-    fn is_from(&self, token: PublicKey, user: Option<UserId>) -> bool {
-        self.token == token || (user.is_some() && self.user == user)
+    /// Whether it and the request with this ticket must run in order.
+    fn conflicts(&self, ticket: &Ticket, user: Option<UserId>) -> bool {
+        (self.token == ticket.token || (user.is_some() && self.user == user)) && self.subject.overlaps(&ticket.subject)
     }
 }
 
 /// The key of a request in the queues.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
-    subject: String,
+    thing: String,
     /// Abandoned requests come last, so that no app waits for one.
     is_abandoned: bool,
     arrived: Instant,
@@ -66,6 +80,21 @@ struct Place {
 struct State {
     requests: BTreeMap<Place, Queued>,
     joined: u64,
+    recent: VecDeque<RecentWrite>,
+}
+
+impl State {
+    /// The request with this ticket, and those that wait for it. An abandoned request does not follow a waiting one, because
+    /// it may have been sent long before it arrived.
+    fn queue_from<'a>(&'a mut self, ticket: &'a Ticket) -> impl Iterator<Item = &'a mut Queued> {
+        let own = ticket.place();
+        let user = self.requests.get(&own).and_then(|queued| queued.user);
+        self.requests
+            .range_mut(own.clone()..)
+            .take_while(move |(place, _)| place.thing == own.thing && place.is_abandoned == own.is_abandoned)
+            .map(|(_, queued)| queued)
+            .filter(move |queued| queued.conflicts(ticket, user))
+    }
 }
 
 /// The writing requests that a gateway has in progress. The mutex is never held across an await.
@@ -78,12 +107,12 @@ impl ActQueues {
     }
 
     /// Adds a request with the key of this access token.
-    pub(super) fn join(&self, subject: &str, token: PublicKey, arrived: Instant) -> Ticket {
+    pub(super) fn join(&self, subject: Arc<Subject>, token: PublicKey, arrived: Instant) -> Ticket {
         let mut state = self.state();
         state.joined += 1;
-        let first_place = Place { subject: subject.to_owned(), is_abandoned: false, arrived, number: state.joined };
-        state.requests.insert(first_place.clone(), Queued::new(token));
-        Ticket { queues: self.clone(), first_place, is_abandoned: AtomicBool::new(false), token }
+        let first_place = Place { thing: subject.thing.clone(), is_abandoned: false, arrived, number: state.joined };
+        state.requests.insert(first_place.clone(), Queued::new(Arc::clone(&subject), token));
+        Ticket { queues: self.clone(), first_place, is_abandoned: AtomicBool::new(false), subject, token }
     }
 }
 
@@ -93,13 +122,16 @@ pub(super) struct Ticket {
     queues: ActQueues,
     first_place: Place,
     is_abandoned: AtomicBool,
+    subject: Arc<Subject>,
     token: PublicKey,
 }
 
 impl Ticket {
     /// Waits until the user's earlier requests have left. Returns what they have written.
-    pub(super) async fn await_turn(&self, user: UserId) -> Option<Predecessors> {
-        self.queues.state().requests.get_mut(&self.place())?.user = Some(user);
+    pub(super) async fn await_turn(&self, user: UserId, mergeable: Option<Arc<Mergeable>>) -> Option<Predecessors> {
+        if let Some(own) = self.queues.state().requests.get_mut(&self.place()) {
+            (own.user, own.mergeable) = (Some(user), mergeable);
+        }
         let deadline = Instant::now() + limits::ACT_QUEUE_WAIT;
         while let Some(left) = self.predecessor(user)
             && timeout_at(deadline, left.cancelled()).await.is_ok()
@@ -115,25 +147,44 @@ impl Ticket {
     pub(super) fn abandon(&self) {
         self.leave();
         self.is_abandoned.store(true, Ordering::Relaxed);
-        self.queues.state().requests.insert(self.place(), Queued::new(self.token));
+        self.queues.state().requests.insert(self.place(), Queued::new(Arc::clone(&self.subject), self.token));
     }
 
     fn predecessor(&self, user: UserId) -> Option<CancellationToken> {
         let (state, own) = (self.queues.state(), self.place());
-        let mut earlier = state.requests.range(..&own).rev().take_while(|(place, _)| place.subject == own.subject);
-        earlier.find(|(_, other)| other.is_from(self.token, Some(user))).map(|(_, other)| other.left.clone())
+        let mut earlier = state.requests.range(..&own).rev().take_while(|(place, _)| place.thing == own.thing);
+        earlier.find(|(_, other)| other.conflicts(self, Some(user))).map(|(_, other)| other.left.clone())
     }
 
-    /// Passes an entry of this request to those that follow it. An abandoned request does not follow a waiting one, because
-    /// it may have been sent long before it arrived.
+    /// Passes an entry of this request to those that follow it, now or soon.
     pub(super) fn on_written(&self, write: &Accepted) {
-        let (mut state, own) = (self.queues.state(), self.place());
-        let user = state.requests.get(&own).and_then(|queued| queued.user);
-        let later = state.requests.range_mut(&own..);
-        later
-            .take_while(|(place, _)| place.subject == own.subject && place.is_abandoned == own.is_abandoned)
-            .filter(|(_, other)| other.is_from(self.token, user))
-            .for_each(|(_, other)| other.follows = Some(Predecessors::extended(other.follows, write)));
+        let mut state = self.queues.state();
+        state.queue_from(self).for_each(|queued| queued.follows = Some(Predecessors::extended(queued.follows, write)));
+        let Some(user) = state.requests.get(&self.place()).and_then(|own| own.user) else { return };
+        if state.recent.len() == RECENT_WRITES_MAX {
+            state.recent.pop_front();
+        }
+        state.recent.push_back(RecentWrite {
+            key: self.recent_key(user),
+            acknowledged: Instant::now(),
+            timestamp: write.hlc,
+        });
+    }
+
+    /// The timestamp of the user's last write on this thing that was acknowledged by a time.
+    pub(super) fn acknowledged_by(&self, user: UserId, time: Instant) -> Option<Hlc> {
+        let key = self.recent_key(user);
+        let is_earlier = |write: &&RecentWrite| write.key == key && write.acknowledged <= time;
+        self.queues.state().recent.iter().rfind(is_earlier).map(|write| write.timestamp)
+    }
+
+    fn recent_key(&self, user: UserId) -> UserId {
+        key_of([&user.0, self.subject.thing.as_bytes()].concat())
+    }
+
+    /// The requests that directly follow this one, as far as all of them are mergeable.
+    pub(super) fn mergeable_successors(&self) -> Vec<Arc<Mergeable>> {
+        self.queues.state().queue_from(self).map_while(|queued| queued.mergeable.clone()).skip(1).collect()
     }
 
     /// Gives up the place.
@@ -154,34 +205,18 @@ mod tests {
 
     use futures_util::FutureExt;
     use gaggle_base::id::{EntryId, Origin, Seq};
-    use gaggle_base::time::Hlc;
 
     use super::*;
-
-    #[test]
-    fn an_act_and_its_undoing_have_one_subject() {
-        let of = |path| subject(&format!("/api/{path}"));
-        assert_eq!([of("v1/statuses"), of("v2/media")], [None, None]);
-        for (one, other, is_same) in [
-            ("v1/statuses/7/reblog", "v1/statuses/7/unreblog", true),
-            ("v1/tags/rust/follow", "v1/tags/rust/unfollow", true),
-            ("v1/accounts/7/follow", "v1/accounts/7/block", true),
-            ("v1/notifications/policy", "v2/notifications/policy", true),
-            ("v1/statuses/7/reblog", "v1/statuses/7/favourite", false),
-            ("v1/accounts/7/follow", "v1/accounts/8/follow", false),
-        ] {
-            assert_eq!(of(one).unwrap() == of(other).unwrap(), is_same, "{one} {other}");
-        }
-    }
+    use crate::server::subject::tests::of;
 
     #[tokio::test(start_paused = true)]
     async fn a_request_waits_only_for_earlier_ones_of_its_user_on_its_subject() {
         let (queues, start) = (ActQueues::default(), Instant::now());
         let join = |subject, token, second| {
             let arrived = start + Duration::from_secs(second);
-            queues.join(subject, PublicKey([token; 32]), arrived)
+            queues.join(Arc::new(of(&format!("v1/{subject}")).unwrap()), PublicKey([token; 32]), arrived)
         };
-        let turn = |ticket: &Ticket, user| ticket.await_turn(UserId([user; 16])).now_or_never();
+        let turn = |ticket: &Ticket, user| ticket.await_turn(UserId([user; 16]), None).now_or_never();
         let (abandoned, second, first) = (join("a", 1, 0), join("a", 2, 2), join("a", 1, 1));
         abandoned.abandon();
         assert_eq!([turn(&first, 1), turn(&second, 1), turn(&abandoned, 1)], [Some(None), None, None]);
@@ -189,8 +224,10 @@ mod tests {
         let entry = EntryId { origin: Origin { host: "a".parse().unwrap(), incarnation: 1 }, seq: Seq(1) };
         first.on_written(&Accepted { entry, hlc: Hlc(5), user: UserId::NOBODY, name: String::new() });
         drop(first);
+        let known = |user, seconds| second.acknowledged_by(UserId([user; 16]), start - Duration::from_secs(seconds));
+        assert_eq!([known(1, 0), known(1, 1), known(2, 0)], [Some(Hlc(5)), None, None]);
         assert_eq!(turn(&second, 1), Some(Some(Predecessors { from: Hlc(5), upto: entry })));
-        assert_eq!(abandoned.await_turn(UserId([1; 16])).await, None);
+        assert_eq!(abandoned.await_turn(UserId([1; 16]), None).await, None);
         assert_eq!(start.elapsed(), limits::ACT_QUEUE_WAIT, "the second request has never left");
     }
 }

@@ -137,7 +137,7 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts,
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;
     let is_upload = is_multipart(&parts.headers) && UPLOAD_PATHS.iter().any(|path| parts.uri.path().starts_with(path));
     if is_upload || parts.uri.path() == IMPORT_PATH {
-        Exchange::on_received(&parts, None);
+        Exchange::on_received(&parts, None).await;
         return Box::pin(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving)).await;
     }
     let max =
@@ -157,7 +157,7 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts,
     drop(arriving);
     if length <= max {
         bearer::note_form_token(&mut parts, &kept);
-        Exchange::on_received(&parts, Some(&kept));
+        Exchange::on_received(&parts, Some(&kept)).await;
         return run_to_completion(&gateway.tasks, Request::from_parts(parts, Body::from(kept)), next).await;
     }
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {max} bytes")))

@@ -1,4 +1,5 @@
 // Preloaded by slow_disk.rs. Delays each sync by the number of milliseconds in the file that SLOW_DISK_FILE names.
+// It counts the syncs by adding a byte for each to the file that SLOW_DISK_COUNT names.
 
 #define _GNU_SOURCE
 #include <stdio.h>
@@ -28,6 +29,12 @@ static long long delay_ms(void) {
 static int delayed(long call, int descriptor) {
     long long start = now_ms();
     while (now_ms() - start < delay_ms()) usleep(5000);
+    const char *path = getenv("SLOW_DISK_COUNT");
+    FILE *count = path ? fopen(path, "ae") : NULL;
+    if (count) {
+        fputc('.', count);
+        fclose(count);
+    }
     return (int)syscall(call, descriptor);
 }
 

@@ -19,7 +19,11 @@ impl SlowDisk {
     /// The environment of a process that uses this disk, each as `NAME=VALUE`.
     pub fn variables(&self) -> Vec<String> {
         let (library, folder) = (self.preload.library(), self.preload.folder().display());
-        vec![format!("LD_PRELOAD={}", library.display()), format!("SLOW_DISK_FILE={folder}/delay")]
+        vec![
+            format!("LD_PRELOAD={}", library.display()),
+            format!("SLOW_DISK_FILE={folder}/delay"),
+            format!("SLOW_DISK_COUNT={folder}/count"),
+        ]
     }
 
     /// The words to put before a command, as for [`super::Cluster::wrap`].
@@ -32,6 +36,11 @@ impl SlowDisk {
         let new = self.preload.folder().join("delay.new");
         std::fs::write(&new, delay.as_millis().to_string()).unwrap();
         std::fs::rename(&new, self.preload.folder().join("delay")).unwrap();
+    }
+
+    /// The number of syncs so far.
+    pub fn syncs(&self) -> u64 {
+        self.preload.folder().join("count").metadata().map_or(0, |file| file.len())
     }
 
     /// Blocks every sync until [`Self::resume`].
