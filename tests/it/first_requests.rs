@@ -6,8 +6,10 @@ use serde_json::json;
 use tokio::task::block_in_place;
 
 use gaggle_testkit::processes::https::get;
+use gaggle_testkit::processes::preload::Preload;
+use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::site::{NAME, Site, eventually};
-use gaggle_testkit::processes::{App, Cluster, Ups};
+use gaggle_testkit::processes::{App, Cluster, Status, Ups};
 
 const SETTINGS: &str = "behind_proxy = true\n[people]\nregistration = \"open\"";
 
@@ -29,6 +31,45 @@ async fn every_gateway_takes_a_poll_when_up_is_ready() {
     for (gateway, name) in cluster.gateways().into_iter().zip(["ann", "bob", "cat"]) {
         assert_eq!(post_poll(gateway, name), 200, "{name}");
     }
+}
+
+/// Delays the start of one favourite on each host by much more than an election takes.
+const LATE_START: &str = r#"
+#include <string.h>
+#include <unistd.h>
+__attribute__((constructor)) static void delay(int count, char **words) {
+    if (count > 2 && strstr("M1 W5 W10", words[2])) sleep(1);
+}"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_duties_follow_the_ranks_whichever_process_starts_first() {
+    let (late, mut cluster) = (Preload::build(LATE_START), Cluster::prepare(Ups::One));
+    cluster.wrap("lenss1", vec!["env".into(), format!("LD_PRELOAD={}", late.library().display())]);
+    cluster.start_what_can();
+    let status = cluster.wait("healthy", Status::is_healthy).await;
+    let duties = ["M1", "M4", "W5", "W7", "W8", "W10"].map(|id| status.duties(id));
+    assert_eq!(duties, ["direct", "serve and relay", "serve", "relay", "serve", "relay"]);
+}
+
+/// Delays each packet of the supervisor, so that its connection takes longer than its first timeout.
+const SLOW_UP: &str = r#"
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+static int delay_us;
+__attribute__((constructor)) static void begin(int count, char **words) {
+    if (count > 1 && !strcmp(words[1], "up")) delay_us = 300000;
+}
+long sendmsg(int socket, void *message, int flags) {
+    if (delay_us) usleep(delay_us);
+    return syscall(SYS_sendmsg, socket, message, flags);
+}"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slow_supervisor_notices_that_its_cluster_is_ready() {
+    let (slow, mut site) = (Preload::build(SLOW_UP), Single::prepare());
+    site.start_with(&[format!("LD_PRELOAD={}", slow.library().display())]).await;
+    assert_eq!(post_poll(site.gateway(), "ann"), 200);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

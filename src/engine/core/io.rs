@@ -329,6 +329,10 @@ pub enum Input {
         /// Its lease, and how it relates to earlier attempts.
         terms: ActTerms,
     },
+    /// The supervisor has started all processes of this host together. It must be the first input.
+    JointStart,
+    /// One of those processes has exited.
+    JointStartFailed,
 }
 
 /// An effect that a node asks the shell to perform.

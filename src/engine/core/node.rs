@@ -285,9 +285,7 @@ impl Node {
                 }
             }
             Input::FeedClosed { feed } => {
-                if let Some(primary) = self.serving.primary_mut() {
-                    primary.on_feed_closed(feed);
-                }
+                self.serving.primary_mut().into_iter().for_each(|one| one.on_feed_closed(feed))
             }
             Input::ClientClosed { client } => self.on_client_closed(client),
             Input::EpochTaken(result) => self.on_epoch_taken(now, result, out),
@@ -322,6 +320,8 @@ impl Node {
             Input::Upkeep(upkeep) => self.on_upkeep(now, upkeep, out),
             Input::Damaged => self.reports.on_damaged(),
             Input::Reported(report) => self.on_own_report(report, out),
+            Input::JointStart => self.duties.await_siblings(now.mono + limits::JOINT_START_WAIT, &self.members),
+            Input::JointStartFailed => self.duties.await_siblings(now.mono + limits::ELECTION_WAIT, &self.members),
             Input::Terminate => self.on_terminate(now),
         }
     }

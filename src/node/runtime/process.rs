@@ -29,7 +29,7 @@ use super::repair::upkeep::Checks;
 use super::repair::watchdog;
 use super::restart::{self, Restart, Successor};
 use super::settings::SettingsSync;
-use super::supervise::{ChildMessage, PARENT};
+use super::supervise::{ChildMessage, PARENT, joint_start};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::demo::DemoFolder;
@@ -255,8 +255,7 @@ async fn run(
     let repair = options.repair(&settings, &program)?;
     let (history, _recorder) = start_history(&repair, options.id);
     let lmdb = Arc::new(usable(repair.open().await)?.with_limit(settings.store_limit));
-    let store: Arc<dyn Store> = Arc::<LmdbStore>::clone(&lmdb);
-    let store_in_use = Arc::downgrade(&lmdb);
+    let (store, store_in_use) = (Arc::clone(&lmdb) as Arc<dyn Store>, Arc::downgrade(&lmdb));
     let endpoint = NodeEndpoint::over(socket, identity.clone()).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
     let (signals, mut ends) = (Signals::new().map_err(start_error)?, Signals::new().map_err(start_error)?);
@@ -280,6 +279,7 @@ async fn run(
     let sync = SettingsSync { place: options.place()?, file: file.clone(), identity, store: Arc::clone(&lmdb), layers };
     start_settings(&tasks, sync, &settings, process);
     start_upkeep(&mut tasks, process, &repair, Arc::clone(&lmdb), history).map_err(start_error)?;
+    joint_start::follow(&mut tasks);
     let Tasks { driver, first, events, tracker, cancel } = tasks;
     tracker.spawn(signals.run(cancel.clone(), events.clone()));
     tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(metrics, options.id, events.clone())));

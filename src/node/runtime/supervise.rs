@@ -5,6 +5,7 @@
 
 mod children;
 mod control;
+pub(super) mod joint_start;
 mod messages;
 
 use std::path::PathBuf;

@@ -211,6 +211,24 @@ mod tests {
     }
 
     #[test]
+    fn a_process_that_starts_first_leaves_the_duty_to_a_higher_rank() {
+        let takes_epoch_at = |name: &str, inputs: &[(u64, Input)]| {
+            let (mut node, mut out) = (one_of_two(name), Outputs::new());
+            (0..10_000).step_by(100).find(|ms| {
+                for (_, input) in inputs.iter().filter(|(due, _)| due == ms) {
+                    node.handle_input(at(*ms), input.clone(), &mut out);
+                }
+                node.handle_timeout(at(*ms), &mut out);
+                out.contains(&Output::TakeEpoch)
+            })
+        };
+        assert_eq!(takes_epoch_at("W1", &[(0, Input::JointStart)]), Some(0));
+        assert_eq!(takes_epoch_at("W2", &[]), Some(300));
+        assert_eq!(takes_epoch_at("W2", &[(0, Input::JointStart)]), Some(5_000), "W1 hangs");
+        assert_eq!(takes_epoch_at("W2", &[(0, Input::JointStart), (1_000, Input::JointStartFailed)]), Some(1_300));
+    }
+
+    #[test]
     fn a_process_fails_when_its_store_is_removed() {
         let folder = tempfile::tempdir().unwrap();
         let identity = StoreIdentity { cluster: "test".to_owned(), host: "one".parse().unwrap() };

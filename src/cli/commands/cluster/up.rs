@@ -40,8 +40,10 @@ const ASK_UNTIL_READY: Duration = Duration::from_millis(25);
 const ASK_WHEN_READY: Duration = Duration::from_millis(500);
 /// How often the topology file is read again while nothing is wrong with it.
 const RECHECK: Duration = Duration::from_secs(3);
-/// The timeout of a status request. A process does not respond while it starts.
+/// The first timeout of a connection and of a status request. A process does not respond while it starts.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
+/// Each attempt gets twice the time that the last one took, up to this. On a slow machine, a fixed timeout could end them all.
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(16);
 /// After this long without a response, the table reports that no process responds.
 const SILENCE: Duration = Duration::from_secs(3);
 /// How long the processes of an earlier `up` that was killed may take to end: the kernel kills them with it.
@@ -298,15 +300,17 @@ async fn ask(
     statuses: mpsc::Sender<Option<(ClusterStatus, ClusterHealth)>>,
 ) {
     let (started, mut session) = (now(), None::<Session>);
-    let mut pause = ASK_UNTIL_READY;
+    let (mut pause, mut wait) = (ASK_UNTIL_READY, ANSWER_WAIT);
     loop {
+        let asked = now();
         if session.is_none() {
-            session = open(&context, &file, &hosts).await;
+            session = tokio::time::timeout(wait, open(&context, &file, &hosts)).await.ok().flatten();
         }
         let status = match &session {
-            Some(open) => tokio::time::timeout(ANSWER_WAIT, open.client().health()).await.ok().and_then(Result::ok),
+            Some(open) => tokio::time::timeout(wait, open.client().health()).await.ok().and_then(Result::ok),
             None => None,
         };
+        wait = (2 * asked.elapsed()).clamp(ANSWER_WAIT, ANSWER_WAIT_MAX);
         match &status {
             // A host that cannot start is never ready.
             Some((status, health))
@@ -335,7 +339,7 @@ async fn open(context: &Context, file: &TopologyFile, hosts: &[HostId]) -> Optio
     if target.processes.is_empty() {
         return None;
     }
-    tokio::time::timeout(ANSWER_WAIT, Session::open(context, &target, Credentials::None)).await.ok()?.ok()
+    Session::open(context, &target, Credentials::None).await.ok()
 }
 
 impl View {

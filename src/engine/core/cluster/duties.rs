@@ -75,6 +75,16 @@ impl Duties {
         self.serve.epoch()
     }
 
+    /// Until a deadline, leaves each duty that has had no leader yet to the siblings that outrank this process.
+    pub(crate) fn await_siblings(&mut self, until: Instant, members: &Membership) {
+        for election in [&mut self.serve, &mut self.relay].into_iter().chain(&mut self.direct) {
+            let mut higher_ranked = election.order().iter().take_while(|process| **process != self.me);
+            if higher_ranked.any(|process| members.is_sibling(*process)) {
+                election.listen_until(until);
+            }
+        }
+    }
+
     /// Checks the health of a duty's leader, and campaigns if the duty is vacant.
     pub(crate) fn evaluate(&mut self, now: Instant, duty: Duty, members: &Membership, out: &mut Outputs) -> Verdict {
         let last_resort = self.is_last_resort(now, duty, members);

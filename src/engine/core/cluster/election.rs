@@ -27,6 +27,7 @@
 //! # Differences from the published algorithm
 //!
 //! - A healthy leader keeps the duty when a higher-ranked process returns, which saves clients a second pause.
+//! - So that rank still decides the first election, processes that start together listen longer for a higher-ranked sibling.
 //! - The kernel reports which processes of a host are alive, so the next in rank usually wins without a round trip.
 //! - Messages may be lost or late, so two processes may both believe that they lead. When one receives the other's
 //!   claim, the newer epoch keeps `Serve`, and the higher rank keeps any other duty.
@@ -112,6 +113,13 @@ impl Election {
     pub(crate) fn new(duty: Duty, me: ProcessId, order: Vec<ProcessId>, now: Instant) -> Self {
         let state = State::Listening { until: now + limits::ELECTION_WAIT };
         Self { duty, me, order, state, leader: None, epoch: Epoch::ZERO, moved_at: None, unclaimed: 0 }
+    }
+
+    /// Moves the end of the `Listening` state, unless that is over.
+    pub(crate) fn listen_until(&mut self, end: Instant) {
+        if let State::Listening { until } = &mut self.state {
+            *until = end;
+        }
     }
 
     /// The process that holds the duty, if one is known.

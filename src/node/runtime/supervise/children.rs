@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
-use tokio::process::{Child, Command};
+use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
@@ -73,6 +73,7 @@ impl Stage {
 
 #[derive(Debug)]
 struct ChildState {
+    host: HostId,
     stage: Stage,
     /// Whether it has ever been ready. If not, a failure is reported.
     was_ready: bool,
@@ -104,6 +105,8 @@ pub(super) struct Children {
     topology_path: PathBuf,
     log: Option<String>,
     children: BTreeMap<ProcessId, ChildState>,
+    /// For each host of which no process has exited yet, the pipes of its [joint start](super::joint_start).
+    joint_starts: BTreeMap<HostId, Vec<ChildStdin>>,
     events: mpsc::Sender<ChildEvent>,
     sender: mpsc::Sender<Report>,
     reports: mpsc::Receiver<Report>,
@@ -120,6 +123,7 @@ impl Children {
         let wanted = |host: &HostId| options.hosts.is_empty() || options.hosts.contains(host);
         let children = options.topology.processes().filter(|process| wanted(&process.host)).map(|process| {
             let state = ChildState {
+                host: process.host,
                 stage: due,
                 was_ready: false,
                 ends: 0,
@@ -134,6 +138,7 @@ impl Children {
             topology_path: options.topology_path.clone(),
             log: options.log.clone(),
             children: children.collect(),
+            joint_starts: options.topology.hosts.iter().map(|host| (host.id, Vec::new())).collect(),
             events,
             sender,
             reports,
@@ -189,6 +194,7 @@ impl Children {
             let Err(error) = self.start(id) else { continue };
             let message = format!("cannot be started: {error}");
             let Some(state) = self.children.get_mut(&id) else { continue };
+            self.joint_starts.remove(&state.host);
             let was_ready = state.was_ready;
             let after = state.start_later(now, if was_ready { AFTER_DEATH } else { AFTER_FAILURE });
             if was_ready {
@@ -203,18 +209,21 @@ impl Children {
 
     fn start(&mut self, id: ProcessId) -> std::io::Result<()> {
         let now = self.clock.tokio_now();
-        self.children.get_mut(&id).into_iter().for_each(|state| state.started_at = now);
+        let Some(state) = self.children.get_mut(&id) else { return Ok(()) };
+        state.started_at = now;
+        let pipes = self.joint_starts.get_mut(&state.host);
         let mut command = Command::new(&self.program);
         command.arg("node").arg(id.to_string()).arg("--topology").arg(&self.topology_path);
         command.args(self.log.iter().flat_map(|filter| ["--log", filter]));
         command.env(PARENT, std::process::id().to_string());
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.stdin(if pipes.is_some() { Stdio::piped() } else { Stdio::null() });
+        command.stdout(Stdio::piped()).stderr(Stdio::piped());
         // Ctrl-C signals the whole foreground group. A group of their own keeps the children out of that, so that we
         // can stop them in order.
         command.process_group(0).kill_on_drop(true);
         let mut child = command.spawn()?;
         let pid = child.id().unwrap_or(0);
-        let Some(state) = self.children.get_mut(&id) else { return Ok(()) };
+        pipes.into_iter().for_each(|pipes| pipes.extend(child.stdin.take()));
         // The child has not been reaped, so its pid cannot have been reused. If this fails, dropping the child kills
         // it, because it could not be stopped later without a handle.
         state.handle = OsProcess::with_pid(pid).and_then(ProcessHandle::open)?;
@@ -293,6 +302,7 @@ impl Children {
         let code = status.ok().and_then(|status| status.code());
         let has_failed = !state.was_ready && code.is_some_and(|code| code != 0);
         state.handle = None;
+        self.joint_starts.remove(&state.host);
         let is_removed = matches!(state.stage, Stage::Removed(_));
         let after = (!is_removed).then(|| state.start_later(now, if has_failed { AFTER_FAILURE } else { AFTER_DEATH }));
         let words: Vec<_> = state.last_lines.iter().map(String::as_str).collect();
