@@ -80,3 +80,5 @@ pub const KNOWN_BLOCKS: u16 = limits::VERSION_14;
 pub const WAVES: u16 = limits::VERSION_14;
 /// Hosts keep a card for each account, which an older process would not update.
 pub const CARDS: u16 = limits::VERSION_14;
+/// Staff can lock a suspended account.
+pub const SUSPENSION_LOCKS: u16 = limits::VERSION_15;

@@ -85,7 +85,35 @@ async fn one_list_has_local_and_remote_accounts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sanction_resolves_all_reports_about_its_account() {
+async fn a_search_by_name_lists_members_first_on_every_page() {
+    let (site, ann, _) = start().await;
+    let operator = site.operator().await;
+    site.users(["u8", "u9"]);
+    add_follower(&operator, "far.example", 9, operator.profile(Some("ann".into())).await.unwrap().user).await;
+    let list = |filter: &str, field| each(&ann.get(&format!("/api/v2/admin/accounts?username={filter}")), field);
+    assert_eq!(list("u9", "/account/acct"), ["u9", "u9@far.example"]);
+    assert_eq!(names(&ann, "username=u&max_age=3600"), "u9 u8 u9 u3 u2 u1 u0");
+    for pair in list("u", "/id").windows(2) {
+        assert_eq!(list(&format!("u&limit=1&max_id={}", pair[0]), "/id"), pair[1..]);
+        assert_eq!(list(&format!("u&limit=1&min_id={}", pair[1]), "/id"), pair[..1]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sanction_leaves_the_reports_open_that_it_does_not_settle() {
+    let (_site, ann, eve) = start().await;
+    let account = id(&ann, "u0");
+    let [spam, ..] = ["spam", "legal", "other"]
+        .map(|category| act(&eve, &format!("/api/v1/reports?account_id={account}&category={category}")));
+    for (kind, open) in [("silence", "other legal"), ("suspend", "legal")] {
+        act(&ann, &format!("/api/v1/admin/accounts/{account}/action?type={kind}&report_id={}", text(&spam["id"])));
+        act(&ann, &format!("/api/v1/admin/accounts/{account}/un{kind}"));
+        assert_eq!(each(&ann.get("/api/v1/admin/reports"), "/category").join(" "), open);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_suspension_resolves_the_other_reports_about_its_account() {
     let (_site, ann, eve) = start().await;
     let [first, ..] = ["u0", "u0", "u1"].map(|name| report(&eve, &id(&ann, name)));
     let body = json!({"type": "suspend", "report_id": first, "send_email_notification": true});

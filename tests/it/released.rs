@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::import_times::events;
+use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::http::uploads::download;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::{App, Cluster, HOSTS, LOOK, PATIENCE, Status, Ups, cli};
@@ -428,7 +429,25 @@ async fn data_folders_of_versions_13_and_14_count_a_repeated_like_once() {
     }
 }
 
-const FEDERATING: [&str; 2] = ["host-4bb57866.txt", "host-2a59f548.txt"];
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_15_keeps_its_lock() {
+    let mut cluster = unpack("host-version-15.txt");
+    start(&mut cluster).await;
+    check_club(&cluster).await;
+    for (name, is_locked) in [("sam", true), ("sue", false)] {
+        let mut browser = Browser::at(&cluster.gateways()[0]);
+        browser.log_in(name, PASSWORD, "").is(403, "suspended");
+        assert_eq!(browser.cookie.is_empty(), is_locked, "{name}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_of_version_15_keeps_its_lock() {
+    let cluster = import_whole("host-version-15.txt").await;
+    assert!(cluster.gaggle(&["export"]).await.out.contains("suspension_lock"));
+}
+
+const FEDERATING: [&str; 3] = ["host-4bb57866.txt", "host-2a59f548.txt", "host-822c9c7a.txt"];
 
 /// Checks what the scenarios with federation wrote. This cluster does not federate, so the outbox stays.
 async fn check_federation(cluster: &Cluster) {

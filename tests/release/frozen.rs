@@ -64,6 +64,9 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-14-notices.txt", "b7f38bc8d9a3274c22c88f5ba1aa0a342a7b2d172accb0a0dd62e4fd550a6df8"),
     ("wire-14-waves.txt", "5f8cb798e1071fa6ebaee4766741022f3bf37daedf73554a2187827c9f55f60b"),
     ("host-version-14.txt", "5927d62208f01504da14448702987fb686d9c5634d25b82b5afb26deec083ba5"),
+    ("wire-15.txt", "3929b32da082b1d9db36af679b2e2435b271fbb3fffd2fcbf559ef5156b23af0"),
+    ("host-version-15.txt", "955f4818be49399cea001e4b43b3a3e42ac976177c5d0e41b57f7314fea2ef3e"),
+    ("host-822c9c7a.txt", "8125691a9a630af2fbe0026d7f06389c997cab757a05b9fdfd01df9a475391c7"),
 ];
 
 #[test]

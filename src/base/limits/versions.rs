@@ -20,3 +20,5 @@ pub const VERSION_12: u16 = 12;
 pub const VERSION_13: u16 = 13;
 /// The wire and cluster version that orders an app's writes by when they were sent, and lets their keys expire.
 pub const VERSION_14: u16 = 14;
+/// The wire and cluster version that adds the lock of a suspended account.
+pub const VERSION_15: u16 = 15;

@@ -22,7 +22,7 @@ use crate::social::tables::{names, posts};
 use crate::social::trends;
 use crate::social::viewer::Viewer;
 use crate::social::{
-    admin, conversations, export, federation, graph, notifications, records, site, timelines, uploads,
+    admin, conversations, export, federation, graph, moderation, notifications, records, site, timelines, uploads,
 };
 use crate::tasks;
 use gaggle_base::capability;
@@ -86,11 +86,13 @@ impl QueryRequest {
             .map(|response| dates::annotate(rows, federation::size::fit(response)))
     }
 
-    /// The account that the query acts for. A suspended one can only read its standing.
+    /// The account that the query acts for. A suspended one can only read its standing, unless it is locked.
     fn authenticate(&self, rows: &dyn Rows) -> Result<UserId, Refusal> {
-        let unsuspended = Unsuspended(rows);
-        let rows: &dyn Rows = if matches!(self.query, Query::Standing(_)) { &unsuspended } else { rows };
-        devices::authenticate_reader(rows, self.key, self.readers)
+        if !matches!(self.query, Query::Standing(_)) {
+            return devices::authenticate_reader(rows, self.key, self.readers);
+        }
+        let user = devices::authenticate_reader(&Unsuspended(rows), self.key, self.readers)?;
+        moderation::check_not_locked(rows, user).map(|()| user)
     }
 
     fn evaluate_standing(&self, view: View<'_>, user: UserId, query: &StandingQuery) -> Result<QueryResponse, Refusal> {

@@ -383,6 +383,10 @@ collections! {
         /// A hashtag, link or post that staff have removed from trends, by its hash.
         TrendRejection = 156,
     }
+    since gaggle_base::capability::SUSPENSION_LOCKS => {
+        /// Nobody can log in to this account, export it or delete it until its current suspension ends.
+        SuspensionLock = 184,
+    }
 }
 
 impl Serialize for Collection {

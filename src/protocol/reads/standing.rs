@@ -53,6 +53,11 @@ pub fn served_media(files: Vec<(Object, UserId)>) -> Read<Vec<bool>> {
     Read::tagged(Query::Standing(StandingQuery::ServedMedia(files)))
 }
 
+/// Those of these accounts that are suspended and locked.
+pub fn locked(accounts: Vec<UserId>) -> Read<Vec<UserId>> {
+    Read::tagged(Query::Standing(StandingQuery::Locked(accounts))).or_empty()
+}
+
 impl StandingQuery {
     /// The form of a query that a suspended user can send too.
     pub fn of_own_data(query: Query) -> Query {

@@ -12,7 +12,7 @@ use crate::reports::ClassificationParams;
 use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::admin_model::{Listing, ReportFilter, ReportView, Triage};
+use gaggle_client::v2::admin_model::{Category, Classification, Listing, ReportFilter, ReportView, Triage};
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value};
 use gaggle_web::compat;
 use gaggle_web::entities::account::Account;
@@ -120,8 +120,9 @@ pub(super) fn resolution(staff: &Staff, id: Hlc, report: &ReportView) -> Option<
     decision((id, report), "resolve_report", &Triage { resolved, ..report.triage.clone() })
 }
 
-/// Resolves the open reports about an account that has been sanctioned.
-pub(super) async fn resolve_all(staff: &Staff, account: UserId) -> ApiResult<()> {
+/// Resolves the open reports about a suspended account, whose posts are all hidden now. Legal reports stay open, because
+/// they may oblige staff to do more.
+pub(super) async fn resolve_after_suspension(staff: &Staff, account: UserId) -> ApiResult<()> {
     let about = Some(format!("~{account}"));
     let filter = build!(ReportFilter { is_resolved: Some(false), about, ..ReportFilter::default() });
     let mut range = build!(TimeRange { limit: RESOLVED_AT_ONCE, ..TimeRange::default() });
@@ -129,8 +130,12 @@ pub(super) async fn resolve_all(staff: &Staff, account: UserId) -> ApiResult<()>
         let page = read(staff, filter.clone(), range).await?;
         let Some((last, _)) = page.found.last() else { return Ok(()) };
         range.before = Some(*last);
+        let settled = page.found.iter().filter(|(_, report)| classification(report).category != Category::Legal);
         let (mut events, ops): (Vec<Event>, _) =
-            page.found.iter().filter_map(|(id, report)| resolution(staff, *id, report)).unzip();
+            settled.filter_map(|(id, report)| resolution(staff, *id, report)).unzip();
+        if events.is_empty() {
+            continue;
+        }
         events.iter_mut().for_each(|event| event.by = Some(staff.user));
         // A retry finds other reports, so these writes must not take their ids from the request's key.
         match staff.caller.client.clone().acting(None).moderate(events, ops).await.map_err(ApiError::from) {
@@ -139,6 +144,11 @@ pub(super) async fn resolve_all(staff: &Staff, account: UserId) -> ApiResult<()>
             result => result?,
         };
     }
+}
+
+/// How staff have classified a report, or else how its author has.
+fn classification(view: &ReportView) -> &Classification {
+    view.triage.classification.as_ref().unwrap_or(&view.report.classification)
 }
 
 /// Stores a decision, if there is one.
@@ -175,7 +185,7 @@ async fn classify(
     Params(params): Params<ClassificationParams>,
 ) -> ApiResult {
     let (at, report) = find(&staff, &id).await?;
-    let before = report.triage.classification.as_ref().unwrap_or(&report.report.classification);
+    let before = classification(&report);
     let classification = params.apply(before, &*staff.caller.gateway.info().await)?;
     if classification != *before {
         let triage = Triage { classification: Some(classification), ..report.triage.clone() };

@@ -11,7 +11,7 @@ use gaggle_base::convert;
 use gaggle_base::error::Reason;
 use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
 use gaggle_client::v2::strike::{Measure, Strike};
-use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of};
+use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of, reads};
 use gaggle_web::compat;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -45,17 +45,22 @@ enum Action {
 struct ActionParams {
     r#type: Action,
     report_id: Option<String>,
-    /// The reason. It goes into the audit log, and to a user who is warned, silenced or suspended.
+    /// The reason. It goes into the audit log, and to a user who is warned or silenced.
     text: Option<String>,
-    /// Makes the action `none` a warning. Otherwise its text is a note that only staff can read, as it is in releases.
+    /// A remark that only the audit log gets.
+    note: Option<String>,
+    /// Makes the action `none` a warning, and shows the text to a suspended user.
     warn: Option<bool>,
-    /// Also sends an e-mail, if the user has a confirmed address.
+    /// Also sends an e-mail, if the user has a confirmed address. That shows the text to a suspended user too.
     send_email_notification: Option<bool>,
+    /// Locks or unlocks the account that it suspends. Without it, a locked account stays locked.
+    lock: Option<bool>,
 }
 
-/// Acts against an account, and resolves the report that led to it. A sanction resolves all of its reports.
+/// Acts against an account, and resolves the report that led to it.
 async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params): Params<ActionParams>) -> ApiResult {
-    let profile = find_account(&staff, &id).await?.profile;
+    let account = find_account(&staff, &id).await?;
+    let profile = account.profile.clone();
     let report = match &params.report_id {
         Some(id) => Some(reports::find(&staff, id).await?),
         None => None,
@@ -63,10 +68,13 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     if report.as_ref().is_some_and(|(_, report)| report.report.account != profile.user) {
         return Err(ApiError::invalid("The report is about another account"));
     }
-    let reason = convert::plain(params.text.as_deref().unwrap_or_default());
-    let reason = reason.trim();
+    let [reason, note] = [&params.text, &params.note].map(|text| convert::plain(text.as_deref().unwrap_or_default()));
+    let (reason, note) = (reason.trim(), note.trim());
     let mail = (params.send_email_notification == Some(true)).then(|| staff.caller.public_base());
     let inform = |measure| notice(&staff, &profile, Strike::new(profile.user, measure, reason).mailed(mail));
+    if params.lock == Some(true) && !matches!(params.r#type, Action::Suspend) {
+        return Err(ApiError::invalid("Only a suspension can lock an account"));
+    }
     let (action, ops) = match params.r#type {
         Action::None if params.warn == Some(true) => {
             check_version(&staff).await?;
@@ -82,16 +90,17 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
         }
         Action::Suspend => {
             staff.check_outranks(&profile)?;
-            (
-                "suspend_account",
-                [vec![set(Collection::Suspend, &profile, Value::On)], inform(Measure::Suspend).await?].concat(),
-            )
+            // The web UI of release 2a59f548 sends a private note as the text.
+            let shown = if params.warn == Some(true) || mail.is_some() { reason } else { "" };
+            let strike = Strike::new(profile.user, Measure::Suspend, shown).mailed(mail);
+            suspension(&staff, &account, strike, params.lock).await?
         }
         Action::Sensitive | Action::Disable => {
             return Err(ApiError::unsupported("this type of action. Use none, silence or suspend"));
         }
     };
-    let event = Event::new(action).account(profile.user).detail(reason);
+    let detail = Vec::from_iter([note, reason].into_iter().filter(|text| !text.is_empty())).join(" / ");
+    let event = Event::new(action).account(profile.user).detail(&detail);
     let mut resolution = report.and_then(|(id, report)| reports::resolution(&staff, id, &report));
     // An older primary takes the steps one by one, and could log a resolution that it then rejects.
     if let Some((resolved, triage)) = resolution.clone()
@@ -109,19 +118,41 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     staff.caller.gateway.forget(&profile.name);
     staff.caller.gateway.forget_site().await;
     reports::decide(&staff, resolution).await?;
-    if !matches!(params.r#type, Action::None) {
-        reports::resolve_all(&staff, profile.user).await?;
+    if action == "suspend_account" {
+        reports::resolve_after_suspension(&staff, profile.user).await?;
     }
     Ok(empty_object())
 }
 
-/// Stores a sanction and the warning that may follow it. If a repeated sanction is not stored, the warning still is.
+/// The name in the audit log and the writes of a suspension. A repeated one can lock or unlock the account.
+async fn suspension(
+    staff: &Staff,
+    AccountView { profile, is_suspended }: &AccountView,
+    strike: Strike,
+    lock: Option<bool>,
+) -> ApiResult<(&'static str, Vec<Operation>)> {
+    let was_locked = !staff.operator().read(reads::standing::locked(vec![profile.user])).await?.is_empty();
+    let set_lock = |value| Some(set(Collection::SuspensionLock, profile, value));
+    let (change, lock, strike) = match (lock, was_locked) {
+        // The e-mail would invite the user to log in, and its address may be a thief's.
+        (Some(true), _) => (Some("lock_account"), set_lock(Value::On), (!is_suspended).then(|| strike.mailed(None))),
+        (Some(false), true) => (Some("unlock_account"), set_lock(Value::Off), Some(strike)),
+        // A strike would open an account that is locked because it has none.
+        (None, true) => (None, None, None),
+        (Some(false) | None, false) => (None, None, Some(strike)),
+    };
+    let mut ops = Vec::from_iter([set(Collection::Suspend, profile, Value::On)].into_iter().chain(lock));
+    if let Some(strike) = strike {
+        ops.extend(notice(staff, profile, strike).await?);
+    }
+    Ok((change.filter(|_| *is_suspended).unwrap_or("suspend_account"), ops))
+}
+
+/// Stores a sanction and the writes that follow it. If a repeated sanction is not stored, those still are.
 async fn impose(staff: &Staff, event: Event, ops: Vec<Operation>) -> ApiResult<()> {
-    let warning = ops.get(1).cloned();
-    if !staff.act_all(vec![event.clone()], ops).await?
-        && let Some(warning) = warning
-    {
-        staff.act(event, warning).await?;
+    let rest = Vec::from_iter(ops.iter().skip(1).cloned());
+    if !staff.act_all(vec![event.clone()], ops).await? && !rest.is_empty() {
+        staff.act_all(vec![event], rest).await?;
     }
     Ok(())
 }

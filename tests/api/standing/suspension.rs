@@ -69,22 +69,86 @@ fn a_suspended_user_logs_in_reads_the_reason_and_can_do_nothing_else() {
     assert_eq!(ann.get("/api/v1/instance").ok()["stats"]["user_count"], 2);
 }
 
+/// Whether Eve's session and password give any access. All routes must agree with what staff see.
+fn is_locked(site: &Site, staff: &mut Browser, eve: &mut Browser) -> bool {
+    let is_locked = staff.get("/api/v2/admin/accounts?username=eve").ok()[0]["locked_out"] == true;
+    let mut phone = Browser::at(&site.gateway());
+    phone.log_in("eve", PASSWORD, "").is(403, "suspended");
+    assert_eq!(phone.cookie.is_empty(), is_locked);
+    for path in [STANDING, "/api/gaggle/export/following_accounts.csv"] {
+        assert_eq!(eve.get(path).status, if is_locked { 403 } else { 200 }, "{path}");
+    }
+    if is_locked {
+        assert_eq!([eve.get("/api/gaggle/export/archive.zip").status, delete(eve, PASSWORD)], [403; 2]);
+    }
+    is_locked
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn the_private_note_of_an_earlier_release_is_not_shown() {
+async fn a_suspension_of_an_earlier_release_is_a_lock_until_staff_decide_otherwise() {
     let site = Site::start();
     let ([mut ann, mut eve], operator) = (members(&site, ["ann", "eve"]), site.operator().await);
-    sanction(&mut ann, &id(&mut eve), "none", "a private review");
+    let eve_id = id(&mut eve);
+    sanction(&mut ann, &eve_id, "none", "a private review");
     let user = operator.profile(Some("eve".into())).await.unwrap().user;
     let event = Event::new("suspend_account").account(user).detail("a private note");
     operator.moderate(vec![event], vec![Operation::set_account(Collection::Suspend, "eve", Stored::On)]).await.unwrap();
+    assert!(is_locked(&site, &mut ann, &mut eve));
+    for kind in ["silence", "suspend"] {
+        sanction(&mut ann, &eve_id, kind, "");
+    }
+    assert!(is_locked(&site, &mut ann, &mut eve), "a repeat is no decision to unlock");
+
+    ann.post(&format!("/api/v1/admin/accounts/{eve_id}/action"), json!({"type": "suspend", "lock": false})).ok();
     let standing = eve.get(STANDING).ok();
     assert!(standing["suspended"] == true && !standing.to_string().contains("private"), "{standing}");
-
     let strike = text(&standing["strikes"][0]["id"]);
     eve.post(&format!("/api/gaggle/strikes/{strike}/appeal"), json!({"text": "Why?"})).ok();
     ann.post(&format!("/api/gaggle/admin/appeals/{strike}/approve"), json!({})).ok();
     assert!(eve.is_logged_in());
     assert_eq!(eve.get(STANDING).ok()["strikes"][0]["appeal"]["state"], "approved");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lock_lasts_as_long_as_its_suspension() {
+    let site = Site::start();
+    let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
+    let eve_id = id(&mut eve);
+    let action = format!("/api/v1/admin/accounts/{eve_id}/action");
+    ann.post(&action, json!({"type": "silence", "lock": true})).is(422, "Only a suspension");
+    for lock in [true, false, true] {
+        ann.post(&action, json!({"type": "suspend", "lock": lock})).ok();
+        assert_eq!(is_locked(&site, &mut ann, &mut eve), lock);
+    }
+    unsuspend(&mut ann, &eve_id);
+    for flags in [&[][..], &["--lock"]] {
+        site.gaggle(&[&["suspend", "eve", "--json"], flags].concat()).await.json();
+        assert_eq!(is_locked(&site, &mut ann, &mut eve), !flags.is_empty());
+
+        let order = json!({"type": "unsuspend", "account_ids": [eve_id]});
+        let bulk = text(&ann.post("/api/gaggle/admin/bulk_actions", order).ok()["id"]);
+        eventually("the bulk action", || eve.is_logged_in().then_some(()));
+        ann.post(&format!("/api/gaggle/admin/bulk_actions/{bulk}/undo"), json!({})).ok();
+        eventually("its undo", || (!eve.is_logged_in()).then_some(()));
+        assert_eq!(is_locked(&site, &mut ann, &mut eve), !flags.is_empty(), "the undo restores the same state");
+    }
+}
+
+#[test]
+fn the_text_of_a_suspension_is_private_unless_the_request_shows_it() {
+    let site = Site::start();
+    let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
+    let eve_id = id(&mut eve);
+    for (flag, is_set) in [("warn", false), ("warn", true), ("send_email_notification", true)] {
+        let form = json!({"type": "suspend", "text": "Threats", "note": "reported by fay", flag: is_set});
+        ann.post(&format!("/api/v1/admin/accounts/{eve_id}/action"), form).ok();
+        ann.get("/api/gaggle/admin/log?limit=1").is(200, "reported by fay / Threats");
+        let strike = eve.get(STANDING).ok()["strikes"][0].to_string();
+        unsuspend(&mut ann, &eve_id);
+        for seen in [strike, eve.get("/api/v1/notifications?limit=1").body] {
+            assert!(seen.contains("Threats") == is_set && !seen.contains("by fay"), "{flag}: {seen}");
+        }
+    }
 }
 
 #[test]

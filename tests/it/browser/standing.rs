@@ -30,7 +30,20 @@ async fn a_suspended_user_appeals_and_leaves() {
         member.sign_up("eve", json!({})).ok();
         member.post(&format!("/api/v1/accounts/{}/follow", text(&admin.me().ok()["id"])), json!({})).ok();
         let action = format!("/api/v1/admin/accounts/{}/action", text(&member.me().ok()["id"]));
-        admin.post(&action, json!({"type": "suspend", "text": "Advertising in replies"})).ok();
+        ann.open(&format!("{gateway}/admin/accounts"));
+        ann.choose("[data-account=eve]", "block");
+        ann.write("dialog [name=reason]", "Advertising in replies");
+        ann.write("dialog [name=note]", "reported by fay");
+        ann.click("dialog [name=lock]");
+        ann.check_accessibility("suspend");
+        ann.click("[data-action=confirm]");
+        ann.wait_for_text("Suspended and locked");
+        assert_eq!(member.get("/api/gaggle/standing").status, 403);
+        ann.choose("[data-account=eve]", "block");
+        ann.click("[data-action=confirm]");
+        ann.wait_for_text("@eve is suspended.");
+        admin.get("/api/gaggle/admin/log").is(200, "reported by fay");
+        assert!(!member.get("/api/gaggle/standing").ok().to_string().contains("by fay"));
 
         let eve = Page::new(driver, "eve");
         eve.open(gateway);

@@ -12,7 +12,7 @@ use crate::session::Session;
 use crate::when::Reading;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::Event;
-use gaggle_client::v2::strike::Strike;
+use gaggle_client::v2::strike::{Measure, Strike};
 use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, Timeline, Value, reads};
 
 /// Whether it is switched on or off.
@@ -227,10 +227,15 @@ impl UserCommand for Block {
 /// Suspend an account and hide its posts (operators only)
 #[derive(Debug, Args)]
 #[command(mut_arg("undo", |undo| undo.requires("name")))]
-#[command(after_help = "Examples:\n  gaggle suspend bob\n  gaggle suspend bob --undo\n  gaggle suspend")]
+#[command(
+    after_help = "Examples:\n  gaggle suspend bob\n  gaggle suspend bob --lock\n  gaggle suspend bob --undo\n  gaggle suspend"
+)]
 pub(crate) struct Suspend {
     /// A user name; omit it to list the suspended accounts
     name: Option<String>,
+    /// Also prevent logging in, appealing, exporting and deleting, as for a stolen account
+    #[arg(long, requires = "name", conflicts_with = "undo")]
+    lock: bool,
     #[command(flatten)]
     undo: Undo,
     #[command(flatten)]
@@ -240,6 +245,7 @@ pub(crate) struct Suspend {
 impl CliCommand for Suspend {
     fn run(self, context: &Context) -> Result<(), Failure> {
         as_operator(context, async |session| match self.name {
+            Some(name) if self.lock => lock(session, &name, self.request).await,
             Some(name) => suspend(session, OfPerson { name, undo: self.undo, request: self.request }).await,
             None => list_suspended(session).await,
         })
@@ -249,12 +255,31 @@ impl CliCommand for Suspend {
 async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) -> Result<(), Failure> {
     let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Suspend, "suspended"));
     let name = session.local_name(&name);
-    let op = Operation::set_account(Collection::Suspend, name.clone(), value);
+    let mut ops = vec![Operation::set_account(Collection::Suspend, name.clone(), value)];
     // Unlike profiles, relationships include suspended accounts.
-    let account = session.client().relationships(vec![name]).await.ok().and_then(|found| Some(found.first()?.user));
+    let account =
+        session.client().relationships(vec![name.clone()]).await.ok().and_then(|found| Some(found.first()?.user));
+    // Without a strike, the account is locked.
+    if let Some(user) = account.filter(|_| !undo.undo && !name.contains('@'))
+        && session.client().read(reads::standing::has_strikes()).await?
+        && session.client().read(reads::standing::locked(vec![user])).await?.is_empty()
+    {
+        ops.push(Strike::new(user, Measure::Suspend, "").write(id.as_str()));
+    }
     let event = Event::new(if undo.undo { "unsuspend_account" } else { "suspend_account" });
-    let written = session.moderate(Retry::ById, id, Event { account, ..event }, vec![op]).await?;
+    let written = session.moderate(Retry::ById, id, Event { account, ..event }, ops).await?;
     written.print_person(session.output(), &words)
+}
+
+/// Suspends an account unless it is suspended already, and locks it.
+async fn lock(session: &Session, name: &str, request: RequestOptions) -> Result<(), Failure> {
+    let (client, name) = (session.client(), session.local_name(name));
+    let user = client.read(reads::admin::account(name.clone())).await?.profile.user;
+    let turn_on = |collection| vec![Operation::set_account(collection, name.clone(), Value::On)];
+    client.moderate(vec![Event::new("suspend_account").account(user)], turn_on(Collection::Suspend)).await?;
+    let event = Event::new("lock_account").account(user);
+    let written = session.moderate(Retry::ById, request.id(client), event, turn_on(Collection::SuspensionLock)).await?;
+    written.print_person(session.output(), "suspended and locked")
 }
 
 async fn list_suspended(session: &Session) -> Result<(), Failure> {

@@ -199,7 +199,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
 /// A suspended user may log in at a gateway, in order to appeal, export or leave, but may not authorize an app.
 fn check_login(cx: Context<'_>, user: UserId, code: &str) -> Result<(), Refusal> {
     if cx.rules.source == Source::Door && !code.starts_with(GRANT) && cx.version >= gaggle_base::capability::STANDING {
-        return moderation::check_not_deleted(cx.rows, user);
+        return moderation::check_not_locked(cx.rows, user);
     }
     moderation::check_active(cx.rows, user)
 }

@@ -43,7 +43,7 @@ pub(crate) fn plan(view: View<'_>, state: &State, command: &RequestId) -> Vec<Wr
         match state.action.order.measure {
             Measure::Suspend => step.sanction(Collection::Suspend, user),
             Measure::Silence => step.sanction(Collection::Silence, user),
-            Measure::Unsuspend => step.clear(operator_id(), Collection::Suspend, RecordKey::Account(user)),
+            Measure::Unsuspend => step.unsuspend(user),
             Measure::Unsilence => step.clear(operator_id(), Collection::Silence, RecordKey::Account(user)),
             Measure::Reject => {
                 step.clear(user, Collection::Password, RecordKey::Own);
@@ -115,11 +115,28 @@ impl Step<'_> {
             return;
         }
         self.push(operator_id(), collection, key, Value::On);
-        if !is_on && !names::is_remote(rows, user) {
+        if !is_on {
             let measure =
                 if collection == Collection::Suspend { strike::Measure::Suspend } else { strike::Measure::Silence };
-            let strike = Value::of(&Strike::new(user, measure, &self.state.action.order.text));
-            self.push(operator_id(), Collection::Strike, RecordKey::Id(Strike::key(user, self.state.id.0)), strike);
+            self.inform(Strike::new(user, measure, &self.state.action.order.text));
+        }
+    }
+
+    fn inform(&mut self, strike: Strike) {
+        if !names::is_remote(self.view.rows, strike.account) {
+            let key = RecordKey::Id(Strike::key(strike.account, self.state.id.0));
+            self.push(operator_id(), Collection::Strike, key, Value::of(&strike));
+        }
+    }
+
+    /// The undo begins a new suspension, which needs a strike unless the lifted one was a lock.
+    fn unsuspend(&mut self, user: UserId) {
+        let (rows, key) = (self.view.rows, RecordKey::Account(user));
+        let lifted = records::last(rows, operator_id(), Collection::Suspend, &key).map(|(at, _)| at);
+        let planned = self.writes.len();
+        self.clear(operator_id(), Collection::Suspend, key);
+        if self.pass == Pass::Undo && self.writes.len() > planned && !moderation::lock::is_locked(rows, user, lifted) {
+            self.inform(Strike::new(user, strike::Measure::Suspend, ""));
         }
     }
 

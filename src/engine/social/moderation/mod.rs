@@ -1,5 +1,7 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
+pub(crate) mod lock;
+
 #[cfg(test)]
 mod tests;
 
@@ -44,6 +46,11 @@ pub(crate) fn check_active(rows: &dyn Rows, user: UserId) -> Result<(), Refusal>
     }
     check_not_deleted(rows, user)?;
     Err(Refusal::new(ErrorCode::Suspended, "your account is suspended: ask the operators of this site why"))
+}
+
+/// Rejects a locked or deleted account.
+pub(crate) fn check_not_locked(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
+    if lock::is_locked(rows, user, None) { check_active(rows, user) } else { check_not_deleted(rows, user) }
 }
 
 /// Rejects an account that its user has deleted. Only a remote account can return.

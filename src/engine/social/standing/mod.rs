@@ -2,7 +2,7 @@
 //!
 //! A suspended account fails authentication, so every request is rejected unless this module makes an exception: a login
 //! and a logout at a gateway, and the reads of [`StandingQuery`]. The gateway files its appeal and deletes it as an operator.
-//! `tests/api/standing` has the tests.
+//! A [locked](moderation::lock) account gets no exception. `tests/api/standing` has the tests.
 
 pub(crate) mod severance;
 pub(crate) mod strikes;
@@ -35,6 +35,10 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .flags(&[Confidential, ForModerators]),
     declare(Collection::SeveredTie, Account, typed::<Tie>(), Owner(ANY), Local),
     declare(Collection::KeptReports, Account, Toggle, Operators, Local).admission(only_primary),
+    // A repeat is stored, because the lock of an earlier suspension does not count.
+    declare(Collection::SuspensionLock, Account, Toggle, Operators, Private)
+        .flags(&[ForModerators, Sanction])
+        .repeats(|_, _| Some(true)),
 ];
 
 fn list_for_staff(_: UserId, record: &Record) -> Vec<Topic> {
@@ -62,7 +66,8 @@ pub(crate) fn of_own_device(rows: &dyn Rows, key: &PublicKey, source: Source, op
     let is_name =
         |record: &Record<String>| record.collection == Collection::DeviceName && record.key == RecordKey::Id(key);
     let is_own = *op == Operation::revoke_device(key) || matches!(op, Operation::Record(record) if is_name(record));
-    (source == Source::Door && is_own).then(|| devices::authenticate(&Unsuspended(rows), key).ok())?
+    let user = (source == Source::Door && is_own).then(|| devices::authenticate(&Unsuspended(rows), key).ok())??;
+    moderation::check_not_locked(rows, user).is_ok().then_some(user)
 }
 
 /// Evaluates a query other than a valid [`StandingQuery::OwnData`]. `user` may be suspended.
@@ -79,6 +84,10 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &StandingQuery) -> Resul
         _ if user != operator_id() => return Err(bad_request("this query cannot be sent for a user")),
         StandingQuery::MissingNotices(block) => Value::of(&severance::missing_notices(view.unbounded(), block)),
         StandingQuery::InactiveAccounts => Value::of(&moderation::inactive_accounts(view.rows)),
+        StandingQuery::Locked(accounts) => {
+            let is_locked = |account: &&UserId| moderation::lock::is_locked(view.rows, **account, None);
+            Value::of(&Vec::from_iter(accounts.iter().filter(is_locked)))
+        }
         StandingQuery::RemovedMedia(range) => {
             let load = |_: &_, record: Record| Some(attachment_urls(view.rows, &record.key).unwrap_or_default());
             Value::of(&journal::page(view.unbounded(), Collection::Remove, *range, load))

@@ -1,10 +1,9 @@
 //! Strikes and appeals.
 //!
 //! A user reads only the reason in a strike, never the audit log, where earlier releases kept a suspension's text as a private
-//! note. A suspension without a strike counts as one without a reason, so it can be appealed too.
+//! note. A suspension without a strike is a [lock](moderation::lock).
 
 use std::cmp::Reverse;
-use std::iter::successors;
 
 use crate::social::context::{Context, bad_request};
 use crate::social::tables::posts::{self, PostRow};
@@ -30,37 +29,22 @@ fn stored<T: for<'a> minicbor::Decode<'a, ()>>(view: View<'_>, of: Collection, k
     Some((at.hlc, row.record.value.get()?))
 }
 
-/// The strike with a key. If none is stored, the key stands for a suspension, and ends with the timestamp of that.
+/// The strike with a key. Release 822c9c7a also stored appeals against suspensions without one, under a key that ends with
+/// the suspension's timestamp.
 fn find(view: View<'_>, account: UserId, key: UserId) -> (Hlc, Strike) {
     let since = Hlc(key.0.last_chunk().copied().map_or(0, u64::from_be_bytes));
     stored(view, Collection::Strike, key).unwrap_or_else(|| (since, Strike::new(account, Measure::Suspend, "")))
 }
 
-fn key_at(mut account: UserId, at: Hlc) -> UserId {
-    account.0[8..].copy_from_slice(&at.0.to_be_bytes());
-    account
-}
-
 /// The newest strikes of an account. Those of its current suspension come first.
 pub(super) fn newest(view: View<'_>, user: UserId) -> Vec<StrikeView> {
-    let keys = |of: Collection| {
-        let next = move |after: &UserId| {
-            let RecordKey::Id(key) = view.next_key(operator_id(), of, Some(&RecordKey::Id(*after)))? else {
-                return None;
-            };
-            (key.0[..8] == user.0[..8]).then_some(key)
-        };
-        successors(next(&key_at(user, Hlc::ZERO)), next)
-    };
+    let keys = |of| moderation::lock::strike_keys(view.rows, of, user);
     let load = |key| (key, find(view, user, key));
     let mut all = Vec::from_iter(keys(Collection::Strike).chain(keys(Collection::Appeal)).map(load));
     all.retain(|(_, (_, strike))| strike.account == user);
     let since = view.on_since(operator_id(), Collection::Suspend, &RecordKey::Account(user)).map(|since| since.hlc);
     let is_current =
         |(at, strike): &(Hlc, Strike)| strike.measure == Measure::Suspend && since.is_some_and(|since| since <= *at);
-    if !all.iter().any(|(_, found)| is_current(found)) {
-        all.extend(since.map(|since| load(key_at(user, since))));
-    }
     all.sort_by_key(|(key, found)| Reverse((is_current(found), found.0, *key)));
     all.dedup_by_key(|(key, _)| *key);
     all.into_iter().take(STRIKES_MAX).map(|(key, found)| describe(view, key, found)).collect()

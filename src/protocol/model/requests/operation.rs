@@ -200,7 +200,7 @@ impl Operation {
                 record.value == Value::Off
                     || matches!(record.collection, Collection::Remove | Collection::Suspend | Collection::AuditLog)
                     || self.orders_bulk_action()
-                    || record.collection == Collection::Strike
+                    || matches!(record.collection, Collection::Strike | Collection::SuspensionLock)
                     // A setting can raise the store's limit, or lower retention.
                     || record.collection == Collection::ClusterSetting
             }

@@ -37,4 +37,7 @@ pub enum StandingQuery {
     /// Whether each of these remote posts and profiles is visible, and has the file with that key.
     #[n(7)]
     ServedMedia(#[n(0)] Vec<(Object, UserId)>),
+    /// Those of these accounts that are suspended and locked. Since version 15.
+    #[n(8)]
+    Locked(#[n(0)] Vec<UserId>),
 }

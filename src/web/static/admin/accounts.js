@@ -26,6 +26,7 @@ import { Listing, ServerLink, attempt } from "./parts.js";
  * @property {boolean} approved
  * @property {boolean} silenced
  * @property {boolean} suspended
+ * @property {boolean} [locked_out] Absent in reports.
  * @property {{ name: string }} role
  * @property {import("../lib/entities.js").Account & { statuses_count: number }} account
  */
@@ -42,10 +43,11 @@ const rankOf = ({ role }) => ["", "Moderator", "Admin"].indexOf(role.name);
  * @property {string} sign The icon.
  * @property {string} label
  * @property {string} done
- * @property {(text?: unknown, resolves?: boolean) => Promise<unknown>} send
+ * @property {(form?: FormData) => Promise<unknown>} send
  * @property {string} [effect] The explanation in the dialog. A measure without one applies at once.
  * @property {string} [field] The label of the dialog's text.
  * @property {boolean} [resolves] Whether it resolves the open report, unless the moderator chooses otherwise. A sanction always does.
+ * @property {boolean} [canLock] Whether the dialog offers to lock the account.
  */
 
 /** @type {(account: AdminAccount) => boolean} */
@@ -56,7 +58,16 @@ function measuresFor({ of, reportId }) {
   if (!outranks(of)) return [];
   const [path, name] = [`/api/v1/admin/accounts/${of.id}`, of.account.acct];
   /** @type {(type: string) => Measure["send"]} */
-  const action = (type) => (text, resolves) => post(`${path}/action`, { type, text, warn: type === "none", send_email_notification: true, report_id: resolves ? reportId : undefined });
+  const action = (type) => (form) =>
+    post(`${path}/action`, {
+      type,
+      text: form?.get("reason"),
+      note: form?.get("note"),
+      lock: form?.has("lock") || undefined,
+      warn: true,
+      send_email_notification: true,
+      report_id: type !== "none" || form?.has("resolve") ? reportId : undefined,
+    });
   const warn = {
     name: "warn",
     sign: "warning",
@@ -83,6 +94,7 @@ function measuresFor({ of, reportId }) {
     effect: t("The account can no longer be used, and its posts are hidden. You can undo this. An admin can then delete it."),
     field: t("Message to the user"),
     done: t("@{name} is suspended.", { name }),
+    canLock: !isRemote(of.account),
     send: action("suspend"),
   };
   const erase = {
@@ -95,15 +107,23 @@ function measuresFor({ of, reportId }) {
   };
   const unsilence = { name: "unsilence", sign: "undo", label: t("Unsilence @{name}", { name }), done: t("@{name} is no longer silenced.", { name }), send: () => post(`${path}/unsilence`) };
   const unsuspend = { name: "unsuspend", sign: "check", label: t("Unsuspend @{name}", { name }), done: t("@{name} is active again.", { name }), send: () => post(`${path}/unsuspend`) };
-  if (of.suspended) return isAdmin() ? [unsuspend, erase] : [unsuspend];
+  const lock = {
+    name: "lock",
+    sign: "block",
+    label: of.locked_out ? t("Unlock @{name}", { name }) : t("Lock @{name}", { name }),
+    effect: of.locked_out ? t("Whoever has its password or a session can then appeal, download its data and delete it.") : t("Nobody can then log in to appeal, download its data or delete it."),
+    done: of.locked_out ? t("@{name} is suspended.", { name }) : t("@{name} is locked.", { name }),
+    send: () => post(`${path}/action`, { type: "suspend", lock: !of.locked_out }),
+  };
+  const locks = isRemote(of.account) || of.locked_out === undefined ? [] : [lock];
+  if (of.suspended) return [unsuspend, ...locks, ...(isAdmin() ? [erase] : [])];
   return [...(isRemote(of.account) ? [] : [warn]), of.silenced ? unsilence : silence, suspend];
 }
 
 /** @param {{ measure: Measure, onChange: () => unknown }} props */
-function MeasureForm({ measure: { name, label, effect, field, resolves, done, send }, onChange }) {
+function MeasureForm({ measure: { name, label, effect, field, resolves, canLock, done, send }, onChange }) {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
-    const data = new FormData(form);
-    await send(data.get("reason"), data.has("resolve"));
+    await send(new FormData(form));
     closeDialog();
     focusTitle();
     notice.set(done);
@@ -112,6 +132,8 @@ function MeasureForm({ measure: { name, label, effect, field, resolves, done, se
   return html`<form class="form" onSubmit=${onSubmit}>
     <p>${effect}</p>
     ${field && html`<label>${field} <input name="reason" maxlength="500" dir="auto" required=${name === "warn"} /></label>`}
+    ${field && html`<label>${t("Note for the staff (the user cannot see it)")} <input name="note" maxlength="500" dir="auto" /></label>`}
+    ${canLock && html`<label class="check"><input type="checkbox" name="lock" /> ${t("The account is stolen: lock it.")} ${t("Nobody can then log in to appeal, download its data or delete it.")}</label>`}
     ${resolves !== undefined && html`<label class="check"><input type="checkbox" name="resolve" defaultChecked=${resolves} /> ${t("Also mark the report as resolved")}</label>`}
     ${error && html`<p role="alert">${error}</p>`}
     <button class="button danger" data-action="confirm" disabled=${isBusy}>${label}</button>
@@ -182,7 +204,7 @@ export function renderAccount(account, reload) {
     <div>
       <p>
         <b><bdi>${richNameOf(account.account)}</bdi></b> ${suspended || !account.approved ? `@${username}` : html`<a href="/@${username}">@${username}</a>`}${" "}
-        ${role.name && html`<span class="tag">${role.name}</span>`} ${suspended && html`<span class="tag">${t("Suspended")}</span>`}${" "}
+        ${role.name && html`<span class="tag">${role.name}</span>`} ${suspended && html`<span class="tag">${account.locked_out ? t("Suspended and locked") : t("Suspended")}</span>`}${" "}
         ${silenced && html`<span class="tag">${t("Silenced")}</span>`}
       </p>
       <p class="acct">${t("Joined {date}", { date: shortTime(account.created_at) })} · ${t("Posts: {count}", { count: account.account.statuses_count })}</p>

@@ -2,6 +2,14 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "@{name} is locked.": "تم قفل @{name}.",
+  "Lock @{name}": "قفل @{name}",
+  "Nobody can then log in to appeal, download its data or delete it.": "لن يتمكن أحد من تسجيل الدخول للاعتراض أو تنزيل بياناته أو حذفه.",
+  "Note for the staff (the user cannot see it)": "ملاحظة لفريق الإشراف (لا يراها المستخدم)",
+  "Suspended and locked": "معلّق ومقفل",
+  "The account is stolen: lock it.": "الحساب مسروق: اقفله.",
+  "Unlock @{name}": "إلغاء قفل @{name}",
+  "Whoever has its password or a session can then appeal, download its data and delete it.": "سيتمكن من يملك كلمة المرور أو جلسة من الاعتراض وتنزيل بياناته وحذفه.",
   "{address} is not confirmed yet. Open the link that was sent to it.": "لم يُؤكَّد {address} بعد. افتح الرابط المرسل إليه.",
   "{by} added an emoji": "أضاف {by} رمزًا تعبيريًا",
   "{by} approved the sign-up of {name}": "وافق {by} على تسجيل {name}",
@@ -14,6 +22,7 @@ export default {
   "{by} e-mailed an invite": "أرسل {by} دعوة بالبريد",
   "{by} edited an announcement": "عدّل {by} إعلانًا",
   "{by} gave a role to {name}": "منح {by} دورًا لـ{name}",
+  "{by} locked {name}": "{by} قفل حساب {name}",
   "{by} published an announcement": "نشر {by} إعلانًا",
   "{by} reclassified a report about {name}": "أعاد {by} تصنيف بلاغ عن {name}",
   "{by} rejected a sign-up": "رفض {by} تسجيلًا",
@@ -32,6 +41,7 @@ export default {
   "{by} suspended {name}": "قام {by} بتعليق {name}",
   "{by} took a report about {name}": "تولى {by} بلاغًا عن {name}",
   "{by} unassigned a report about {name}": "ألغى {by} إسناد بلاغ عن {name}",
+  "{by} unlocked {name}": "{by} ألغى قفل حساب {name}",
   "{by} unsilenced {name}": "رفع {by} تقييد {name}",
   "{by} unsuspended {name}": "رفع {by} تعليق {name}",
   "{by} warned {name}": "قام {by} بتحذير {name}",

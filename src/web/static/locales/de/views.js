@@ -2,6 +2,14 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "@{name} is locked.": "@{name} ist verriegelt.",
+  "Lock @{name}": "@{name} verriegeln",
+  "Nobody can then log in to appeal, download its data or delete it.": "Dann kann sich niemand anmelden, um Einspruch einzulegen, die Daten herunterzuladen oder das Konto zu löschen.",
+  "Note for the staff (the user cannot see it)": "Notiz für das Team (für die Person nicht sichtbar)",
+  "Suspended and locked": "Gesperrt und verriegelt",
+  "The account is stolen: lock it.": "Das Konto wurde gestohlen: verriegeln.",
+  "Unlock @{name}": "@{name} entriegeln",
+  "Whoever has its password or a session can then appeal, download its data and delete it.": "Wer das Passwort oder eine Sitzung hat, kann dann Einspruch einlegen, die Daten herunterladen und das Konto löschen.",
   "{address} is not confirmed yet. Open the link that was sent to it.": "{address} ist noch nicht bestätigt. Öffne den dorthin gesendeten Link.",
   "{by} added an emoji": "{by} hat ein Emoji hinzugefügt",
   "{by} approved the sign-up of {name}": "{by} hat {name} freigegeben",
@@ -14,6 +22,7 @@ export default {
   "{by} e-mailed an invite": "{by} hat eine Einladung gemailt",
   "{by} edited an announcement": "{by} hat eine Ankündigung bearbeitet",
   "{by} gave a role to {name}": "{by} hat eine Rolle an {name} vergeben",
+  "{by} locked {name}": "{by} hat {name} verriegelt",
   "{by} published an announcement": "{by} hat eine Ankündigung veröffentlicht",
   "{by} reclassified a report about {name}": "{by} hat eine Meldung über {name} neu eingestuft",
   "{by} rejected a sign-up": "{by} hat eine Registrierung abgelehnt",
@@ -32,6 +41,7 @@ export default {
   "{by} suspended {name}": "{by} hat {name} gesperrt",
   "{by} took a report about {name}": "{by} hat eine Meldung über {name} übernommen",
   "{by} unassigned a report about {name}": "{by} hat eine Meldung über {name} abgegeben",
+  "{by} unlocked {name}": "{by} hat {name} entriegelt",
   "{by} unsilenced {name}": "{by} hat die Einschränkung für {name} aufgehoben",
   "{by} unsuspended {name}": "{by} hat {name} entsperrt",
   "{by} warned {name}": "{by} hat {name} verwarnt",

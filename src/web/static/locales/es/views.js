@@ -2,6 +2,14 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "@{name} is locked.": "Se ha cerrado el acceso a @{name}.",
+  "Lock @{name}": "Cerrar el acceso a @{name}",
+  "Nobody can then log in to appeal, download its data or delete it.": "Nadie podrá iniciar sesión para apelar, descargar sus datos o eliminarla.",
+  "Note for the staff (the user cannot see it)": "Nota para el equipo (la persona no la ve)",
+  "Suspended and locked": "Suspendida y sin acceso",
+  "The account is stolen: lock it.": "La cuenta ha sido robada: cerrar el acceso.",
+  "Unlock @{name}": "Reabrir el acceso a @{name}",
+  "Whoever has its password or a session can then appeal, download its data and delete it.": "Quien tenga su contraseña o una sesión podrá apelar, descargar sus datos y eliminarla.",
   "{address} is not confirmed yet. Open the link that was sent to it.": "{address} aún no está confirmada. Abre el enlace que se le envió.",
   "{by} added an emoji": "{by} añadió un emoji",
   "{by} approved the sign-up of {name}": "{by} aprobó el registro de {name}",
@@ -14,6 +22,7 @@ export default {
   "{by} e-mailed an invite": "{by} envió una invitación por correo",
   "{by} edited an announcement": "{by} editó un anuncio",
   "{by} gave a role to {name}": "{by} dio un rol a {name}",
+  "{by} locked {name}": "{by} cerró el acceso a {name}",
   "{by} published an announcement": "{by} publicó un anuncio",
   "{by} reclassified a report about {name}": "{by} reclasificó una denuncia sobre {name}",
   "{by} rejected a sign-up": "{by} rechazó un registro",
@@ -32,6 +41,7 @@ export default {
   "{by} suspended {name}": "{by} suspendió a {name}",
   "{by} took a report about {name}": "{by} asumió una denuncia sobre {name}",
   "{by} unassigned a report about {name}": "{by} desasignó una denuncia sobre {name}",
+  "{by} unlocked {name}": "{by} reabrió el acceso a {name}",
   "{by} unsilenced {name}": "{by} dejó de limitar a {name}",
   "{by} unsuspended {name}": "{by} reactivó a {name}",
   "{by} warned {name}": "{by} advirtió a {name}",

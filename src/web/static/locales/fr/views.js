@@ -2,6 +2,14 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "@{name} is locked.": "Le compte @{name} est verrouillé.",
+  "Lock @{name}": "Verrouiller @{name}",
+  "Nobody can then log in to appeal, download its data or delete it.": "Personne ne pourra s’y connecter pour faire appel, télécharger ses données ou le supprimer.",
+  "Note for the staff (the user cannot see it)": "Note pour l’équipe (la personne ne la voit pas)",
+  "Suspended and locked": "Suspendu et verrouillé",
+  "The account is stolen: lock it.": "Le compte a été volé : le verrouiller.",
+  "Unlock @{name}": "Déverrouiller @{name}",
+  "Whoever has its password or a session can then appeal, download its data and delete it.": "Quiconque a son mot de passe ou une session pourra faire appel, télécharger ses données et le supprimer.",
   "{address} is not confirmed yet. Open the link that was sent to it.": "{address} n’est pas encore confirmée. Ouvrez le lien qui y a été envoyé.",
   "{by} added an emoji": "{by} a ajouté un émoji",
   "{by} approved the sign-up of {name}": "{by} a approuvé {name}",
@@ -14,6 +22,7 @@ export default {
   "{by} e-mailed an invite": "{by} a envoyé une invitation par e-mail",
   "{by} edited an announcement": "{by} a modifié une annonce",
   "{by} gave a role to {name}": "{by} a donné un rôle à {name}",
+  "{by} locked {name}": "{by} a verrouillé {name}",
   "{by} published an announcement": "{by} a publié une annonce",
   "{by} reclassified a report about {name}": "{by} a reclassé un signalement visant {name}",
   "{by} rejected a sign-up": "{by} a refusé une inscription",
@@ -32,6 +41,7 @@ export default {
   "{by} suspended {name}": "{by} a suspendu {name}",
   "{by} took a report about {name}": "{by} a pris un signalement visant {name}",
   "{by} unassigned a report about {name}": "{by} a libéré un signalement visant {name}",
+  "{by} unlocked {name}": "{by} a déverrouillé {name}",
   "{by} unsilenced {name}": "{by} a cessé de limiter {name}",
   "{by} unsuspended {name}": "{by} a réactivé {name}",
   "{by} warned {name}": "{by} a averti {name}",

@@ -2,6 +2,14 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "@{name} is locked.": "@{name} をロックしました。",
+  "Lock @{name}": "@{name} をロック",
+  "Nobody can then log in to appeal, download its data or delete it.": "誰もログインできなくなり、異議申し立て、データのダウンロード、アカウントの削除もできなくなります。",
+  "Note for the staff (the user cannot see it)": "スタッフ向けのメモ（ユーザーには表示されません）",
+  "Suspended and locked": "停止・ロック中",
+  "The account is stolen: lock it.": "乗っ取られたアカウントとしてロックする。",
+  "Unlock @{name}": "@{name} のロックを解除",
+  "Whoever has its password or a session can then appeal, download its data and delete it.": "パスワードかセッションを持つ人は、異議申し立て、データのダウンロード、アカウントの削除ができるようになります。",
   "{address} is not confirmed yet. Open the link that was sent to it.": "{address} は未確認です。届いたリンクを開いてください。",
   "{by} added an emoji": "{by} が絵文字を追加",
   "{by} approved the sign-up of {name}": "{by} が {name} の登録を承認",
@@ -14,6 +22,7 @@ export default {
   "{by} e-mailed an invite": "{by} が招待メールを送信",
   "{by} edited an announcement": "{by} がお知らせを編集",
   "{by} gave a role to {name}": "{by} が {name} に役割を付与",
+  "{by} locked {name}": "{by} が {name} をロックしました",
   "{by} published an announcement": "{by} がお知らせを公開",
   "{by} reclassified a report about {name}": "{by} が {name} への通報を再分類",
   "{by} rejected a sign-up": "{by} が登録を拒否",
@@ -32,6 +41,7 @@ export default {
   "{by} suspended {name}": "{by} が {name} を停止",
   "{by} took a report about {name}": "{by} が {name} への通報を担当",
   "{by} unassigned a report about {name}": "{by} が {name} への通報の担当を解除",
+  "{by} unlocked {name}": "{by} が {name} のロックを解除しました",
   "{by} unsilenced {name}": "{by} が {name} の制限を解除",
   "{by} unsuspended {name}": "{by} が {name} の停止を解除",
   "{by} warned {name}": "{by} が {name} に警告",
