@@ -302,7 +302,7 @@ pub const SILENCE_MEMORY: Duration = Duration::from_secs(60);
 pub const ELECTION_WAIT: Duration = Duration::from_millis(300);
 /// How long a process leaves a duty to a higher-ranked sibling that was started with it. Only a sibling that hangs costs
 /// this time, because the supervisor reports one that exits.
-pub const JOINT_START_WAIT: Duration = Duration::from_secs(5);
+pub const JOINT_START_WAIT: Duration = Duration::from_secs(10);
 /// A duty that has moved without a death stays where it is for at least this long.
 pub const DUTY_HOLD: Duration = Duration::from_secs(2);
 /// How long clients are not notified that a host has no primary. An election usually takes a tenth of this, so they

@@ -320,10 +320,16 @@ impl Node {
             Input::Upkeep(upkeep) => self.on_upkeep(now, upkeep, out),
             Input::Damaged => self.reports.on_damaged(),
             Input::Reported(report) => self.on_own_report(report, out),
-            Input::JointStart => self.duties.await_siblings(now.mono + limits::JOINT_START_WAIT, &self.members),
-            Input::JointStartFailed => self.duties.await_siblings(now.mono + limits::ELECTION_WAIT, &self.members),
+            Input::JointStart => self.await_siblings(now.mono + limits::JOINT_START_WAIT),
+            Input::JointStartFailed => self.await_siblings(now.mono + limits::ELECTION_WAIT),
             Input::Terminate => self.on_terminate(now),
         }
+    }
+
+    /// Until a time, takes no duty from a sibling that is only slow to start.
+    fn await_siblings(&mut self, until: Instant) {
+        self.members.trust_siblings_until(until);
+        self.duties.await_siblings(until, &self.members);
     }
 
     /// Post-processes the outputs from index `first` on, as the last step of every call. It

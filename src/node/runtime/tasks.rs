@@ -185,6 +185,7 @@ fn hello(config: &NodeConfig) -> PeerHello {
 mod tests {
     use super::*;
     use crate::store::{MemoryStore, SUBFOLDER, StoreIdentity};
+    use gaggle_base::id::Epoch;
     use gaggle_engine::core::io::{Output, Outputs};
     use gaggle_engine::core::testing::{at, id, one_of_two};
 
@@ -214,7 +215,7 @@ mod tests {
     fn a_process_that_starts_first_leaves_the_duty_to_a_higher_rank() {
         let takes_epoch_at = |name: &str, inputs: &[(u64, Input)]| {
             let (mut node, mut out) = (one_of_two(name), Outputs::new());
-            (0..10_000).step_by(100).find(|ms| {
+            (0..20_000).step_by(100).find(|ms| {
                 for (_, input) in inputs.iter().filter(|(due, _)| due == ms) {
                     node.handle_input(at(*ms), input.clone(), &mut out);
                 }
@@ -224,7 +225,13 @@ mod tests {
         };
         assert_eq!(takes_epoch_at("W1", &[(0, Input::JointStart)]), Some(0));
         assert_eq!(takes_epoch_at("W2", &[]), Some(300));
-        assert_eq!(takes_epoch_at("W2", &[(0, Input::JointStart)]), Some(5_000), "W1 hangs");
+        assert_eq!(takes_epoch_at("W2", &[(0, Input::JointStart)]), Some(10_000), "W1 hangs");
+        let sibling = |life| Input::Sibling { process: id("W1"), life, pid: 7 };
+        let claim =
+            Input::Peer { from: id("W1"), message: PeerMessage::Coordinator { duty: Duty::Serve, epoch: Epoch(1) } };
+        let inputs = [(0, Input::JointStart), (0, sibling(Life::Up)), (100, claim), (3_000, sibling(Life::Stopped))];
+        assert_eq!(takes_epoch_at("W2", &inputs[..3]), Some(10_000), "W1 serves, and is silent");
+        assert_eq!(takes_epoch_at("W2", &inputs), Some(3_000));
         assert_eq!(takes_epoch_at("W2", &[(0, Input::JointStart), (1_000, Input::JointStartFailed)]), Some(1_300));
     }
 

@@ -19,7 +19,7 @@ use crate::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::journal;
 use crate::options::LogOptions;
-use crate::output::{Paint, read_or_not};
+use crate::output::{Paint, captured, prefix, read_or_not};
 use crate::runner::{CliCommand, on_one_thread};
 use crate::screen::Screen;
 use crate::session::{Credentials, Session};
@@ -339,7 +339,9 @@ async fn open(context: &Context, file: &TopologyFile, hosts: &[HostId]) -> Optio
     if target.processes.is_empty() {
         return None;
     }
-    Session::open(context, &target, Credentials::None).await.ok()
+    // A slow connection would print the advice to start the cluster.
+    let (session, _advice) = captured(prefix(), Box::pin(Session::open(context, &target, Credentials::None))).await;
+    session.ok()
 }
 
 impl View {

@@ -26,12 +26,26 @@ pub(crate) struct Detector {
     worst_delay: (Duration, Instant),
     /// The delay that is always tolerated.
     tolerance_min: Duration,
+    /// No silence is suspicious before this time.
+    trusted_until: Instant,
 }
 
 impl Detector {
     /// Creates a detector that expects the first heartbeat within `interval`.
     pub(crate) fn new(now: Instant, interval: Duration, tolerance_min: Duration) -> Self {
-        Self { sender: None, due: now + interval, interval, worst_delay: (Duration::ZERO, now), tolerance_min }
+        Self {
+            sender: None,
+            due: now + interval,
+            interval,
+            worst_delay: (Duration::ZERO, now),
+            tolerance_min,
+            trusted_until: now,
+        }
+    }
+
+    /// Tolerates any silence until a time.
+    pub(crate) fn trust_until(&mut self, end: Instant) {
+        self.trusted_until = end;
     }
 
     /// Whether the last heartbeat came from the process with this boot id.
@@ -70,7 +84,8 @@ impl Detector {
     pub(crate) fn suspect_at(&self) -> Instant {
         // Tolerate one lost heartbeat, even if the interval is long.
         let lost = if self.sender.is_some() { self.interval * 3 / 2 } else { Duration::ZERO };
-        self.due + (self.worst_delay.0 * 2).max(lost).clamp(self.tolerance_min, limits::SILENCE_MAX)
+        let tolerance = (self.worst_delay.0 * 2).max(lost).clamp(self.tolerance_min, limits::SILENCE_MAX);
+        self.trusted_until.max(self.due + tolerance)
     }
 
     /// Whether the peer is suspected of having failed.

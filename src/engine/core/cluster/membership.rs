@@ -390,6 +390,11 @@ impl Membership {
         self.relays.iter().filter(move |(_, detector)| silent(detector)).map(|(host, _)| *host)
     }
 
+    /// Until a time, only the kernel's reports make a sibling unfit. Processes that start together are busy with handshakes.
+    pub(crate) fn trust_siblings_until(&mut self, end: Instant) {
+        self.siblings.values_mut().for_each(|sibling| sibling.detector.trust_until(end));
+    }
+
     /// Restarts all timeouts after this process was stopped or starved of CPU. It could not receive heartbeats
     /// meanwhile, so the silence says nothing about its peers.
     pub(crate) fn on_own_pause(&mut self, now: Instant) {
