@@ -110,6 +110,8 @@ async fn a_sanction_leaves_the_reports_open_that_it_does_not_settle() {
         act(&ann, &format!("/api/v1/admin/accounts/{account}/un{kind}"));
         assert_eq!(each(&ann.get("/api/v1/admin/reports"), "/category").join(" "), open);
     }
+    finished(&ann, &ann.call("POST", ACTIONS, "", &json!({"type": "silence", "account_ids": [account]})));
+    assert_eq!(open_reports(&ann), "u0");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,6 +5,7 @@ use std::net::Ipv4Addr;
 use serde_json::json;
 use tokio::task::block_in_place;
 
+use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::https::get;
 use gaggle_testkit::processes::preload::Preload;
 use gaggle_testkit::processes::single::Single;
@@ -51,18 +52,18 @@ async fn the_first_duties_follow_the_ranks_whichever_process_starts_first() {
     assert_eq!(duties, ["direct", "serve and relay", "serve", "relay", "serve", "relay"]);
 }
 
-/// Delays each packet of the supervisor, so that its connection takes longer than its first timeout.
+/// Delays each new socket of the supervisor, so that every connection takes longer than its first timeout.
 const SLOW_UP: &str = r#"
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 static int delay_us;
 __attribute__((constructor)) static void begin(int count, char **words) {
-    if (count > 1 && !strcmp(words[1], "up")) delay_us = 300000;
+    if (count > 1 && !strcmp(words[1], "up")) delay_us = 700000;
 }
-long sendmsg(int socket, void *message, int flags) {
+int bind(int socket, void *address, int length) {
     if (delay_us) usleep(delay_us);
-    return syscall(SYS_sendmsg, socket, message, flags);
+    return syscall(SYS_bind, socket, address, length);
 }"#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -81,6 +82,22 @@ async fn readyz_waits_for_the_version_but_not_for_a_host_that_is_down() {
     site.start(&["B1"]).await;
     wait_ready(&site, "B1").await;
     assert_eq!(post_poll(site.gateway("B1").to_string(), "bob"), 200);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lock_changes_nothing_before_the_cluster_supports_it() {
+    let mut site = Single::prepare();
+    site.start_with(&["GAGGLE_WIRE=14".to_owned()]).await;
+    let [mut ann, mut eve] = [(); 2].map(|()| Browser::at(&site.gateway()));
+    ann.sign_up("ann", json!({})).ok();
+    ann.post("/api/gaggle/admin/offer", json!({})).ok();
+    eve.sign_up("eve", json!({})).ok();
+    let action = format!("/api/v1/admin/accounts/{}/action?type=suspend", eve.me().ok()["id"].as_str().unwrap());
+    assert_eq!(ann.post(&action, json!({"lock": true})).status, 422);
+    assert!(site.gaggle(&["suspend", "eve", "--lock", "--json"], b"").await.err.contains("needs-upgrade"));
+    assert!(eve.is_logged_in());
+    ann.post(&action, json!({})).ok();
+    assert_eq!(eve.get("/api/gaggle/standing").ok()["suspended"], true);
 }
 
 /// A 401 would make an app discard its credentials.

@@ -96,7 +96,9 @@ impl QueryRequest {
     }
 
     fn evaluate_standing(&self, view: View<'_>, user: UserId, query: &StandingQuery) -> Result<QueryResponse, Refusal> {
-        if meta::version(view.rows) < capability::STANDING {
+        let since =
+            if matches!(query, StandingQuery::Locked(_)) { capability::SUSPENSION_LOCKS } else { capability::STANDING };
+        if meta::version(view.rows) < since {
             return Err(needs_upgrade());
         }
         match query.own_data() {

@@ -53,9 +53,9 @@ pub fn served_media(files: Vec<(Object, UserId)>) -> Read<Vec<bool>> {
     Read::tagged(Query::Standing(StandingQuery::ServedMedia(files)))
 }
 
-/// Those of these accounts that are suspended and locked.
+/// Those of these accounts that are suspended and locked. It fails until every host enforces locks.
 pub fn locked(accounts: Vec<UserId>) -> Read<Vec<UserId>> {
-    Read::tagged(Query::Standing(StandingQuery::Locked(accounts))).or_empty()
+    Read::tagged(Query::Standing(StandingQuery::Locked(accounts)))
 }
 
 impl StandingQuery {

@@ -97,7 +97,7 @@ async fn entities(staff: &Staff, views: Vec<&AccountView>) -> ApiResult<Vec<Json
     let (site, mut entities) = (staff.caller.gateway.site().await, Vec::new());
     let suspended = views.iter().filter(|view| view.is_suspended && view.profile.remote.is_none());
     let read = reads::standing::locked(suspended.map(|view| view.profile.user).collect());
-    let locked = staff.operator().read(read).await?;
+    let locked = staff.operator().read(read.or_empty()).await?;
     for view in views {
         let mut entity = admin::account(&view.profile, view.is_suspended, &staff.caller.base, &site);
         entity["locked_out"] = locked.contains(&view.profile.user).into();

@@ -72,6 +72,10 @@ async fn decide(Moderator(staff): Moderator, Path(id): Path<String>, verdict: Ve
     }
     let (account, decision) =
         (view.strike.account, Decision { is_approved, base: staff.caller.public_base().to_owned() });
+    let locked = reads::standing::locked(vec![account]).or_empty();
+    if is_approved && view.suspends() && !staff.operator().read(locked).await?.is_empty() {
+        return Err(ApiError::unprocessable("This account is locked, so a thief may have appealed. Unlock it first"));
+    }
     let mut ops = vec![Operation::set(Collection::AppealDecision, RecordKey::Id(view.key), Value::of(&decision))];
     let lifted = view.strike.sanction(format!("~{account}")).filter(|_| is_approved && view.is_in_force);
     ops.extend(lifted.map(|(collection, key)| Operation::set(collection, key, Value::Off)));

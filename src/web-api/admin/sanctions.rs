@@ -131,7 +131,14 @@ async fn suspension(
     strike: Strike,
     lock: Option<bool>,
 ) -> ApiResult<(&'static str, Vec<Operation>)> {
-    let was_locked = !staff.operator().read(reads::standing::locked(vec![profile.user])).await?.is_empty();
+    let was_locked = match compat::try_read(&staff.operator(), reads::standing::locked(vec![profile.user])).await? {
+        Some(locked) => !locked.is_empty(),
+        // An older cluster would take the steps one by one, and suspend the account before it rejects the lock.
+        None if lock.is_some_and(|lock| lock || *is_suspended) => {
+            return Err(ClientError::Refused(Reason::OldCluster.into()).into());
+        }
+        None => *is_suspended,
+    };
     let set_lock = |value| Some(set(Collection::SuspensionLock, profile, value));
     let (change, lock, strike) = match (lock, was_locked) {
         // The e-mail would invite the user to log in, and its address may be a thief's.

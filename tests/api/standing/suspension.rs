@@ -134,6 +134,21 @@ async fn a_lock_lasts_as_long_as_its_suspension() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lock_outlasts_an_earlier_appeal_and_its_retry_has_no_effect() {
+    let site = Site::start();
+    let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
+    let (eve_id, lock) = (id(&mut eve), ["suspend", "eve", "--lock", "--id", "once", "--json"]);
+    sanction(&mut ann, &eve_id, "suspend", "Spam");
+    let strike = text(&eve.get(STANDING).ok()["strikes"][0]["id"]);
+    eve.post(&format!("/api/gaggle/strikes/{strike}/appeal"), json!({"text": "It is really me"})).ok();
+    site.gaggle(&lock).await.json();
+    ann.post(&format!("/api/gaggle/admin/appeals/{strike}/approve"), json!({})).is(422, "locked");
+    unsuspend(&mut ann, &eve_id);
+    site.gaggle(&lock).await.json();
+    assert!(eve.is_logged_in());
+}
+
 #[test]
 fn the_text_of_a_suspension_is_private_unless_the_request_shows_it() {
     let site = Site::start();

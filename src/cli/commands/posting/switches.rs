@@ -262,7 +262,7 @@ async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) 
     // Without a strike, the account is locked.
     if let Some(user) = account.filter(|_| !undo.undo && !name.contains('@'))
         && session.client().read(reads::standing::has_strikes()).await?
-        && session.client().read(reads::standing::locked(vec![user])).await?.is_empty()
+        && session.client().read(reads::standing::locked(vec![user]).or_empty()).await?.is_empty()
     {
         ops.push(Strike::new(user, Measure::Suspend, "").write(id.as_str()));
     }
@@ -276,9 +276,14 @@ async fn lock(session: &Session, name: &str, request: RequestOptions) -> Result<
     let (client, name) = (session.client(), session.local_name(name));
     let user = client.read(reads::admin::account(name.clone())).await?.profile.user;
     let turn_on = |collection| vec![Operation::set_account(collection, name.clone(), Value::On)];
-    client.moderate(vec![Event::new("suspend_account").account(user)], turn_on(Collection::Suspend)).await?;
+    // In an older cluster, this fails before anything has changed.
+    client.read(reads::standing::locked(Vec::new())).await?;
+    let id = request.id(client);
+    if !client.read(reads::records::has_request(id.clone())).await? {
+        client.moderate(vec![Event::new("suspend_account").account(user)], turn_on(Collection::Suspend)).await?;
+    }
     let event = Event::new("lock_account").account(user);
-    let written = session.moderate(Retry::ById, request.id(client), event, turn_on(Collection::SuspensionLock)).await?;
+    let written = session.moderate(Retry::ById, id, event, turn_on(Collection::SuspensionLock)).await?;
     written.print_person(session.output(), "suspended and locked")
 }
 

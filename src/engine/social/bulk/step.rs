@@ -15,7 +15,7 @@ use gaggle_protocol::model::federation::{DOMAIN_SANCTION, DomainRule, Severity};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::requests::credentials::{derived_id, step_id};
 use gaggle_protocol::model::requests::query::TimeRange;
-use gaggle_protocol::model::users::admin::{Report, Triage};
+use gaggle_protocol::model::users::admin::{Category, Report, Triage};
 use gaggle_protocol::model::users::bulk::{Measure, PART_ACCOUNTS, part_key};
 use gaggle_protocol::model::users::strike::{self, Strike};
 
@@ -188,22 +188,23 @@ impl Step<'_> {
         }
     }
 
-    /// Resolves the open reports about these accounts. The undo reopens those that nobody has changed since.
+    /// Resolves the open reports about these accounts, except legal ones. The undo reopens those that nobody has changed since.
     fn reports(&mut self, accounts: &[UserId]) {
         let (view, mut keys) = (self.view, Vec::new());
         journal::walk(view, Collection::Report, TimeRange::ALL, &mut |item, record| {
             if let (RecordKey::Id(key), Some(report)) = (&record.key, record.value.get::<Report>())
                 && accounts.contains(&report.account)
             {
-                keys.push(RecordKey::Id(Triage::key(item.user, *key)));
+                keys.push((RecordKey::Id(Triage::key(item.user, *key)), report.classification));
             }
             Walk::On
         });
-        for key in keys {
+        for (key, reported_as) in keys {
             let last = records::last(view.rows, operator_id(), Collection::ReportTriage, &key).map(|(_, row)| row);
             let triage: Triage = last.as_ref().and_then(|row| row.record.value.get()).unwrap_or_default();
+            let is_legal = triage.classification.as_ref().unwrap_or(&reported_as).category == Category::Legal;
             let resolved = match self.pass {
-                Pass::Apply if triage.resolved.is_none() => {
+                Pass::Apply if triage.resolved.is_none() && !is_legal => {
                     Some((self.state.action.order.by.unwrap_or_else(operator_id), self.state.ordered))
                 }
                 Pass::Undo if last.as_ref().is_some_and(|row| self.has_made(row)) => None,
