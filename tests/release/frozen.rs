@@ -67,6 +67,10 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-15.txt", "3929b32da082b1d9db36af679b2e2435b271fbb3fffd2fcbf559ef5156b23af0"),
     ("host-version-15.txt", "955f4818be49399cea001e4b43b3a3e42ac976177c5d0e41b57f7314fea2ef3e"),
     ("host-822c9c7a.txt", "8125691a9a630af2fbe0026d7f06389c997cab757a05b9fdfd01df9a475391c7"),
+    ("site-2a59f548.txt", "df479bfebacbad81be031aa594c63e76e1752ac5c8c5ce0af3578bad3df3478f"),
+    ("site-822c9c7a.txt", "dc1f90e6e6f5aad93e3ee492680b46a7785f60efd3bd9daa0c38682e03b9ac85"),
+    ("responses-2a59f548.txt", "ed83029af9742cbdb1d525f970d5fde057e3420a2dafabd20916f6d7dfebd918"),
+    ("responses-822c9c7a.txt", "f736071d9fb5221ceae175925ce8b9fa22a0f94e1d7300543eb0f3bd4ae9ad85"),
 ];
 
 #[test]
