@@ -12,7 +12,7 @@ use gaggle_testkit::http::actions::{account, act, each, relationship, status};
 use gaggle_testkit::http::posts::eventually;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::slow_disk::SlowDisk;
-use gaggle_testkit::processes::{App, cli, clock, skip};
+use gaggle_testkit::processes::{App, cli, clock, site, skip};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_that_wait_for_a_stalled_disk_keep_their_order_and_are_sent_once() {
@@ -121,8 +121,14 @@ async fn a_fast_clock_does_not_make_a_late_request_conflict_with_the_act_before_
     await_gateways(&site, &["B"]).await;
     converged(&site).await;
     for _ in 0..3 {
-        // This post carries the fast clock into the timestamps of the other host.
-        let post = at(&site, "B", &bob).post("hello");
+        // This post carries the fast clock into the other host's timestamps, once the gateway uses its own host again.
+        let post = site::eventually("a post from the future", async || {
+            sleep(Duration::from_millis(500)).await;
+            let post = at(&site, "B", &bob).post(&Timestamp::now().to_string());
+            let created: Timestamp = text(&post["created_at"]).parse().unwrap();
+            (created > Timestamp::now() + Duration::from_secs(1)).then_some(post).ok_or(created)
+        })
+        .await;
         eventually("the post", || (ann.ask("GET", &status(&post, ""), "").0 == 200).then_some(()));
         act(&ann, &status(&post, "/favourite"));
         let mut connection = Connection::kept_alive(LOCAL, &ann).await;
