@@ -17,6 +17,12 @@ def pattern(text):
     return "~" + re.sub(r"[\w-]{20,}|[\w-]*\d[\w-]*", "*", text)
 
 
+def matches(expected, text):
+    """Whether a recorded value is a pattern for this text. A random code need not contain a digit."""
+    is_pattern = isinstance(expected, str) and expected.startswith("~")
+    return is_pattern and re.fullmatch(r"[\w*-]+".join(map(re.escape, expected[1:].split("*"))), text)
+
+
 def common(first, *others):
     """What some values have in common."""
     if any(TYPES.get(type(other)) != TYPES.get(type(first)) for other in others):
@@ -48,7 +54,7 @@ def differences(expected, found, path=""):
     elif not (
         expected in ("?", TYPES.get(type(found), "?"))
         or (expected == found and type(expected) is type(found))
-        or (isinstance(found, str) and expected == pattern(found))
+        or (isinstance(found, str) and matches(expected, found))
     ):
         yield f"{path} was {json.dumps(expected):.200}, is {json.dumps(found):.200}"
 
