@@ -121,13 +121,18 @@ fn normalize_path(mut request: Request) -> Request {
     request
 }
 
-/// Compresses only JSON that exceeds one packet. Assets are precompressed. HTML forms hold tokens next to text from the
-/// URL, so their compressed length would leak the token.
+/// Marks a page that holds no secret, and may therefore be compressed.
+#[derive(Clone, Copy)]
+pub(crate) struct Compressible;
+
+/// Compresses only JSON and [`Compressible`] pages that exceed one packet. Assets are precompressed. HTML forms hold tokens
+/// next to text from the URL, so their compressed length would leak the token.
 fn is_compressed() -> impl Predicate {
-    let is_json = |_, _, headers: &HeaderMap, _: &Extensions| {
-        headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"))
+    let is_safe = |_, _, headers: &HeaderMap, extensions: &Extensions| {
+        extensions.get::<Compressible>().is_some()
+            || headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"))
     };
-    SizeAbove::new(1_000).and(is_json)
+    SizeAbove::new(1_000).and(is_safe)
 }
 
 /// Reads the whole body before the handler runs, because apps treat an early response as a broken connection.

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::sync::LazyLock;
 
-use axum::Router;
 use axum::extract::Path;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Extension, Router};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use maud::html;
@@ -19,7 +19,7 @@ use maud::html;
 use super::emoji;
 use crate::error::ApiError;
 use crate::server::browser::has_cookie;
-use crate::server::middleware::POLICY;
+use crate::server::middleware::{Compressible, POLICY};
 
 macro_rules! embed {
     ($($name:literal),*) => {
@@ -278,7 +278,7 @@ pub(super) fn page_with(method: &Method, uri: &Uri, headers: &HeaderMap, head: &
     let text = PAGE.replace(SESSION_MARK, session).replacen("</head>", &format!("{robots}{head}</head>"), 1);
     let status = if is_ui_path(uri.path()) { StatusCode::OK } else { StatusCode::NOT_FOUND };
     let policy = [(header::CONTENT_SECURITY_POLICY, PAGE_POLICY.as_str())];
-    (status, policy, respond("index.html", text, &Cache::Never)).into_response()
+    (status, policy, Extension(Compressible), respond("index.html", text, &Cache::Never)).into_response()
 }
 
 /// Whether a path is below a handle with a domain, such as `/@bob@example.org/media`.
