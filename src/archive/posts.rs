@@ -22,7 +22,8 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::text::{self, TextError};
 use gaggle_client::v2::{
-    Attachment, Client, NewPost, Operation, PageOf, PostId, PostView, Presentation, Profile, Timeline, Visibility,
+    Attachment, Client, Collection, NewPost, Operation, PageOf, PostId, PostView, Presentation, Profile, Timeline,
+    Value, Visibility, key_of,
 };
 use gaggle_client::{ClientError, ErrorCode};
 
@@ -60,6 +61,11 @@ pub(super) async fn import(
         let thread = blocking(move || Ok(split::into_thread(post))).await?;
         last = start + thread.len() as u64 - 1;
         let outcome = writer.write_thread(&thread, start).await?;
+        for collection in [Collection::Like, Collection::Bookmark] {
+            if spool.marks.contains(&(key_of(&uri), collection)) {
+                writer.mark(&uri, collection).await?;
+            }
+        }
         if is_open && visibility == Visibility::Private && matches!(outcome, Outcome::Imported) {
             writer.report.note("a post is for followers, and anybody can follow you until you lock your account", &uri);
         }
@@ -129,6 +135,18 @@ impl<D: Destination> Writer<'_, D> {
             }
         }
         Ok(outcome)
+    }
+
+    /// Likes or bookmarks an imported post. The request id is fixed, so a repeated import does not undo a later removal.
+    async fn mark(&self, uri: &str, collection: Collection) -> Result<(), Error> {
+        let ids = [uri, &format!("{uri}/mark-{}", collection as u8)].map(|name| local_id(self.author, name));
+        let [Some(post), Some(mark)] = ids else { return Ok(()) };
+        match self.client.write(Operation::set_post(collection, post, Value::On)).id(mark.request).await {
+            Err(ClientError::Refused(error)) if error.code.is_no_change() || error.code == ErrorCode::UnknownPost => {
+                Ok(())
+            }
+            result => Ok(result.map(drop)?),
+        }
     }
 
     /// Checks the post of an earlier import. Earlier releases cut long tweets, and published those for a Circle.

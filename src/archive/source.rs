@@ -1,5 +1,6 @@
 //! Recognises the site that an archive comes from, and reads its files accordingly.
 
+use std::collections::BTreeSet;
 use std::io::Read;
 
 use serde_json::Value;
@@ -10,7 +11,8 @@ use super::old_profile::OldProfile;
 use super::report::{Error, Report};
 use super::twitter::Tweets;
 use super::{items, mastodon, twitter};
-use gaggle_client::v2::Visibility;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Collection, Visibility, key_of};
 
 /// The layout of an archive.
 pub(super) enum Source {
@@ -77,6 +79,27 @@ impl Source {
         }
     }
 
+    /// The user's likes and bookmarks of these posts, by the hashes of their URLs. They keep a post from automatic deletion.
+    pub(super) fn own_marks(archive: &mut Container, posts: &BTreeSet<UserId>) -> BTreeSet<(UserId, Collection)> {
+        let (mut found, names) = (BTreeSet::new(), Vec::from_iter(archive.names().map(str::to_owned)));
+        for name in names {
+            let collection = match omitted(&name) {
+                Some("likes") => Collection::Like,
+                Some("bookmarks") => Collection::Bookmark,
+                Some(_) | None => continue,
+            };
+            let mut add = |item: Value| {
+                let uri =
+                    item.as_str().map(str::to_owned).or_else(|| item["like"]["tweetId"].as_str().map(twitter::uri_of));
+                found.extend(uri.map(key_of).filter(|post| posts.contains(post)).map(|post| (post, collection)));
+                Ok(())
+            };
+            // The report names the file, whether it is damaged or not.
+            let _ = archive.read(&name).and_then(|(input, _)| items::each(&name, input, &mut add));
+        }
+        found
+    }
+
     /// Names what the archive has besides the posts and the profile. Call it after all posts were converted.
     pub(super) fn report_rest(&self, archive: &mut Container, report: &mut Report) {
         if let Self::Twitter(tweets) = self {
@@ -89,7 +112,8 @@ impl Source {
                 items::each(&name, input, &mut |_| Err(Error::Invalid(String::new())))
             };
             if archive.read(&name).and_then(check_empty).is_err() {
-                report.note(&format!("{what} are not imported from an archive"), &name);
+                let but = if matches!(what, "likes" | "bookmarks") { ", except those of your own posts" } else { "" };
+                report.note(&format!("{what} are not imported from an archive{but}"), &name);
             }
         }
     }

@@ -1,5 +1,6 @@
 //! The posts of an archive in a temporary file, so that they can be read back oldest first: a parent before its replies.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::FileExt;
@@ -10,7 +11,8 @@ use super::old_post::{OldPost, Skipped};
 use super::old_profile::OldProfile;
 use super::report::{Error, Outcome, Report};
 use super::source::Source;
-use gaggle_client::v2::Visibility;
+use gaggle_base::id::UserId;
+use gaggle_client::v2::{Collection, Visibility, key_of};
 
 /// Where a post is in the file. Places sort by time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +29,8 @@ pub(super) struct Spool {
     file: File,
     pub(super) places: Vec<Place>,
     pub(super) profile: OldProfile,
+    /// See [`Source::own_marks`].
+    pub(super) marks: BTreeSet<(UserId, Collection)>,
 }
 
 impl Spool {
@@ -38,6 +42,7 @@ impl Spool {
     ) -> Result<(Self, Report), Error> {
         let (mut source, names) = Source::of(archive, widest)?;
         let (mut places, mut offset, mut report) = (Vec::new(), 0, Report { kind: "posts", ..Report::default() });
+        let mut uris = BTreeSet::new();
         for name in names {
             items::each(&name, archive.read(&name)?.0, &mut |item| {
                 let Some(converted) = source.post(&name, &item) else { return Ok(()) };
@@ -52,6 +57,7 @@ impl Spool {
                         check_space(&file, bytes.len() as u64)?;
                         file.write_all(&bytes).map_err(Error::scratch)?;
 
+                        uris.insert(key_of(&post.uri));
                         places.push(Place { micros, number, offset, bytes: bytes.len() });
                         offset += bytes.len() as u64;
                     }
@@ -63,7 +69,7 @@ impl Spool {
         places.sort_unstable();
         source.report_rest(archive, &mut report);
         let profile = source.profile(archive, &mut report);
-        Ok((Self { file, places, profile }, report))
+        Ok((Self { file, places, profile, marks: Source::own_marks(archive, &uris) }, report))
     }
 
     pub(super) fn read(&self, place: Place) -> Result<OldPost, Error> {

@@ -39,7 +39,7 @@ pub(super) fn describes_tweets(name: &str) -> bool {
     is_restricted(name) || stem(name) == "note-tweet"
 }
 
-fn uri_of(id: &str) -> String {
+pub(super) fn uri_of(id: &str) -> String {
     format!("https://{DOMAIN}/i/status/{id}")
 }
 
