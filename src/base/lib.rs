@@ -9,5 +9,6 @@ pub mod error;
 pub mod id;
 pub mod limits;
 mod macros;
+pub mod steady;
 pub mod time;
 pub mod topology;
