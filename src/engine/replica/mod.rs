@@ -39,6 +39,7 @@ pub(crate) mod memory_tables;
 pub(crate) mod merge;
 pub mod meta;
 pub mod payload;
+pub mod position;
 pub mod repair;
 pub(crate) mod request_age;
 pub(crate) mod requests;
