@@ -82,3 +82,5 @@ pub const WAVES: u16 = limits::VERSION_14;
 pub const CARDS: u16 = limits::VERSION_14;
 /// Staff can lock a suspended account.
 pub const SUSPENSION_LOCKS: u16 = limits::VERSION_15;
+/// Compaction removes a finished scheduled post, whatever its request ids are.
+pub const FINAL_CUTOFFS: u16 = limits::VERSION_15;

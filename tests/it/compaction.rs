@@ -15,7 +15,7 @@ const COUNTED: [Collection; 4] =
     [Collection::HomeRead, Collection::NotificationsRead, Collection::Like, Collection::Totp];
 
 /// Writes a like and both markers five times each, as an app that gives every request an `Idempotency-Key`.
-/// Also cancels a scheduled post that has the secret.
+/// Also cancels a scheduled post that has the secret, and whose key has no time.
 fn overwrite_through_the_api(app: &App) {
     // A write is kept as long as its key can be retried, which ends only for a key that holds its time.
     let key = || uuid::Uuid::now_v7().to_string();
@@ -24,7 +24,7 @@ fn overwrite_through_the_api(app: &App) {
         app.call("POST", "/api/v1/markers", &key(), &json!({"home": read, "notifications": read}));
     }
     let draft = json!({"status": str::from_utf8(SECRET).unwrap(), "scheduled_at": "2099-01-01T00:00:00Z"});
-    let id = text(&app.call("POST", "/api/v1/statuses", "", &draft)["id"]);
+    let id = text(&app.call("POST", "/api/v1/statuses", "5f0c2a9e-3b1d-4c7a-9e2f-6a8b0c1d2e3f", &draft)["id"]);
     app.call("DELETE", &format!("/api/v1/scheduled_statuses/{id}"), "", &json!({}));
     let id = text(&app.post("liked")["id"]);
     for action in ["favourite", "unfavourite"].into_iter().cycle().take(5) {

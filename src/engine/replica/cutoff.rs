@@ -10,6 +10,8 @@
 //! Ids are compared because all entries that carry a request have the same one. Their timestamps differ, so a retry
 //! that another host accepted later could escape a cutoff by timestamp, and undo a newer write (P2).
 //!
+//! A [final](final_id) cutoff ends a record that is never written again. It also reaches the ids that have no time.
+//!
 //! A cutoff of [entries](super::erasure) lists them explicitly. Its id only breaks ties between equal lists.
 //!
 //! The host that creates a cutoff decides whether it is safe. The merge applies it unconditionally.
@@ -23,7 +25,24 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Walk};
 use crate::replica::{keys, request_age};
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
+
+/// The highest bit of a UUIDv7's time, which no clock reaches. It marks a final cutoff, and sorts it after all others.
+const FINAL: u128 = 1 << 127;
+
+/// The id of the final cutoff of a record that ended at this time.
+pub(crate) fn final_id(ended: Wall) -> Uuid {
+    Uuid::from_u128(uuid::Builder::from_unix_timestamp_millis(ended.0 / 1_000, &[0; 10]).as_uuid().as_u128() | FINAL)
+}
+
+/// The inverse of [`final_id`], to the millisecond; `None` for an ordinary cutoff.
+pub(crate) fn ended_at(cutoff: Uuid) -> Option<Wall> {
+    request_age::made_at(&Uuid::from_u128(cutoff.as_u128().checked_sub(FINAL)?).into())
+}
+
+fn reaches(cutoff: Uuid, id: &RequestId) -> bool {
+    cutoff.as_u128() >= FINAL || id.uuid().is_some_and(|id| id <= cutoff)
+}
 
 impl Scope {
     /// The user in whose name its cutoffs are written. The hash is keyed, so no account has this id.
@@ -45,7 +64,8 @@ impl Scope {
 
     /// Whether its cutoff has reached an id.
     pub(crate) fn has_passed<P: Payload>(&self, rows: &dyn Rows, id: &RequestId) -> bool {
-        id.uuid().is_some_and(|id| Some(id) <= self.cutoff::<P>(rows))
+        let is_reachable = id.uuid().is_some() || matches!(self, Self::Writes(_, subject) if P::can_end(subject));
+        is_reachable && self.cutoff::<P>(rows).is_some_and(|cutoff| reaches(cutoff, id))
     }
 }
 
@@ -83,7 +103,7 @@ pub(super) fn last_trim_keeping(id: &RequestId) -> Option<Hlc> {
 /// The stored requests that a new cutoff makes void or replaces.
 pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &RequestId) -> Vec<(UserId, RequestId)> {
     let (owner, bound, mut found) = (scope.owner(), cutoff.uuid(), Vec::new());
-    let is_reached = |id: &RequestId| id.uuid().is_some_and(|id| Some(id) <= bound);
+    let is_reached = |id: &RequestId| bound.is_some_and(|bound| reaches(bound, id));
     if !matches!(scope, Scope::Entries(_)) {
         each_write::<P>(rows, &owner.0, |id| found.extend((id.uuid() < bound).then_some((owner, id))));
     }

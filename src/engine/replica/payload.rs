@@ -63,6 +63,9 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
         false
     }
 
+    /// Whether the overwriting effects with this subject can get a final cutoff.
+    fn can_end(subject: &[u8]) -> bool;
+
     /// Whether the entries of a request with this id, kind and subject can be [erased](super::erasure).
     fn is_erasable(_id: &RequestId, _kind: Self::Kind, _subject: &[u8]) -> bool {
         false

@@ -39,6 +39,8 @@ use plan::History;
 pub struct CompactionStep {
     /// When the pass began.
     now: Wall,
+    /// The time by which transient records expire.
+    measured: Wall,
     /// What any host held then. Every host holds it by now. For a purge, what this host held.
     pub(crate) stable: VersionVector,
     position: Position,
@@ -56,12 +58,17 @@ enum Position {
 impl CompactionStep {
     /// The first step of a pass.
     pub(crate) fn first(now: Wall, stable: VersionVector) -> Self {
-        Self { now, stable, position: Position::Records(Vec::new()) }
+        Self { now, measured: now, stable, position: Position::Records(Vec::new()) }
+    }
+
+    /// Lets transient records expire by the steady clock.
+    pub(crate) fn expiring_by(self, measured: Wall) -> Self {
+        Self { measured, ..self }
     }
 
     /// The first step of a purge of these entries.
     pub(crate) fn first_of_purge(now: Wall, held: VersionVector) -> Self {
-        Self { now, stable: held, position: Position::Purge(Vec::new()) }
+        Self { position: Position::Purge(Vec::new()), ..Self::first(now, held) }
     }
 
     /// Performs this step, and returns the next one.
@@ -91,7 +98,7 @@ impl CompactionStep {
             if work >= limits::COMPACTION_WRITES_MAX {
                 return Some(prefix);
             }
-            let history = History::load(&commit.rows, &prefix, self.now, &self.stable);
+            let history = History::load(&commit.rows, &prefix, self.now, self.measured, &self.stable);
             work += history.len();
             let Some(plan) = history.plan(&commit.rows, owner, collection) else { continue };
             let scope = Scope::Writes(owner, prefix[keys::USER..].to_vec());

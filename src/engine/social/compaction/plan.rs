@@ -14,17 +14,19 @@
 //!   history.
 //! - For the parts of remote posts, and the results of remote polls: all writes, until they are erased.
 //! - For the IP address of a sign-up, and other transient records: nothing after 30 days.
+//! - For a scheduled post that is cancelled or published: nothing after six days, whatever its ids are.
 //! - For all others: the last write.
 
 use uuid::Uuid;
 
 use super::streamed;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::replica::{keys, request_age};
+use crate::replica::{cutoff, keys, meta, request_age};
 use crate::social::auth::invites;
 use crate::social::moderation;
 use crate::social::tables::policy::{Access, Declared, Flag, Writers};
 use crate::social::tables::records::RecordRow;
+use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
@@ -74,13 +76,15 @@ pub(super) struct History {
     settled: usize,
     /// So many of those are older than a transient record may become.
     expired: usize,
+    /// When it was turned off, if that is as long ago as deleted text is kept, and every host knows it.
+    ended: Option<Wall>,
 }
 
 impl History {
-    /// Reads the writes whose keys have this prefix. Every host holds `stable`.
-    pub(super) fn load(rows: &dyn Rows, prefix: &[u8], now: Wall, stable: &VersionVector) -> Self {
-        let (mut writes, mut settled, mut expired) = (Vec::new(), 0, 0);
-        let expiry = Wall(now.0.saturating_sub(micros(limits::TRANSIENT_LIFETIME)));
+    /// Reads the writes whose keys have this prefix. Every host holds `stable`, and records expire by `measured`.
+    pub(super) fn load(rows: &dyn Rows, prefix: &[u8], now: Wall, measured: Wall, stable: &VersionVector) -> Self {
+        let (mut writes, mut settled, mut expired, mut ended) = (Vec::new(), 0, 0, None);
+        let expiry = Wall(measured.0.saturating_sub(micros(limits::TRANSIENT_LIFETIME)));
         let horizon = Hlc::at(request_age::horizon(now));
         rows.ascend(Table::Settings, prefix, &keys::end(prefix), &mut |key, row| {
             let Some((at, RecordRow { cause, record })) = RecordRow::parse(key, row) else { return Walk::On };
@@ -95,10 +99,15 @@ impl History {
                 Value::Text(_) | Value::Typed(_) => State::Value,
                 _ => unknown_variant(),
             };
+            // A job's write is backdated, so only its id says when it was made.
+            let made = request_age::made_at(&cause.request).filter(|made| *made <= now).unwrap_or_default();
+            ended = Some(made.max(at.hlc.wall()))
+                .filter(|made| made.0.saturating_add(micros(limits::DELETED_TEXT_KEPT)) <= now.0)
+                .filter(|_| state == State::Off && cause.entries.any_in(stable, at.origin));
             writes.push(RecordVersion { at: at.hlc, id: cause.request.uuid(), state, is_retryable });
             Walk::On
         });
-        Self { writes, settled, expired }
+        Self { writes, settled, expired, ended }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -107,6 +116,11 @@ impl History {
 
     /// The next cutoff, if one is worth its own rows.
     pub(super) fn plan(&self, rows: &dyn Rows, owner: UserId, collection: Collection) -> Option<Plan> {
+        if let Some(ended) = self.ended.filter(|_| collection == Collection::ScheduledPost)
+            && meta::version(rows) >= capability::FINAL_CUTOFFS
+        {
+            return Some(Plan { cutoff: cutoff::final_id(ended), removed: self.len() });
+        }
         let read = streamed::first_read(rows, owner, collection, self.writes.first()?.at);
         let unread = self.writes.partition_point(|write| read.is_none_or(|read| write.at <= read));
         let current = self.settled.min(unread.max(self.len().saturating_sub(streamed::WRITES_MAX))).checked_sub(1)?;

@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use super::plan;
-use crate::replica::cutoff::Scope;
+use crate::replica::cutoff::{self, Scope};
 use crate::replica::payload::Payload as _;
 use crate::replica::rows::Rows;
 use crate::replica::{keys, request_age};
@@ -26,12 +26,15 @@ use gaggle_protocol::model::requests::operation::Operation;
 /// admitted under the returned id, to which cutoffs do not apply.
 pub(crate) fn check_id(cx: Context<'_>, op: &Operation) -> Result<Option<RequestId>, Refusal> {
     let (Operation::Record(request), id) = (op, cx.id) else { return Ok(None) };
+    let last_cutoff = || records::scope(&resolve(cx, request).ok()?, cx.user).cutoff::<Payload>(cx.rows);
+    if request.collection == Collection::ScheduledPost && last_cutoff().and_then(cutoff::ended_at).is_some() {
+        let code = if cx.is_import() { ErrorCode::AlreadyJoined } else { ErrorCode::BadRequest };
+        return Err(Refusal::new(code, "the post with this key was already published or cancelled: use a new key"));
+    }
     // An import has respelled the ids that it did not find.
     let imported = || RequestId::from(Uuid::try_parse(id.as_str()).ok().filter(|_| cx.is_import())?).uuid();
     let Some(uuid) = id.uuid().or_else(imported) else { return Ok(None) };
-    let cutoff =
-        resolve(cx, request).ok().and_then(|record| records::scope(&record, cx.user).cutoff::<Payload>(cx.rows));
-    let Some(cutoff) = cutoff.filter(|cutoff| uuid <= *cutoff) else {
+    let Some(cutoff) = last_cutoff().filter(|cutoff| uuid <= *cutoff) else {
         return Ok(None);
     };
     if cx.is_import() {
@@ -57,7 +60,8 @@ pub(crate) fn erasable_id(cx: Context<'_>, op: &Operation) -> Option<RequestId> 
 /// request id. A reader of an earlier export would otherwise keep the record.
 pub(crate) fn tombstone(rows: &dyn Rows, id: &RequestId, payload: &Payload) -> Option<(Hlc, UserId, Payload)> {
     let Scope::Writes(owner, subject) = payload.cutoff_scope()? else { return None };
-    let collection = Collection::of_key(&subject).filter(|found| plan::drops_tombstones(*found))?;
+    let ended = cutoff::ended_at(id.uuid()?);
+    let collection = Collection::of_key(&subject).filter(|found| ended.is_some() || plan::drops_tombstones(*found))?;
     let key = subject.get(1..)?;
     let key = match collection.policy().key {
         KeyType::Account => RecordKey::Account(keys::parse_user(key)?),
@@ -66,7 +70,8 @@ pub(crate) fn tombstone(rows: &dyn Rows, id: &RequestId, payload: &Payload) -> O
         KeyType::Own | KeyType::Post | KeyType::OwnPost => return None,
     };
     // The latest time that it can have had, so that it follows all that it undid.
-    let at = Hlc::at(Wall(request_age::made_at(id)?.0.saturating_add(micros(limits::REQUEST_MEMORY))));
+    let latest = request_age::made_at(id)?.0.saturating_add(micros(limits::REQUEST_MEMORY));
+    let at = Hlc::at(Wall(ended.map_or(latest, |ended| ended.0 + 1_000)));
     let is_gone = records::last(rows, owner, collection, &key).is_none();
     is_gone.then_some((at, owner, Payload::Record(Record::from_parts(collection, key, Value::Off))))
 }

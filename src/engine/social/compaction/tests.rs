@@ -1,5 +1,6 @@
 //! Compaction removes overwritten writes, and changes no result of a query or a stream.
 
+mod ended;
 mod purge;
 
 use proptest::prelude::*;

@@ -94,6 +94,10 @@ impl payload::Payload for Payload {
             || (matches!(self, Self::Record(_)) && activity_id::parse(id).is_some())
     }
 
+    fn can_end(subject: &[u8]) -> bool {
+        Collection::of_key(subject) == Some(Collection::ScheduledPost)
+    }
+
     fn is_erasable(id: &RequestId, kind: Kind, subject: &[u8]) -> bool {
         let is_part = |collection| matches!(collection, Collection::RemotePart | Collection::RemoteTally);
         activity_id::parse(id).is_some() || (kind == Kind::Record && Collection::of_key(subject).is_some_and(is_part))
