@@ -2,11 +2,12 @@
 //!
 //! A thread reads standard input, because a read of a terminal or a pipe cannot be cancelled.
 
-use std::io::Read;
+use std::io::{IsTerminal, Read};
 
 use tokio::sync::mpsc;
 
 use crate::failure::Failure;
+use crate::output::Output;
 use gaggle_base::convert::text::{InvalidLine, Lines};
 use gaggle_base::id::PostText;
 use gaggle_client::text::{TextError, compose};
@@ -18,6 +19,23 @@ const LINE_BYTES_MAX: usize = 64 * gaggle_base::limits::POST_CHARS_MAX;
 
 /// What to do about a text that is too long.
 const SHORTEN: &str = "the limit is 1,000 characters";
+
+/// Whether somebody is there to reply to a prompt.
+pub(crate) fn can_ask(output: Output) -> bool {
+    std::io::stdin().is_terminal() && !output.is_json()
+}
+
+/// Fails unless the user agrees to a warning, for a command that was run without `--yes`.
+pub(crate) async fn confirm(output: Output, warning: String) -> Result<(), Failure> {
+    if can_ask(output) {
+        output.notice("warning", &format!("{warning}. Continue? [y/N]"));
+        let reply = lines().recv().await.and_then(|line| line.text.ok()).unwrap_or_default();
+        if matches!(reply.trim().to_ascii_lowercase().as_str(), "y" | "yes") {
+            return Ok(());
+        }
+    }
+    Err(Failure::usage(warning).hint("nothing was changed; to confirm, add --yes"))
+}
 
 /// A line of standard input.
 #[derive(Debug)]

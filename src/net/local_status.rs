@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use gaggle_base::build;
 use gaggle_base::id::ProcessId;
+use gaggle_base::steady::SteadyTime;
 use gaggle_protocol::wire::events::Event;
 use gaggle_protocol::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, ProcessReport};
 
@@ -76,7 +77,6 @@ impl LocalStatus {
     }
 
     /// Sets a measurement. It appears in every host's status and metrics.
-    #[allow(dead_code, reason = "media is its first user")]
     pub fn set_gauge(&self, name: &'static str, value: u64) {
         self.parts.send_if_modified(|parts| parts.gauges.insert(name, value) != Some(value));
     }
@@ -105,6 +105,18 @@ impl LocalStatus {
             response.await.ok()
         };
         timeout(NODE_WAIT, ask).await.ok()?
+    }
+
+    /// The time by which data expires. Nothing does while the store is suspect, or the node does not respond.
+    #[doc(hidden)]
+    pub async fn expiry_time(&self) -> SteadyTime {
+        self.cluster().await.filter(|health| !health.is_suspect()).unwrap_or_default().steady
+    }
+
+    /// See [`ClusterHealth::is_confirmed`].
+    #[doc(hidden)]
+    pub async fn is_store_confirmed(&self) -> bool {
+        self.cluster().await.is_some_and(|health| health.is_confirmed())
     }
 
     /// Adds an event to the cluster's history. Never blocks.

@@ -19,6 +19,7 @@ use gaggle_base::build;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_client::v2::Client;
 use gaggle_client::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, LocalStatus};
+use gaggle_engine::wire::health::UNFILLED;
 
 /// The pause between checks while the gateway is ready, and while it is not.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -42,6 +43,17 @@ pub(super) fn no_primary() -> Alarm {
 
 fn starting() -> Alarm {
     Alarm::new("starting", "the cluster is enabling its features", "wait a few seconds")
+}
+
+/// The problem of a gateway whose primary waits for its data, and therefore rejects every request.
+fn no_data(client: &Client, health: &ClusterHealth) -> Option<Alarm> {
+    let (host, primary) = client.served_by()?;
+    // At the start, only this process's own report is known.
+    let is_there =
+        |process| process == primary || health.gateways.iter().any(|one| (one.host, one.process) == (host, process));
+    let mut gauges = health.processes.iter().filter(|one| is_there(one.process)).flat_map(|report| &report.gauges);
+    let alarm = || Alarm::new(UNFILLED, format_args!("{host} is waiting for its data"), "see `gaggle status`");
+    gauges.any(|gauge| gauge.name == UNFILLED).then(alarm)
 }
 
 impl Readiness {
@@ -69,10 +81,9 @@ impl Readiness {
             }
             let is_cut_off = had_primary.is_none_or(|at| at.elapsed() > FAILOVER_GRACE);
             let problem = is_cut_off.then(no_primary).or_else(|| certificate.as_ref()?.problem(unix_now()));
-            if is_starting && !is_cut_off {
-                is_starting = LocalStatus::get().cluster().await.is_some_and(|health| health.is_starting());
-            }
-            let problem = problem.or_else(|| is_starting.then(starting));
+            let health = LocalStatus::get().cluster().await.unwrap_or_default();
+            is_starting &= is_cut_off || health.is_starting();
+            let problem = problem.or_else(|| no_data(&client, &health)).or_else(|| is_starting.then(starting));
             let validity = certificate.as_ref().and_then(|certificate| certificate.get()?.validity);
             let pause = if problem.is_none() { PAUSE } else { PAUSE_UNREADY };
             // Update `/readyz` first, so that it already succeeds when the status shows `ready`.

@@ -177,12 +177,13 @@ const GROUPS: &[Group] = &[
                 ],
             },
             Row {
-                summary: "Copy data out and in",
+                summary: "Copy and recover data",
                 entries: &[
                     entry::<data::backup::Backup>("backup"),
                     entry::<data::export::Export>("export"),
                     entry::<data::import::Import>("import"),
                     entry::<data::mirror::Mirror>("mirror"),
+                    entry::<data::store::Store>("store"),
                 ],
             },
             Row {

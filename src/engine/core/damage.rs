@@ -17,6 +17,7 @@ use crate::wire::files::Replica;
 use crate::wire::repair::Handover;
 use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::time::Wall;
 
 /// What the runtime's upkeep of the store reports to the node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +27,7 @@ pub enum Upkeep {
     ProbeLate,
     /// The probe has succeeded.
     ProbeDone,
-    /// The store replaces a damaged one, and must not serve clients yet.
+    /// The store replaces a damaged or missing one, and must not serve clients yet.
     Refilling,
     /// The store may serve, and nothing can be salvaged now.
     Refilled,
@@ -38,6 +39,8 @@ pub enum Upkeep {
     CloneHeard(ProcessId, u64),
     /// The store is refilled, and the salvage is not finished.
     Salvaging,
+    /// The steady clock continues from this time, which the host saved before.
+    Measured(Wall),
 }
 
 /// The stage of the replacement of a damaged store.
@@ -149,6 +152,13 @@ pub fn is_refilled(held: &VersionVector, target: &VersionVector, peers: &[Replic
     held.covers(target) || best.is_some_and(|best| held.covers(&best) && entries(&best) > entries(target) / 2)
 }
 
+/// What a host without any data must hold before it serves. A damaged peer will do, because it may be the last replica. One
+/// that is being filled itself will not: two halves of a site would confirm each other.
+pub fn first_source(peers: &[Replica]) -> Option<&VersionVector> {
+    let filled = peers.iter().filter(|peer| peer.is_unfilled != Some(true) && !peer.held.is_empty());
+    filled.max_by_key(|peer| (peer.is_intact, entries(&peer.held))).map(|peer| &peer.held)
+}
+
 /// Whether all `count` other hosts confirm that they have no entry of `wanted` beyond `held`. Until then, salvage must
 /// not skip an unreadable entry.
 pub fn is_nowhere_else(held: &VersionVector, wanted: &VersionVector, peers: &[Replica], count: usize) -> bool {
@@ -178,7 +188,7 @@ mod tests {
     }
 
     fn peer(seq: u64) -> Replica {
-        Replica { held: upto(seq), is_intact: true }
+        Replica { held: upto(seq), is_intact: true, is_unfilled: None }
     }
 
     fn store(condition: Condition) -> DamagedStore {

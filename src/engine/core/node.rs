@@ -24,8 +24,6 @@
 //! - A message to itself is handled like one from a peer, so it does not matter whether one process has both duties.
 //! - After emitting `Exit`, the node ignores all input (see [`leaving`] for the phases of a shutdown).
 
-use std::time::Duration;
-
 use self::leaving::Phase;
 use crate::core::clocks::clock_correction::{self, CorrectionChecks};
 use crate::core::clocks::clock_error::ClockError;
@@ -41,7 +39,6 @@ use crate::core::monitoring::process_reports::ProcessReports;
 use crate::core::monitoring::reports::Reports;
 use crate::core::monitoring::transitions::Transitions;
 use crate::core::replication::relay::Relay;
-use crate::core::replication::retention::{Agreement, SteadyClock};
 use crate::core::requests::director::Director;
 use crate::core::requests::sessions::Sessions;
 use crate::core::serving::Serving;
@@ -49,16 +46,18 @@ use crate::service::commit::{Committed, EntryBatch, StoreState, WriteId};
 use crate::service::step_from_v1;
 use crate::wire::Versions;
 use crate::wire::client::{Response, ServerFrame, StreamRequest};
-use crate::wire::heartbeat::{Duty, HostView};
+use crate::wire::heartbeat::Duty;
 use crate::wire::peer::PeerMessage;
 use gaggle_base::id::{Epoch, HostId, ProcessId};
 use gaggle_base::limits;
+use gaggle_base::steady::SteadyClock;
 use gaggle_base::time::{Hlc, Instant, Now};
 use gaggle_base::topology::{Role, Topology};
 use gaggle_protocol::model::requests::query::Scope;
 
 mod clients;
 mod clocks;
+mod expiry;
 mod health;
 mod heartbeats;
 mod leaving;
@@ -164,7 +163,7 @@ impl Node {
             clones: Clones::default(),
             clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
             correction_checks: CorrectionChecks::default(),
-            steady_clock: SteadyClock::new(now),
+            steady_clock: SteadyClock::from_newest_entry(now, config.newest),
             heartbeats: schedule::Schedule::new(at),
             polled_at: at,
             config,
@@ -528,30 +527,6 @@ impl Node {
     fn fail(&mut self, reason: String, out: &mut Outputs) {
         self.phase = Phase::Gone;
         out.push(Output::Exit { failure: Some(reason) });
-    }
-
-    /// As the primary: removes expired posts and overwritten records, if that is due.
-    fn trim_posts(&mut self, now: Now, out: &mut Outputs) {
-        // Clock jumps matter only to a primary that removes posts by age.
-        let has_age = self.config.topology.posts.max_age.is_some() && self.serving.settled_primary().is_some();
-        let steady = if has_age { self.steady_clock.look(now) } else { Duration::ZERO };
-        let agreement = self.agreement(now);
-        if let Some(primary) = self.serving.settled_primary() {
-            primary.trim_posts(now, agreement, steady, out);
-            primary.compact(now, agreement, out);
-        }
-    }
-
-    /// Whether all hosts are up and agree on the time and on the topology file, which configures retention, and the
-    /// local disk responds. A host must not remove data on its own, because its clock or its settings may be wrong.
-    fn agreement(&self, now: Now) -> Agreement {
-        let agrees = |HostView { record, up }: &HostView| {
-            let offset = Duration::from_micros(record.wall.0.abs_diff(now.wall.0));
-            *up && record.topology == self.config.topology_hash && offset <= limits::TRIM_SKEW_MAX
-        };
-        let are_all = self.members.views().count() + 1 == self.config.topology.hosts.len();
-        let are_well = are_all && !self.monitor.has_hung(now.mono);
-        if are_well && self.members.views().all(agrees) { Agreement::All } else { Agreement::NotAll }
     }
 }
 

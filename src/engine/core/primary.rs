@@ -308,15 +308,15 @@ impl Primary {
         }
     }
 
-    /// Persists the steps of compaction and of the purge that are due.
-    pub(crate) fn compact(&mut self, now: Now, agreement: Agreement, out: &mut Outputs) {
+    /// Persists the steps of compaction and of the purge that are due. Transient records expire by `measured`.
+    pub(crate) fn compact(&mut self, now: Now, agreement: Agreement, measured: Wall, out: &mut Outputs) {
         if !self.can_make_room() {
             return;
         }
         let mut persist = |step| self.writer.persist(Write::Compact(step), out);
         self.purge.on_tick(now, Pass::Purge, &self.progress, &mut persist);
         if agreement == Agreement::All && self.store_state.version >= capability::COMPACTION {
-            self.compaction.on_tick(now, Pass::Records, &self.progress, persist);
+            self.compaction.on_tick(now, Pass::Records(measured), &self.progress, persist);
         }
     }
 

@@ -241,6 +241,8 @@ pub struct Deliveries {
     /// The entries of all queues.
     queued: usize,
     load_max: usize,
+    /// The time of the steady clock. If it is behind the wall clock, activities age by it.
+    pub measured: Wall,
 }
 
 impl Deliveries {
@@ -252,7 +254,7 @@ impl Deliveries {
         };
         let (items, ready, sending, unstored) = Default::default();
         let servers = statuses.into_iter().map(server).collect();
-        Self { items, servers, ready, sending, unstored, queued: 0, load_max: LOAD_MAX }
+        Self { items, servers, ready, sending, unstored, queued: 0, load_max: LOAD_MAX, measured: Wall(u64::MAX) }
     }
 
     fn is_full(&self) -> bool {
@@ -364,7 +366,7 @@ impl Deliveries {
                     (server.repeats(&self.items), after(now, Duration::from_secs(BACKOFF.max)));
             }
             Attempt::Rejected(_) | Attempt::Declined(_) | Attempt::Failed(..) => {
-                ended = Self::fail(now, server, (sent, sender), &attempt, &self.items)
+                ended = Self::fail(now, self.measured, server, (sent, sender), &attempt, &self.items)
             }
         }
         for queued in &ended {
@@ -387,6 +389,7 @@ impl Deliveries {
     /// Backs off after a failure. Returns the activities that are given up.
     fn fail(
         now: Wall,
+        measured: Wall,
         server: &mut Server,
         (sent, sender): (Place, UserId),
         attempt: &Attempt,
@@ -399,7 +402,7 @@ impl Deliveries {
             (!matches!(attempt, Attempt::Failed(..))).then(|| server.reject(now, sent, sender, attempt));
         // The age of an activity alone is no reason, because federation may have been off. A server that is gone gets
         // one attempt an hour, and collects no queue.
-        let is_old = |time: Wall| now >= after(time, limits::DELIVERY_AGE_MAX);
+        let is_old = |time: Wall| now.min(measured) >= after(time, limits::DELIVERY_AGE_MAX);
         // A server that blocks this site may still take an undo, so each activity gets its attempt there.
         let is_broken = !matches!(attempt, Attempt::Declined(_));
         let has_failed_long = is_old(*server.status.failing_since.get_or_insert(now));

@@ -9,6 +9,7 @@ use crate::replica::repair::{Finding, RepairRequest};
 use crate::wire::events::EventExchange;
 use crate::wire::repair::Handover;
 use gaggle_base::id::VersionVector;
+use gaggle_base::time::Wall;
 use gaggle_protocol::model::media::files::{FileHash, FileRef};
 pub use gaggle_protocol::wire::ALPN_FILES;
 
@@ -61,7 +62,7 @@ pub struct Consent {
     pub held: VersionVector,
 }
 
-/// The state of a host's store, for a host whose own is damaged.
+/// The state of a host's store, for a host whose own is damaged or missing.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct Replica {
@@ -71,6 +72,9 @@ pub struct Replica {
     /// Whether it has no known damage, and is not being filled.
     #[n(1)]
     pub is_intact: bool,
+    /// Whether it serves nobody until it is filled. Since version 15.
+    #[n(2)]
+    pub is_unfilled: Option<bool>,
 }
 
 /// What one process asks of another.
@@ -104,6 +108,9 @@ pub enum FileRequest {
     /// Pass these writes on to the primary. Since version 10.
     #[n(171)]
     Handover(#[n(0)] Handover),
+    /// Say until when the host's history knows each of these files. A process before version 15 responds with `Failed`.
+    #[n(180)]
+    Known(#[n(0)] Vec<FileHash>),
 }
 
 /// The response to a [`FileRequest`].
@@ -140,6 +147,9 @@ pub enum FileResponse {
     /// A handover is on its way to the primary, which may still drop it.
     #[n(171)]
     Forwarded,
+    /// For each file of the request, the latest time at which a copy can have been stored for this history.
+    #[n(180)]
+    Known(#[n(0)] Vec<Option<Wall>>),
 }
 
 impl From<&FileRef> for Content {

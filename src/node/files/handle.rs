@@ -7,6 +7,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tempfile::TempDir;
 use tokio::sync::Semaphore;
@@ -37,6 +38,8 @@ pub(super) struct Inner {
     /// All hosts, this one included.
     pub(super) hosts: BTreeSet<HostId>,
     pub(super) role: Role,
+    /// Whether the site is a practice restore or a copy.
+    pub(super) is_drill: AtomicBool,
     pub(super) storage: Storage,
     /// The other hosts. Use them only on the thread for transfers.
     pub(super) peers: Peers,
@@ -65,6 +68,7 @@ impl Files {
             folder: base.join(&topology.data).join(own.host.to_string()),
             hosts: topology.hosts.iter().map(|host| host.id).collect(),
             role: own.role,
+            is_drill: settings.is_drill.into(),
             storage: Storage::new(topology, base, own.host, settings.bucket.as_ref()),
             peers: Peers::new(others, certs.clone(), key.clone()).in_demo(DemoFolder::find(topology, base), own.host),
             connectors: Peers::new(here, certs, key),
@@ -72,6 +76,11 @@ impl Files {
             pushes: Semaphore::new(limits::FILE_TRANSFERS_MAX),
             fetches: Fetches::default(),
         })))
+    }
+
+    /// Applies the settings that change without a restart.
+    pub(crate) fn update(&self, settings: &Settings) {
+        self.0.is_drill.store(settings.is_drill, Ordering::Relaxed);
     }
 
     /// The host of this process.

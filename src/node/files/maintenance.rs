@@ -1,7 +1,7 @@
 //! Background work on a host's files: repair, collection, eviction and the scrub. One process of the host does it, under a
 //! file lock.
 //!
-//! It keeps no state. Each pass compares the disk or the bucket with the tables ([`plan::Survey`]), so a crash at any point
+//! Each pass compares the disk or the bucket with the tables and the ledger ([`plan::Survey`]), so a crash at any point
 //! loses nothing. Every host maintains the bucket, and hosts that do the same work twice do no harm.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::bucket::Bucket;
@@ -20,6 +21,7 @@ use super::peers::Peer;
 use super::plan::{self, Survey};
 use super::server::{FileServer, read};
 use super::storage::Storage;
+use super::suspicion::Sign;
 use super::transfer::{blocking, on_transfer_thread};
 use super::{disk, report};
 use gaggle_base::limits;
@@ -28,6 +30,7 @@ use gaggle_base::topology::Role;
 use gaggle_engine::social::tables::files as references;
 use gaggle_engine::social::uploads::{self, Needed};
 use gaggle_engine::wire::files::{Content, Proposal};
+use gaggle_engine::wire::health::BUCKET_UNCHECKED;
 use gaggle_protocol::model::media::files::FileHash;
 
 /// The pause between passes, and what each stored file adds to it, so that large sites spend little time on them.
@@ -65,21 +68,23 @@ fn tick(scrub: Duration) -> Duration {
 impl FileServer {
     /// Maintains the host's files whenever no other process does. Never returns.
     pub(crate) async fn maintain(self) {
+        self.storage().bucket.iter().for_each(|_| self.status.set_gauge(BUCKET_UNCHECKED, 1));
         loop {
             // Connectors try more often, so that repair's transfers are usually theirs.
             sleep(if self.files.0.role == Role::Connector { PAUSE / 4 } else { PAUSE }).await;
-            let server = self.clone();
-            match blocking(move || server.try_become_maintainer()).await {
+            match self.blocking(Self::try_become_maintainer).await {
                 Ok(Some(_lock)) => {
                     let server = self.clone();
                     let work = async move {
-                        tokio::join!(server.maintain_disk(), server.scrub(), server.evict(), server.maintain_bucket());
+                        let (usage, changes) = watch::channel(0);
+                        let (disk, bucket) = (server.maintain_disk(&usage), server.maintain_bucket(changes));
+                        tokio::join!(disk, server.scrub(), server.evict(), bucket);
                     };
                     if let Err(error) = on_transfer_thread(work).await {
                         report::failure(self.files.0.host, Some(&error));
                     }
                 }
-                Ok(None) => {}
+                Ok(None) => self.status.remove_gauge(BUCKET_UNCHECKED),
                 Err(error) => tracing::debug!(%error, "cannot maintain the media files"),
             }
         }
@@ -105,9 +110,15 @@ impl FileServer {
         read(&*self.store, |rows| uploads::needed(rows, &[shard], disk::now()))
     }
 
-    async fn maintain_disk(&self) {
+    async fn new_survey(&self) -> io::Result<Survey> {
+        let measured = self.status.expiry_time().await.measured;
+        self.blocking(move |server| Ok(Survey { ledger: server.storage().ledger.load(measured), ..Survey::default() }))
+            .await
+    }
+
+    async fn maintain_disk(&self, usage: &watch::Sender<u64>) {
         loop {
-            let files = self.disk_pass().await.unwrap_or_else(|error| {
+            let files = self.disk_pass(usage).await.unwrap_or_else(|error| {
                 report::failure(self.files.0.host, Some(&error));
                 0
             });
@@ -116,15 +127,17 @@ impl FileServer {
     }
 
     /// Returns the number of files on the disk and in the cache.
-    async fn disk_pass(&self) -> io::Result<u64> {
-        let server = self.clone();
-        let (survey, cached) = blocking(move || server.survey_disk()).await?;
+    async fn disk_pass(&self, usage: &watch::Sender<u64>) -> io::Result<u64> {
+        let survey = self.new_survey().await?;
+        let (mut survey, cached) = self.blocking(|server| server.survey_disk(survey)).await?;
+        usage.send_if_modified(|last| std::mem::replace(last, survey.usage) != survey.usage);
+        self.compare_files(Sign::DiskFiles, &mut survey).await?;
         report::failure(self.files.0.host, None);
         report::usage(&survey);
         if self.storage().bucket.is_none() {
             self.repair(&self.files.0.host.to_string(), &survey).await;
         }
-        for unused in survey.unused.chunks(limits::FILES_PROPOSED_MAX) {
+        for unused in survey.released().chunks(limits::FILES_PROPOSED_MAX) {
             let Some(agreed) = self.agreed(unused).await else { break };
             let disk = self.storage().disk.clone();
             blocking(move || agreed.into_iter().try_for_each(|hash| disk.remove(hash).map(drop))).await?;
@@ -134,8 +147,8 @@ impl FileServer {
     }
 
     /// Compares the disk with the tables. Also removes unused files from the cache, and counts its files. Blocks.
-    fn survey_disk(&self) -> io::Result<(Survey, u64)> {
-        let (Storage { disk, cache, .. }, mut survey, mut cached) = (self.storage(), Survey::default(), 0);
+    fn survey_disk(&self, mut survey: Survey) -> io::Result<(Survey, u64)> {
+        let (Storage { disk, cache, .. }, mut cached) = (self.storage(), 0);
         disk.remove_leftovers()?;
         for shard in 0..=u8::MAX {
             let (now, needed) = (disk::now(), self.needed(shard)?);
@@ -162,8 +175,9 @@ impl FileServer {
         }
     }
 
-    async fn maintain_bucket(&self) {
+    async fn maintain_bucket(&self, usage: watch::Receiver<u64>) {
         let Some(bucket) = &self.storage().bucket else { return };
+        self.status.set_gauge(BUCKET_UNCHECKED, 1);
         let probes = async {
             let mut has_worked = false;
             loop {
@@ -178,30 +192,37 @@ impl FileServer {
             loop {
                 let next = self.bucket_pass(bucket).await.unwrap_or_else(|error| {
                     tracing::warn!(error = %io::Error::from(error), "cannot check the media bucket");
-                    self.tick()
+                    bucket_pause(self.tick(), 1)
                 });
                 sleep(next).await;
             }
         };
-        tokio::join!(probes, passes);
+        tokio::join!(probes, passes, self.keep_marking(bucket, usage));
     }
 
     /// Returns the pause before the next pass.
     async fn bucket_pass(&self, bucket: &Bucket) -> Result<Duration, FileError> {
-        let (mut listing, mut survey) = (bucket.list()?, Survey::default());
+        self.blocking(Self::note_sharing).await?;
+        let (mut survey, mut listing) = (self.new_survey().await?, bucket.list()?);
         for shard in 0..=u8::MAX {
             let (server, now, objects) = (self.clone(), disk::now(), listing.shard(shard).await?);
             survey.add_objects(&blocking(move || server.needed(shard)).await?, objects, limits::FILE_GRACE, now);
         }
         report::bucket_usage(&survey);
-        let missing = self.repair("the bucket", &survey).await;
-        if bucket.config.may_delete {
+        let is_compared = self.compare_mark(bucket).await? & self.compare_files(Sign::BucketFiles, &mut survey).await?;
+        if is_compared {
+            self.status.remove_gauge(BUCKET_UNCHECKED);
+        }
+        let mut waiting = self.repair("the bucket", &survey).await + usize::from(!is_compared);
+        if !bucket.config.may_delete {
+            report::undeleted(survey.unused.len());
+        } else if is_compared && self.owns_files().await {
             self.collect_objects(bucket, &survey).await?;
         } else {
-            report::undeleted(survey.unused.len());
+            waiting += survey.unused.len();
         }
         // An alarm ends only with a pass, and the host that has the files may be starting.
-        Ok(pause(bucket_pause(self.tick(), missing), survey.files, PAUSE_MICROS_PER_OBJECT))
+        Ok(pause(bucket_pause(self.tick(), waiting), survey.files, PAUSE_MICROS_PER_OBJECT))
     }
 
     /// Deletes the objects that have a newer copy, and the unused ones to which all hosts consent.
@@ -209,7 +230,7 @@ impl FileServer {
         for object in &survey.superseded {
             bucket.delete(*object).await?;
         }
-        for unused in survey.unused.chunks(limits::FILES_PROPOSED_MAX) {
+        for unused in survey.released().chunks(limits::FILES_PROPOSED_MAX) {
             let Some(agreed) = self.agreed(unused).await else { break };
             for hash in agreed {
                 if let Some(object) = survey.unused_objects.get(&hash) {
@@ -237,6 +258,7 @@ impl FileServer {
 
     /// The unused files to whose deletion all hosts consent; `None` if one cannot be asked.
     async fn agreed(&self, unused: &[FileHash]) -> Option<Vec<FileHash>> {
+        self.owns_files().await.then_some(())?;
         let round = self.ask_all(unused.to_vec()).await;
         round.inspect_err(|error| tracing::debug!(%error, "unused files are kept for now")).ok()
     }
@@ -268,8 +290,7 @@ impl FileServer {
         }
         let others = try_join_all(requests).await?;
         let mut consents: BTreeMap<_, _> = peers.iter().map(|peer| peer.host).zip(others).collect();
-        let (server, own) = (self.clone(), proposal.clone());
-        consents.insert(self.files.0.host, blocking(move || server.consent(&own)).await?);
+        consents.insert(self.files.0.host, self.consent(proposal.clone()).await?);
         Ok(plan::agreed(&self.files.0.hosts, proposal, &consents))
     }
 

@@ -9,7 +9,9 @@
 //! | [`transfer`], [`peers`], [`server`] | the protocol between hosts, on connections of its own |
 //! | [`handle`] | what a gateway uses: store with copies, open with fetch on a miss |
 //! | [`maintenance`], [`report`] | repair, collection, eviction and the scrub, and what `status` shows of them |
+//! | [`ledger`], [`evidence`] | which files belong to this store's history, and whether another store has used the bucket |
 //! | [`events`], [`gossip`] | the cluster's history, which is also kept in files and uses the same protocol |
+//! | [`suspicion`] | the signs that the store is not the site's newest, and the events that accept them |
 //!
 //! The tables say which files are needed (`social::uploads`). Nothing here knows what a file contains.
 
@@ -17,16 +19,19 @@ mod bucket;
 pub mod disk;
 mod error;
 mod events;
+mod evidence;
 mod gossip;
 mod handle;
 pub(crate) mod handover;
 pub mod http_client;
+mod ledger;
 mod maintenance;
 mod peers;
 pub(crate) mod plan;
 mod report;
 mod server;
 mod storage;
+pub mod suspicion;
 #[cfg(test)]
 mod tests;
 mod transfer;

@@ -20,9 +20,11 @@ use super::transfer::{self, blocking};
 use crate::demo::DemoFolder;
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
+use gaggle_base::time::Wall;
 use gaggle_base::topology::{HostSpec, Role};
 use gaggle_engine::wire::files::{Consent, Content, Copies, FileRequest, FileResponse, Proposal};
 use gaggle_net::{ClientEndpoint, Identity, Keyring, Link, RecvStream, SendStream};
+use gaggle_protocol::model::media::files::FileHash;
 
 /// How long one process of a host has to respond before the next one is tried as well.
 const NEXT_PROCESS_AFTER: Duration = Duration::from_millis(150);
@@ -84,6 +86,17 @@ impl Peer {
     pub(super) async fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
         let response = self.call(&FileRequest::Collect(proposal.clone())).await?;
         if let FileResponse::Consent(consent) = response { Ok(consent) } else { Err(unexpected(response)) }
+    }
+
+    /// Until when the host knows each of these files.
+    pub(super) async fn known(&self, hashes: &[FileHash]) -> io::Result<Vec<Option<Wall>>> {
+        let mut all = Vec::new();
+        for chunk in hashes.chunks(limits::FILES_PROPOSED_MAX) {
+            let response = self.call(&FileRequest::Known(chunk.to_vec())).await?;
+            let FileResponse::Known(known) = response else { return Err(unexpected(response)) };
+            all.extend(known);
+        }
+        Ok(all)
     }
 }
 

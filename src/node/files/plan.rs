@@ -1,6 +1,9 @@
 //! Decides what a host fetches, deletes and scrubs. Pure: rows, a listing and the time go in.
 //!
-//! A host deletes its copy of a file only if **every host consents** ([`consent`]), which it does if
+//! A copy that the tables do not need may belong to writes that a rollback has lost. So it stays unless this store's
+//! history **knows** it: a host has stored it, or has had a reference to the file since it was stored.
+//!
+//! A host deletes a known copy only if **every host consents** ([`consent`]), which it does if
 //! - it holds every entry that the proposer held, so it has passed the delete;
 //! - it has no live reference itself, so it has admitted no post that the proposer has yet to see;
 //! - it knows the same released references, so no upload can reach it later and be attached there.
@@ -30,6 +33,41 @@ use gaggle_protocol::model::media::files::FileHash;
 
 /// The number of shards. A file's shard is the first byte of its hash.
 const SHARDS: u64 = 256;
+/// The age at which the ledger's record of an existing file is written again.
+pub(super) const LEDGER_RENEWAL: Duration = Duration::from_hours(30 * 24);
+
+/// Until when a history knows each file, by the start of its hash.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct KnownFiles(pub(super) BTreeMap<u64, Wall>);
+
+impl KnownFiles {
+    pub(super) fn key(hash: FileHash) -> u64 {
+        u64::from_be_bytes(std::array::from_fn(|index| hash.0[index]))
+    }
+
+    pub(super) fn of(hash: FileHash, until: Wall) -> Self {
+        Self([(Self::key(hash), until)].into())
+    }
+
+    pub(super) fn raise(&mut self, key: u64, until: Wall) {
+        self.0.entry(key).and_modify(|known| *known = until.max(*known)).or_insert(until);
+    }
+
+    fn get(&self, hash: FileHash) -> Option<Wall> {
+        self.0.get(&Self::key(hash)).copied()
+    }
+
+    /// Until when these records or the tables know each of some files.
+    pub(super) fn with_tables(&self, rows: &dyn Rows, hashes: &[FileHash]) -> Vec<Option<Wall>> {
+        hashes.iter().map(|hash| self.get(*hash).max(uploads::last_referenced(rows, *hash))).collect()
+    }
+}
+
+/// Whether a copy belongs to a history that knows its file until some time. A later one may be a lost upload of the same
+/// picture.
+fn is_known(stored: Wall, until: Wall) -> bool {
+    stored.0 <= until.0.saturating_add(micros(limits::TRIM_SKEW_MAX))
+}
 
 /// A file on this host's disk, or its newest object in a bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,8 +112,16 @@ pub(crate) struct Survey {
     pub(crate) bytes: u64,
     /// The files to fetch.
     pub(crate) missing: Vec<(FileHash, Needed)>,
-    /// The files to propose for deletion.
+    /// The files that the tables do not need, and that are past their grace period.
     pub(crate) unused: Vec<FileHash>,
+    /// The files for which no evidence has been found so far, with the times at which they were stored.
+    pub(crate) unknown: BTreeMap<FileHash, Wall>,
+    /// The host's ledger, as it was before the survey.
+    pub(crate) ledger: KnownFiles,
+    /// The records to add to the ledger.
+    pub(crate) renewed: KnownFiles,
+    /// A number that changes when a file is uploaded, attached or released.
+    pub(crate) usage: u64,
     /// In a bucket, the objects of the unused files.
     pub(crate) unused_objects: BTreeMap<FileHash, Object>,
     /// In a bucket, the objects that have a newer one. They may be deleted without consent.
@@ -98,6 +144,29 @@ impl Survey {
         self.missing.extend(missing.map(|(hash, file)| (*hash, *file)));
         let unused = listed.iter().filter(|(hash, file)| !needed.contains_key(hash) && file.is_past(grace, now));
         self.unused.extend(unused.map(|(hash, _)| *hash));
+        self.usage = needed.values().fold(self.usage, |sum, file| sum.wrapping_add(file.since.0));
+        for (hash, file) in listed {
+            let noted = self.ledger.get(*hash).filter(|until| is_known(file.stored, *until));
+            if noted.is_none() && !needed.contains_key(hash) {
+                self.unknown.insert(*hash, file.stored);
+            } else if noted.is_none_or(|noted| now.0.saturating_sub(noted.0) >= micros(LEDGER_RENEWAL)) {
+                self.renewed.raise(KnownFiles::key(*hash), now.max(file.stored));
+            }
+        }
+    }
+
+    /// Applies what a host knows of some files.
+    pub(crate) fn explain(&mut self, hashes: &[FileHash], known: &[Option<Wall>]) {
+        for (hash, until) in hashes.iter().zip(known) {
+            if self.unknown.get(hash).zip(*until).is_some_and(|(stored, until)| is_known(*stored, until)) {
+                self.unknown.remove(hash);
+            }
+        }
+    }
+
+    /// The files to propose for deletion.
+    pub(crate) fn released(&self) -> Vec<FileHash> {
+        self.unused.iter().copied().filter(|hash| !self.unknown.contains_key(hash)).collect()
     }
 
     /// [`Self::add`] for one shard of a bucket.
@@ -149,7 +218,7 @@ pub(crate) fn propose(rows: &dyn Rows, hosts: &BTreeSet<HostId>, unused: &[FileH
     Proposal { hosts: names(hosts), held: Meta::load(rows).vector, files }
 }
 
-/// The proposed files that this host will never need. The proposer asks itself too.
+/// The proposed files that this host will never need. The proposer asks itself too. `now` is the steady clock.
 pub(crate) fn consent(rows: &dyn Rows, hosts: &BTreeSet<HostId>, proposal: &Proposal, now: Wall) -> Consent {
     let meta = Meta::load(rows);
     // During a snapshot the rows are not those of the held entries: a delete among them may yet be swept.

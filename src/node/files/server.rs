@@ -2,26 +2,32 @@
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio::task::JoinSet;
 
 use super::error::FileError;
 use super::handle::Files;
+use super::plan;
+use super::suspicion::{Sign, Suspicion};
 use super::transfer::{self, blocking};
-use super::{disk, plan};
 use crate::store::{DataFolder, Store};
 use gaggle_base::limits;
+use gaggle_base::time::Wall;
 use gaggle_engine::replica::rows::Rows;
 use gaggle_engine::service::commit;
 use gaggle_engine::wire::files::{Consent, Content, FileRequest, FileResponse, Proposal, Replica};
 use gaggle_engine::wire::repair::Handover;
-use gaggle_net::{Link, RecvStream, SendStream};
+use gaggle_net::{Link, LocalStatus, RecvStream, SendStream};
+use gaggle_protocol::model::media::files::FileHash;
 
 /// A host's files together with its tables.
 #[derive(Clone)]
 pub(crate) struct FileServer {
     pub(super) files: Files,
     pub(super) store: Arc<dyn Store>,
+    /// The status of its node. The thread for transfers may serve several.
+    pub(super) status: &'static LocalStatus,
 }
 
 /// Runs one read transaction. Blocks.
@@ -33,7 +39,7 @@ pub(super) fn read<T>(store: &dyn Store, mut reader: impl FnMut(&dyn Rows) -> T)
 
 impl FileServer {
     pub(crate) fn new(files: Files, store: &Arc<dyn Store>) -> Self {
-        Self { files, store: Arc::clone(store) }
+        Self { files, store: Arc::clone(store), status: LocalStatus::get() }
     }
 
     /// Serves a connection until it ends. The caller has checked that the other side has the key of a process.
@@ -69,20 +75,15 @@ impl FileServer {
                 storage.keep(received.path(), content).await?;
                 FileResponse::Stored
             }
-            FileRequest::Collect(proposal) => {
-                let server = self.clone();
-                FileResponse::Consent(blocking(move || server.consent(&proposal)).await?)
-            }
+            FileRequest::Collect(proposal) => FileResponse::Consent(self.consent(proposal).await?),
+            FileRequest::Known(hashes) => FileResponse::Known(self.known(hashes).await?),
             FileRequest::Events(theirs) => {
                 let folder = self.files.events();
                 FileResponse::Events(
                     blocking(move || folder.add(&theirs.events).map(|()| folder.beyond(&theirs.names))).await?,
                 )
             }
-            FileRequest::Replica => {
-                let server = self.clone();
-                FileResponse::Replica(blocking(move || server.replica()).await?)
-            }
+            FileRequest::Replica => FileResponse::Replica(self.blocking(Self::replica).await?),
             FileRequest::Repair(request) => {
                 let store = Arc::clone(&self.store);
                 FileResponse::Finding(blocking(move || read(&*store, |rows| request.evaluate(rows))).await?)
@@ -103,21 +104,51 @@ impl FileServer {
     fn replica(&self) -> io::Result<Replica> {
         let (state, folder) = (read(&*self.store, commit::store_state)?, DataFolder(self.files.0.folder.clone()));
         let is_whole = state.snapshot.is_none() && folder.finding().is_none() && !folder.is_refilling();
-        Ok(Replica { held: state.vector, is_intact: is_whole && self.store.check().is_ok() })
+        let is_unfilled = Some(folder.is_refilling() || self.suspicion().open(Sign::NoData).is_some());
+        Ok(Replica { held: state.vector, is_intact: is_whole && self.store.check().is_ok(), is_unfilled })
     }
 
-    /// The proposed files that may be deleted: none during a backup, which may have yet to fetch one, and none while
-    /// another cluster may use the bucket. Blocks.
-    pub(super) fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
-        let inner = &self.files.0;
-        let agreed = read(&*self.store, |rows| plan::consent(rows, &inner.hosts, proposal, disk::now()))?;
-        let is_shared = inner.storage.bucket.as_ref().is_some_and(|bucket| !bucket.config.may_delete);
-        // A backup that starts later reads rows that have released the files.
-        Ok(if is_shared || inner.storage.disk.is_removal_prevented()? {
-            Consent { files: Vec::new(), ..agreed }
-        } else {
-            agreed
+    pub(super) fn suspicion(&self) -> Suspicion {
+        Suspicion::new(&self.files.0.folder, self.files.0.host)
+    }
+
+    /// Runs work that blocks on another thread.
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let server = self.clone();
+        blocking(move || work(&server)).await
+    }
+
+    /// Until when this host's ledger or tables know each of these files.
+    pub(super) async fn known(&self, hashes: Vec<FileHash>) -> io::Result<Vec<Option<Wall>>> {
+        self.blocking(move |server| {
+            let ledger = server.files.0.storage.ledger.find(&hashes);
+            let chunks = hashes.chunks(limits::FILES_PROPOSED_MAX);
+            let known = chunks.map(|chunk| read(&*server.store, |rows| ledger.with_tables(rows, chunk)));
+            Ok(known.collect::<io::Result<Vec<_>>>()?.concat())
         })
+        .await
+    }
+
+    /// Whether the files are this store's to delete: it is not suspect, and nothing suggests that it shares its bucket.
+    pub(super) async fn owns_files(&self) -> bool {
+        let (inner, Some(health)) = (&self.files.0, self.status.cluster().await) else { return false };
+        let Some(bucket) = &inner.storage.bucket else { return !health.is_suspect() };
+        bucket.config.may_delete && !inner.is_drill.load(Ordering::Relaxed) && health.is_confirmed()
+    }
+
+    /// The proposed files that may be deleted. There are none during a backup, which may have yet to fetch one.
+    pub(super) async fn consent(&self, proposal: Proposal) -> io::Result<Consent> {
+        let (owns_files, now) = (self.owns_files().await, self.status.expiry_time().await.measured);
+        self.blocking(move |Self { files, store, .. }| {
+            let agreed = read(&**store, |rows| plan::consent(rows, &files.0.hosts, &proposal, now))?;
+            // A backup that starts later reads rows that have released the files.
+            let may_delete = owns_files && !files.0.storage.disk.is_removal_prevented()?;
+            Ok(if may_delete { agreed } else { Consent { files: Vec::new(), ..agreed } })
+        })
+        .await
     }
 
     async fn send_file(&self, out: &mut SendStream, content: Content) -> io::Result<()> {

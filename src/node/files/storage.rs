@@ -13,11 +13,13 @@ use tempfile::NamedTempFile;
 use super::bucket::Bucket;
 use super::disk::{self, Disk};
 use super::error::FileError;
-use super::plan::Listed;
+use super::ledger::Ledger;
+use super::plan::{KnownFiles, Listed};
 use super::transfer::{Fetches, blocking, on_transfer_thread};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{BucketConfig, Topology};
 use gaggle_engine::wire::files::Content;
+use gaggle_net::tasks::spawn_blocking;
 use gaggle_protocol::model::media::files::FileHash;
 
 /// The storage of one host. Clones share it.
@@ -26,15 +28,17 @@ pub struct Storage {
     pub disk: Disk,
     pub(super) cache: Disk,
     pub(super) bucket: Option<Arc<Bucket>>,
+    pub(super) ledger: Ledger,
     downloads: Arc<Fetches>,
 }
 
 impl Storage {
     /// `base` is the folder of the topology file. Opens nothing yet.
     pub fn new(topology: &Topology, base: &Path, host: HostId, bucket: Option<&BucketConfig>) -> Self {
-        let disk = Disk::new(&base.join(&topology.data).join(host.to_string()));
+        let folder = base.join(&topology.data).join(host.to_string());
+        let (disk, ledger) = (Disk::new(&folder), Ledger::new(&folder));
         let bucket = bucket.map(|config| Arc::new(Bucket::new(config, base, &topology.cluster)));
-        Self { cache: disk.cache(), disk, bucket, downloads: Arc::default() }
+        Self { cache: disk.cache(), disk, bucket, ledger, downloads: Arc::default() }
     }
 
     /// Checks that the bucket, if there is one, accepts the credentials.
@@ -52,10 +56,8 @@ impl Storage {
 
     /// Stores a temporary file durably, and returns it open. It is moved away from `path`.
     pub(super) async fn keep(&self, path: &Path, content: Content) -> Result<File, FileError> {
-        if self.bucket.is_some() {
-            let path = path.to_owned();
-            self.upload(blocking(move || File::open(path)).await?, content).await?;
-        }
+        let owned = path.to_owned();
+        self.upload(blocking(move || File::open(owned)).await?, content).await?;
         Ok(self.install(path, content).await?)
     }
 
@@ -67,8 +69,11 @@ impl Storage {
         }
     }
 
-    /// Copies a file into the bucket, if there is one.
+    /// Enters a file in the ledger, and then copies it into the bucket, if there is one.
     pub(super) async fn upload(&self, file: File, content: Content) -> Result<(), FileError> {
+        let ledger = self.ledger.clone();
+        let enter = move || ledger.add(&KnownFiles::of(content.hash, disk::now()));
+        spawn_blocking(enter).await.map_err(io::Error::from)?;
         let Some(bucket) = self.bucket.clone() else { return Ok(()) };
         on_transfer_thread(async move { bucket.put(&Arc::new(file), content).await.map(drop) }).await?
     }

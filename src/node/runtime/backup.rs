@@ -16,14 +16,16 @@ use std::io::{self, BufReader, BufWriter, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use tempfile::{NamedTempFile, TempDir};
+use tempfile::NamedTempFile;
 use tokio_util::sync::CancellationToken;
 
 use super::clock::Clock;
+use super::notes::restore_draft;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
 use super::settings::{self, BucketUse};
 use crate::files::EventFolder;
+use crate::files::suspicion::Sign;
 use crate::files::{Content, Storage};
 use crate::store::DataFolder;
 use crate::store::{
@@ -34,8 +36,10 @@ use crate::streamed::Streamed;
 use gaggle_base::limits;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::core::node::too_old;
+use gaggle_engine::replica::position::Position;
 use gaggle_engine::wire::VERSION;
 use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_protocol::model::payload::Payload;
 pub use media::{MediaSource, restore_to_bucket};
 
 /// Bytes read or written at once.
@@ -154,6 +158,8 @@ pub fn create(
 pub struct RowsBackup {
     /// The backup's header, row count and size.
     pub summary: BackupSummary,
+    /// Its position in the store's history.
+    pub position: Position,
     /// The media files that its rows need.
     pub needed: Vec<Content>,
     /// The source of those files. No media file is garbage-collected while it exists.
@@ -170,7 +176,9 @@ pub fn create_rows(
     let (store, source) = open_host(place, bucket, path)?;
     let mut needed = Vec::new();
     let summary = save(place, &store, Media::List(&mut needed), path, cancel)?.summary;
-    Ok(RowsBackup { summary, needed, source })
+    let position = settings::read(&store, |rows| Position::at::<Payload>(rows, &summary.head.vector));
+    let position = position.map_err(|error| BackupError::io(&place.folder(), &error))?;
+    Ok(RowsBackup { summary, position, needed, source })
 }
 
 /// Opens the store and the media source for a backup to `path`.
@@ -179,6 +187,9 @@ fn open_host(
     bucket: Option<&BucketConfig>,
     path: &Path,
 ) -> Result<(LmdbStore, MediaSource), BackupError> {
+    if let Some(finding) = place.suspicion().open(Sign::NoData) {
+        return Err(BackupError::machine(finding.text, "a backup would lack the site's data: see `gaggle status`"));
+    }
     let store = place.open_existing().map_err(|error| {
         BackupError::machine(
             error.to_string(),
@@ -316,6 +327,11 @@ fn open(path: &Path, name: &Path) -> Result<BackupReader<BufReader<Streamed<File
         .map_err(|error| BackupError::invalid(name, &error))
 }
 
+/// Reads only the header of a backup. Blocks.
+pub fn read_head(path: &Path) -> Result<BackupHead, BackupError> {
+    Ok(open(path, path)?.head().clone())
+}
+
 /// Like [`verify_backup`], but also reports on the media files. Errors call the file `name`.
 pub fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<BackupContents, BackupError> {
     let mut reader = open(path, name)?;
@@ -373,7 +389,7 @@ fn restore_host(
     let folder = place.folder();
     let failed = |error: &io::Error| BackupError::io(&folder, error);
     DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(|error| failed(&error))?;
-    let draft = TempDir::new_in(&folder).map_err(|error| failed(&error))?;
+    let draft = restore_draft(&folder).map_err(|error| failed(&error))?;
     restore_rows(draft.path(), open(path, path)?, &|| cancel.is_cancelled()).map_err(|error| match error {
         RestoreError::Backup(error) => BackupError::invalid(path, &error),
         RestoreError::Open(error) => BackupError::machine(error.to_string(), "check the folder and its owner"),

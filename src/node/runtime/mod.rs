@@ -33,6 +33,7 @@ mod lanes;
 mod links;
 mod monitoring;
 mod multiplex;
+mod notes;
 mod outcome;
 mod pids;
 mod place;
@@ -53,9 +54,12 @@ mod writer;
 
 #[doc(hidden)]
 pub use backup::{
-    BackupContents, MediaSource, RowsBackup, create, create_rows, remove_drafts, restore, restore_to_bucket, verify,
+    BackupContents, MediaSource, RowsBackup, create, create_rows, read_head, remove_drafts, restore, restore_to_bucket,
+    verify,
 };
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
+#[doc(hidden)]
+pub use notes::{FIRST_INVITE, measured_time, relations, restore_draft};
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 #[doc(hidden)]
 pub use process::run_node_with;

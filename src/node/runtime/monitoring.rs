@@ -94,6 +94,8 @@ async fn report(me: ProcessId, events: mpsc::Sender<Event>) {
         // A gateway that confirms an unchanged state does not wake this task, so an expired report is polled.
         let next = expiry.unwrap_or_else(Instant::now).max(Instant::now() + limits::REPORT_INTERVAL);
         tokio::select! {
+            // A query must see the alarm that its sender has just raised.
+            biased;
             Ok(()) = parts.changed() => {}
             () = sleep_until(next), if expiry.is_some() => {}
             Some(query) = queries.recv() => {

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::files::suspicion::Suspicion;
 use crate::store::{LmdbStore, OpenError, OpenFailure, StoreIdentity};
 use gaggle_base::id::HostId;
 use gaggle_base::topology::Topology;
@@ -21,6 +22,12 @@ impl HostPlace {
     /// The host's data folder.
     pub fn folder(&self) -> PathBuf {
         self.base.join(&self.topology.data).join(self.host.to_string())
+    }
+
+    /// The signs that the host's store is not the site's newest.
+    #[doc(hidden)]
+    pub fn suspicion(&self) -> Suspicion {
+        Suspicion::new(&self.folder(), self.host)
     }
 
     pub(super) fn has_store(&self) -> bool {

@@ -18,7 +18,6 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::clock::Clock;
 use super::event::Event;
-use super::monitoring;
 use super::outcome::Outcome;
 use super::pids::{self, PidFile, ProcessHandle};
 use super::place::{HostPlace, check_no_host_is_renamed};
@@ -32,7 +31,9 @@ use super::settings::SettingsSync;
 use super::supervise::{ChildMessage, PARENT, joint_start};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
+use super::{monitoring, notes};
 use crate::demo::DemoFolder;
+use crate::files::suspicion::Sign;
 use crate::files::{FileServer, Files};
 use crate::settings::live;
 use crate::settings::report::compare_gateways;
@@ -45,6 +46,7 @@ use gaggle_engine::core::damage::Upkeep;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{NodeConfig, too_old};
 use gaggle_engine::service::commit::{self, StoreState};
+use gaggle_engine::wire::health::UNFILLED;
 use gaggle_engine::wire::{VERSION, VERSION_OLDEST, Versions};
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{
@@ -254,7 +256,7 @@ async fn run(
     let (identity, keyring) = process.keys(Identity::load_or_make)?;
     let repair = options.repair(&settings, &program)?;
     let (history, _recorder) = start_history(&repair, options.id);
-    let lmdb = Arc::new(usable(repair.open().await)?.with_limit(settings.store_limit));
+    let lmdb = Arc::new(open_store(&repair, &settings).await?);
     let (store, store_in_use) = (Arc::clone(&lmdb) as Arc<dyn Store>, Arc::downgrade(&lmdb));
     let endpoint = NodeEndpoint::over(socket, identity.clone()).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
@@ -277,7 +279,7 @@ async fn run(
     let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
     let (applied, layers) = watch::channel(None);
     let sync = SettingsSync { place: options.place()?, file: file.clone(), identity, store: Arc::clone(&lmdb), layers };
-    start_settings(&tasks, sync, &settings, process);
+    start_settings(&tasks, sync, &settings, process, repair.files.clone());
     start_upkeep(&mut tasks, process, &repair, Arc::clone(&lmdb), history).map_err(start_error)?;
     joint_start::follow(&mut tasks);
     let Tasks { driver, first, events, tracker, cancel } = tasks;
@@ -306,6 +308,11 @@ async fn run(
     conclude(process, outcome, successor, &store_in_use, &mut ends).await
 }
 
+async fn open_store(repair: &Repair, settings: &Settings) -> Result<LmdbStore, RunError> {
+    let store = usable(repair.open().await)?.with_limit(settings.store_limit);
+    notes::check_for_data(&repair.place, settings, &store).map(|()| store).map_err(start_error)
+}
+
 /// A store's failure passes through the core as a message, so only the store knows whether damage caused it.
 fn attribute_to_damage(outcome: Outcome, store: &LmdbStore) -> Outcome {
     match outcome {
@@ -327,9 +334,15 @@ fn start_settings(
     sync: SettingsSync,
     settings: &Settings,
     process: &LocalProcess,
+    files: Files,
 ) {
+    let start = (sync.place.topology.clone(), settings.clone());
+    let update = live::follow(start.clone(), move |_, settings| {
+        files.update(&settings);
+        async {}
+    });
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(update));
     if process.spec.http.is_some() {
-        let start = (sync.place.topology.clone(), settings.clone());
         let compare = live::follow(start, |_, settings| compare_gateways(settings));
         tracker.spawn(cancel.clone().run_until_cancelled_owned(compare));
     }
@@ -348,7 +361,13 @@ fn start_upkeep(
     let siblings = process.host.processes.iter().filter(|other| other.id != process.spec.id);
     watchdog::start(&store, siblings.map(|other| pids::pid_path(&process.data, other.host, other.id)).collect())?;
     first.extend(repair.folder.is_salvaging().then_some(Input::Upkeep(Upkeep::Salvaging)));
-    first.extend(repair.folder.is_refilling().then_some(Input::Upkeep(Upkeep::Refilling)));
+    let is_unfilled = repair.folder.is_refilling() || repair.place.suspicion().open(Sign::NoData).is_some();
+    if is_unfilled {
+        LocalStatus::get().set_gauge(UNFILLED, 1);
+        first.push(Input::Upkeep(Upkeep::Refilling));
+    }
+    first.extend(notes::measured_time(&repair.place).map(|time| Input::Upkeep(Upkeep::Measured(time))));
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(notes::keep(repair.place.clone())));
     let checks = Checks::new(repair.clone(), Arc::clone(&store), history);
     let isolation = super::repair::isolation::watch(repair.clone(), Arc::<LmdbStore>::clone(&store), events.clone());
     tracker.spawn(cancel.clone().run_until_cancelled_owned(isolation));

@@ -111,7 +111,7 @@ fn record_changes(before: &LocalCopy, after: &LocalCopy) {
     }
 }
 
-fn read<T: Default>(store: &LmdbStore, take: impl Fn(&dyn Rows) -> T) -> io::Result<T> {
+pub(super) fn read<T: Default>(store: &LmdbStore, take: impl Fn(&dyn Rows) -> T) -> io::Result<T> {
     let mut found = T::default();
     store.read(&mut |rows| found = take(rows)).map_err(io::Error::other)?;
     Ok(found)

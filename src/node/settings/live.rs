@@ -1,7 +1,7 @@
 //! The settings that a running process applies without a restart.
 //!
-//! Only the gateway and the backup scheduler read them. Each runs under [`follow`], which starts its work again with the
-//! new values. The other settings configure the node or its sockets, and still restart the process.
+//! Their readers, such as the gateway, run under [`follow`], which starts their work again with the new values. The
+//! other settings configure the node or its sockets, and still restart the process.
 
 use std::convert::Infallible;
 use std::sync::LazyLock;

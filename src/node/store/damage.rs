@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `store/damaged` | what was found first |
 //! | `store/crashed` | reading the store has crashed a process |
+//! | `store/note-*` | what the host knows about this store, which is lost and rolled back together with it |
 //! | `damaged-N/` | a store that was set aside; only an operator deletes it |
 //! | `damaged-N/refill` | the new store may serve once it holds these entries |
 //! | `damaged-N/salvage` | the entries that only this folder has are not committed yet |
@@ -27,6 +28,7 @@ const CRASHED: &str = "crashed";
 const SET_ASIDE: &str = "damaged-";
 const REFILL: &str = "refill";
 const SALVAGE: &str = "salvage";
+const NOTE: &str = "note-";
 
 /// Damage to a store, which a repair replaces. It holds the finding, and its message adds advice.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -76,6 +78,34 @@ impl DataFolder {
     /// The folder of the current store.
     pub(crate) fn store(&self) -> PathBuf {
         self.0.join(SUBFOLDER)
+    }
+
+    /// The path of a note about the current store.
+    pub(crate) fn note(&self, name: &str) -> PathBuf {
+        self.store().join(format!("{NOTE}{name}"))
+    }
+
+    /// Replaces a note atomically, unless it has this content. A store that was moved away does not reappear.
+    pub(crate) fn write_note(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        if fs::read(self.note(name)).is_ok_and(|present| present == bytes) {
+            return Ok(());
+        }
+        // With ordinary permissions, because root may be making a backup. The data folder is private.
+        let mut file = tempfile::Builder::new().make_in(self.store(), |path| File::create_new(path))?;
+        file.write_all(bytes)?;
+        file.as_file().sync_all()?;
+        file.persist(self.note(name))?;
+        File::open(self.store())?.sync_all()
+    }
+
+    /// Copies the notes to a store with the same rows.
+    pub(crate) fn copy_notes(&self, to: &Self) -> io::Result<()> {
+        for file in fs::read_dir(self.store())? {
+            if let Some(name) = file?.file_name().to_string_lossy().strip_prefix(NOTE) {
+                to.write_note(name, &fs::read(self.note(name))?)?;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn store_id(&self) -> Option<StoreId> {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::destination::Destination;
 use super::format::{self, BACKUPS, Backup, BackupId, Checksum, FORMAT, MANIFEST, Manifest};
 use crate::error::Error;
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 
 /// The backups and media files of one cluster.
@@ -12,6 +13,12 @@ use gaggle_base::limits;
 pub(super) struct Series<'a> {
     pub(super) destination: &'a Destination,
     pub(super) name: &'a str,
+}
+
+/// The name of a cluster's series. `founder` distinguishes clusters with the same name.
+pub(super) fn series_name(cluster: &str, founder: UserId) -> String {
+    let name = cluster.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    format!("{name:.64}-{:.12}", format::sum(&format!("{cluster} {founder}")))
 }
 
 /// The finished backups of all clusters, by series and oldest first.

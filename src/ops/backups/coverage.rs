@@ -12,6 +12,7 @@ use crate::error::Error;
 use gaggle_base::id::{HostId, VersionVector};
 use gaggle_client::v2::Client;
 use gaggle_client::{ClusterStatus, HostStatus};
+use gaggle_node::runtime::HostPlace;
 
 /// How long a host has to receive what the others have.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(5);
@@ -52,6 +53,12 @@ impl Coverage {
         let ahead: BTreeSet<HostId> = ahead.iter().map(|other| other.name).collect();
         let reached = known().map(|one| one.name).filter(|name| !ahead.contains(name)).chain([host]).collect();
         Self { is_running: true, reached, ahead }
+    }
+
+    /// The other hosts whose writes a host may lack.
+    pub(super) fn unreached(&self, place: &HostPlace) -> BTreeSet<String> {
+        let others = place.topology.hosts.iter().map(|host| host.id).filter(|host| *host != place.host);
+        others.filter(|host| !self.reached.contains(host)).map(|host| host.to_string()).collect()
     }
 
     /// Fails if the host lacks writes that a running host has.

@@ -11,13 +11,13 @@ use serde::Serialize;
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
-use super::catalog::Series;
+use super::catalog::{Series, series_name};
 use super::coverage::{self, Coverage};
 use super::destination::{Destination, bucket_url, check_space, local_error};
 use super::format::{self, Backup, BackupId, Checksum, Inventory, Manifest};
 use super::format::{BACKUPS, FORMAT, INDEX, INVENTORY, MANIFEST, PRUNING, ROWS};
 use super::keys::Encryption;
-use super::{parallel, plan, prune};
+use super::{history, parallel, plan, prune};
 use crate::clock::unix_time;
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
@@ -26,12 +26,13 @@ use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits;
 use gaggle_base::topology::BackupTarget;
 use gaggle_base::topology::shared::{KEYS, Layers, Scope};
+use gaggle_engine::replica::position::Position;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_node::files::{Content, EventFolder, disk};
-use gaggle_node::runtime::{BackupHead, MediaSource, RowsBackup, create_rows};
+use gaggle_node::runtime::{MediaSource, RowsBackup, create_rows, measured_time};
 
 /// The file in a host's data folder with the time of the newest backup that the host has made or seen.
-pub(super) const LAST: &str = "backup.last";
+const LAST: &str = "backup.last";
 /// The file there with the `backup.keep` that the host's processes run with.
 pub(super) const KEEP: &str = "backup.keep";
 /// The file there that is locked during a backup.
@@ -89,12 +90,11 @@ impl Job {
         DirBuilder::new().mode(0o700).create(folder.join(SCRATCH)).map_err(failed)?;
         // The topology file may have a lower number that the operator has not confirmed.
         let applied = fs::read_to_string(folder.join(KEEP)).ok().and_then(|text| text.parse().ok());
-        let name = file.topology.cluster.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         Ok(Some(Self {
             file: file.clone(),
             host,
             destination: Destination::open(&config.to, &file.base())?,
-            series: format!("{name:.64}-{:.12}", format::sum(&format!("{} {founder}", file.topology.cluster))),
+            series: series_name(&file.topology.cluster, founder),
             encryption: Encryption::new(config.encrypt_to.as_deref())?,
             keep: config.keep.max(applied.unwrap_or(0)),
             scratch: TempDir::new_in(folder.join(SCRATCH)).map_err(failed)?,
@@ -111,7 +111,12 @@ impl Job {
     /// It fails if this process could not write the next one. The current one proves nothing about that, because an operator
     /// may have made it outside the service's sandbox.
     pub fn is_due(&self, coverage: &Coverage) -> Result<bool, Error> {
-        let backups = self.series().backups()?;
+        let (place, mut backups) = (self.file.place(self.host), self.series().backups()?);
+        let (unknown, last) = (history::compare(&place, &backups, coverage)?.unknown, last_seconds(&place.folder()));
+        // A backup in this host's name that it has not made is that of a copy, and may lack the last days.
+        backups.retain(|Backup { id, .. }| {
+            !unknown.contains(&id.to_string()) && (id.host != self.host || id.seconds <= last)
+        });
         let current =
             plan::current(&backups, self.encryption.label().as_deref(), &coverage.reached, unix_time().as_secs());
         let newest = backups.iter().rfind(|backup| backup.manifest.is_some()).map(|backup| backup.id);
@@ -132,15 +137,17 @@ impl Job {
         let number = self.series().files()?.keys().next_back().map_or(1, |id| id.number.saturating_add(1));
         let (place, path) = (self.file.place(self.host), self.scratch.path().join(ROWS));
         let mut inventory = settings_of(&self.file)?;
-        let RowsBackup { summary, needed, source } =
+        let RowsBackup { summary, position, needed, source } =
             create_rows(&place, self.file.settings.bucket.as_ref(), &path, cancel)?;
         let id = BackupId { number, seconds: summary.head.made.0 / 1_000_000, host: self.host };
-        let head = self.describe(summary.head, coverage)?;
+        let head = self.describe(position, coverage)?;
 
         let mut media: BTreeMap<_, _> = needed.iter().map(|one| (self.encryption.media_name(one.hash), *one)).collect();
         self.put(id, INDEX, &self.encode(&media.keys().collect::<Vec<_>>())?)?;
         std::thread::sleep(prune::stop_others(self.series(), id)?);
-        prune::abandoned(self.series(), id)?;
+        if !self.is_suspect() {
+            prune::abandoned(self.series(), id)?;
+        }
         let saved = self.save_media(id, &media, source, cancel)?;
         media.retain(|name, _| saved.get(name) != Some(&Saved::Missing));
         inventory.media = media.iter().map(|(name, one)| (name.clone(), (one.hash.to_string(), one.bytes))).collect();
@@ -169,28 +176,27 @@ impl Job {
             done = format!("{done}; it may lack writes of {}", coverage::list(&manifest.unreached_hosts));
         }
         EventFolder::new(&place.folder(), self.host).record(&Event::new(EventKind::Backup, found, done), None);
-        let pruned = self.prune(id, cancel).map_err(|error| Error {
+        let backup = Backup { series: self.series.clone(), id, manifest: Some(manifest) };
+        let pruned = self.prune(&backup, coverage, cancel).map_err(|error| Error {
             message: format!("the backup {id} is complete, but old ones were not deleted: {}", error.message),
             ..error
         })?;
-        Ok(Created { backup: Backup { series: self.series, id, manifest: Some(manifest) }, new_media_files, pruned })
+        Ok(Created { backup, new_media_files, pruned })
     }
 
     /// The part of the manifest that says which writes the rows have. Fails if they must not become the newest backup.
-    fn describe(&self, head: BackupHead, coverage: &Coverage) -> Result<Manifest, Error> {
-        let others = self.file.topology.hosts.iter().map(|host| host.id).filter(|host| *host != self.host);
+    fn describe(&self, position: Position, coverage: &Coverage) -> Result<Manifest, Error> {
+        let (place, backups) = (self.file.place(self.host), self.series().backups()?);
         let manifest = Manifest {
             format: FORMAT,
-            cluster: head.cluster,
+            cluster: self.file.topology.cluster.clone(),
             encrypted_to: self.encryption.label(),
-            vector: head.vector.iter().map(|(origin, seq)| (origin.to_string(), seq.0)).collect(),
-            unreached_hosts: others
-                .filter(|host| !coverage.reached.contains(host))
-                .map(|host| host.to_string())
-                .collect(),
+            position,
+            unknown: history::compare(&place, &backups, coverage)?.unknown,
+            unreached_hosts: coverage.unreached(&place),
             ..Manifest::default()
         };
-        let Some(better) = plan::much_better(&self.series().backups()?, &manifest) else { return Ok(manifest) };
+        let Some(better) = plan::much_better(&backups, &manifest) else { return Ok(manifest) };
         let (host, unreached) = (self.host, coverage::list(&manifest.unreached_hosts));
         Err(Error::failed(format!("{host} lacks most writes of the backup {better}, and cannot reach {unreached}"))
             .hint("start the other hosts; if their data is lost, restore that backup"))
@@ -239,16 +245,29 @@ impl Job {
         }
     }
 
-    fn prune(&self, id: BackupId, cancel: &CancellationToken) -> Result<usize, Error> {
-        let (series, marker) = (self.series(), id.key(&self.series, PRUNING));
-        let pruned = prune::backups(series, id, self.keep)?;
+    fn is_suspect(&self) -> bool {
+        !self.file.place(self.host).suspicion().all_open().is_empty()
+    }
+
+    /// Deletes the backups beyond `keep` and their media files, unless the store is suspect. Returns their number.
+    fn prune(&self, new: &Backup, coverage: &Coverage, cancel: &CancellationToken) -> Result<usize, Error> {
+        let (series, place, id) = (self.series(), self.file.place(self.host), new.id);
+        let (mut backups, marker) = (series.backups()?, id.key(&self.series, PRUNING));
+        let undecided = history::compare(&place, &backups, coverage)?.undecided;
+        if self.is_suspect() {
+            return Ok(0);
+        }
+        backups.retain(|backup| !undecided.contains(&backup.id));
+        let now = measured_time(&place).map_or(0, |time| id.seconds.min(time.0 / 1_000_000));
+        let expired = plan::expired(&backups, new, self.keep, now);
+        prune::backups(series, &expired)?;
         // A marker delays other hosts, so it is written only if there is work.
         if !prune::unused_media(series)?.is_empty() {
             self.put(id, PRUNING, &self.encode(&())?)?;
             prune::media(series, &marker, &prune::unused_media(series)?, cancel)?;
             self.destination.delete(&marker)?;
         }
-        Ok(pruned)
+        Ok(expired.len())
     }
 
     fn put(&self, id: BackupId, extension: &str, file: &File) -> Result<Checksum, Error> {
@@ -266,6 +285,11 @@ impl Job {
         let temporary = || check_space(folder, bytes).and_then(|()| tempfile::tempfile_in(folder));
         self.encryption.seal(file, temporary).map_err(local_error)
     }
+}
+
+/// The time of the newest backup that the host with this data folder knows, or zero.
+pub(super) fn last_seconds(folder: &Path) -> u64 {
+    fs::read_to_string(folder.join(LAST)).ok().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
 /// The settings that the store may lack: the topology file, and the files that it names.

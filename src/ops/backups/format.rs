@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::clock::timestamp;
 use gaggle_base::id::HostId;
 use gaggle_base::time::Wall;
+use gaggle_engine::replica::position::Position;
 use gaggle_node::files::Content;
 
 /// The version of this layout.
@@ -96,8 +97,12 @@ pub struct Manifest {
     pub cluster: String,
     /// The start of the `age` recipient, if it is encrypted.
     pub encrypted_to: Option<String>,
-    /// The version vector of its rows.
-    pub(super) vector: BTreeMap<String, u64>,
+    /// How far the history of its rows had come.
+    #[serde(flatten)]
+    pub(super) position: Position,
+    /// The ids of the series' backups that belong to another history, although this one's vector may cover theirs.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) unknown: BTreeSet<String>,
     pub(super) rows: Checksum,
     pub(super) inventory: Checksum,
     /// The media files that it has.
@@ -117,15 +122,11 @@ impl Manifest {
         self.rows.bytes.saturating_add(self.inventory.bytes)
     }
 
-    /// Whether it has every write of another backup.
-    pub(super) fn covers(&self, other: &Self) -> bool {
-        other.vector.iter().all(|(origin, seq)| self.vector.get(origin).is_some_and(|own| own >= seq))
-    }
-
     /// Whether it has less than half of the writes of another backup.
     pub(super) fn lacks_most_of(&self, other: &Self) -> bool {
-        let shared = other.vector.iter().map(|(origin, seq)| self.vector.get(origin).map_or(0, |own| *own.min(seq)));
-        shared.map(u128::from).sum::<u128>() * 2 < other.vector.values().copied().map(u128::from).sum()
+        let (own, other) = (&self.position.vector, &other.position.vector);
+        let shared = other.iter().map(|(origin, seq)| own.get(origin).map_or(0, |own| *own.min(seq)));
+        shared.map(u128::from).sum::<u128>() * 2 < other.values().copied().map(u128::from).sum()
     }
 }
 

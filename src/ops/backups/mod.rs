@@ -6,6 +6,7 @@
 //! | [`destination`], [`catalog`] | reads and writes a destination, and lists its backups |
 //! | [`plan`] | decides when to back up, what to prune and what to restore; pure |
 //! | [`coverage`] | finds out whether a host has the other hosts' writes |
+//! | [`history`] | notices backups with writes that the store lacks |
 //! | [`create`], [`prune`], [`fetch`] | makes, deletes and reads backups |
 //! | [`parallel`] | transfers several media files at once |
 //! | [`scheduler`] | runs the daily backup in a child process, and raises alarms |
@@ -19,6 +20,7 @@ mod create;
 mod destination;
 mod fetch;
 mod format;
+mod history;
 mod keys;
 mod parallel;
 mod plan;
@@ -35,5 +37,6 @@ pub use destination::Destination;
 pub use fetch::{Fetched, OnDamagedMedia, Source};
 pub(crate) use format::Inventory;
 pub use format::{Backup, BackupId, Manifest};
+pub use history::{check_replaceable, compare_series};
 pub(crate) use keys::Encryption;
 pub use keys::Identities;

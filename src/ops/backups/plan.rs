@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::format::{Backup, BackupId, Manifest};
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
+use gaggle_engine::replica::position::Relation;
 
 /// The pause after the first failure. It doubles with each further one.
 const RETRY: Duration = Duration::from_secs(10);
@@ -58,18 +59,65 @@ pub(super) fn is_late(known: &[u64], trying: Duration, now: u64) -> bool {
     !known.iter().any(|last| is_within(*last, now, limits::BACKUP_INTERVAL + limits::BACKUP_GRACE))
 }
 
+/// Whether one backup has every write of another.
 fn covers(one: &Backup, other: &Backup) -> bool {
-    one.manifest.as_ref().zip(other.manifest.as_ref()).is_some_and(|(one, other)| one.covers(other))
+    let (Some(own), Some(others)) = (&one.manifest, &other.manifest) else { return false };
+    own.position.covers(&others.position) && !own.unknown.contains(&other.id.to_string())
 }
 
-/// The backups of a series to delete after `new` has finished. `backups` has the oldest first.
+/// The backups of a series that are not of a store's own history.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Comparison {
+    /// The ids of those with writes that the cluster lacks.
+    pub(super) unknown: BTreeSet<String>,
+    /// When the last of them was made, at the latest.
+    pub(super) newest: u64,
+    /// Those with writes that this host lacks, and that another may have.
+    pub(super) undecided: BTreeSet<BackupId>,
+}
+
+/// Compares a series with a store. `backups` has the oldest first, each with what the store knows of it. `earlier` is
+/// this host's last result, and `unreached` are the hosts whose writes the store may lack.
+pub(super) fn compare(
+    backups: &[(&Backup, Relation)],
+    earlier: &BTreeSet<String>,
+    unreached: &BTreeSet<String>,
+) -> Comparison {
+    let (mut found, mut newest_own, mut made) = (Comparison::default(), None::<&Manifest>, u64::MAX);
+    for (Backup { id, manifest, .. }, relation) in backups.iter().rev() {
+        let (Some(manifest), name) = (manifest, id.to_string()) else { continue };
+        // A backup is not newer than its successor, whatever its clock said.
+        made = made.min(id.seconds);
+        let was_unknown = earlier.contains(&name) || newest_own.is_some_and(|own| own.unknown.contains(&name));
+        if *relation == Relation::Ahead && !was_unknown {
+            // The site has moved on from this backup under an earlier release, as after a restore.
+            if newest_own.is_some() && manifest.position.timestamps.is_empty() {
+                continue;
+            } else if !unreached.is_empty() {
+                found.undecided.insert(*id);
+                continue;
+            }
+        }
+        if relation.is_unknown(|| was_unknown) {
+            found.unknown.insert(name);
+            found.newest = found.newest.max(made);
+        } else {
+            newest_own.get_or_insert(manifest);
+        }
+    }
+    found
+}
+
+/// The backups of a series to delete after `new` has finished. `backups` has the oldest first, and `now` is the steady
+/// clock.
 ///
 /// An isolated or emptied host must not displace a better backup, so one stays for a while unless a kept one covers it.
-pub(super) fn expired(backups: &[Backup], new: BackupId, keep: usize) -> Vec<BackupId> {
+/// Only those that `new` covers count towards `keep`.
+pub(super) fn expired(backups: &[Backup], new: &Backup, keep: usize, now: u64) -> Vec<BackupId> {
     let (mut kept, mut expired) = (Vec::<&Backup>::new(), Vec::new());
     for backup in backups.iter().rev() {
-        let is_wanted = backup.id >= new || kept.iter().filter(|one| one.manifest.is_some()).count() < keep;
-        let is_unique = is_within(backup.id.seconds, new.seconds, limits::BACKUP_UNCOVERED_MAX)
+        let is_wanted = backup.id >= new.id || kept.iter().filter(|one| covers(new, one)).count() < keep;
+        let is_unique = now.saturating_sub(backup.id.seconds) < limits::BACKUP_UNCOVERED_MAX.as_secs()
             && !kept.iter().any(|newer| covers(newer, backup));
         if is_wanted || is_unique { kept.push(backup) } else { expired.push(backup.id) }
     }

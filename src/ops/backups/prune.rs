@@ -35,15 +35,14 @@ pub(super) fn abandoned(series: Series<'_>, new: BackupId) -> Result<(), Error> 
     found.try_for_each(|(id, files)| delete(series, *id, files))
 }
 
-/// Deletes the backups beyond `keep`, and returns their number.
-pub(super) fn backups(series: Series<'_>, new: BackupId, keep: usize) -> Result<usize, Error> {
-    let expired = plan::expired(&series.backups()?, new, keep);
+/// Deletes finished backups.
+pub(super) fn backups(series: Series<'_>, expired: &[BackupId]) -> Result<(), Error> {
     for (id, files) in series.files()?.iter().filter(|(id, _)| expired.contains(id)) {
         // First, so that no part of a backup is ever listed as a whole one.
         series.destination.delete(&id.key(series.name, MANIFEST))?;
         delete(series, *id, files)?;
     }
-    Ok(expired.len())
+    Ok(())
 }
 
 /// Leaves a marker to [`stop_others`], which also waits.

@@ -7,7 +7,7 @@
 //! to an hour, and reuse the uploaded media.
 
 use std::convert::Infallible;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use serde_json::Value;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
-use super::create::{KEEP, LAST};
+use super::create::{KEEP, last_seconds};
 use super::{plan, timer};
 use crate::clock::{now, timestamp, unix_time};
 use crate::error::Error;
@@ -27,6 +27,8 @@ use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_client::{Alarm, LocalStatus};
 use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_engine::wire::health::BACKUPS_UNCHECKED;
+use gaggle_node::files::suspicion::{Sign, Suspicion};
 use gaggle_node::settings::live;
 use gaggle_node::settings::local::replace_file;
 
@@ -42,11 +44,14 @@ const LOCK: &str = "backup.scheduler";
 const POLL: Duration = Duration::from_secs(3);
 /// The time between two hosts' turns, in which a gauge reaches the others.
 const TURN: Duration = Duration::from_secs(20);
+/// The longest pause between two comparisons while an alarm or a first result is waiting for one.
+const COMPARE_PAUSE_MAX: Duration = Duration::from_secs(300);
 
 /// Starts a thread that runs the scheduler whenever backups are configured, and watches the package's timer.
 pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
     let Some(host) = file.topology.process(id).map(|process| process.host) else { return Ok(()) };
     let (path, folder, mut was_on) = (file.path.clone(), file.place(host).folder(), false);
+    let suspicion = file.place(host).suspicion();
     let work = live::follow((file.topology.clone(), file.settings.clone()), move |_, settings| {
         if std::mem::replace(&mut was_on, settings.backup.is_some()) {
             clear_status();
@@ -56,6 +61,7 @@ pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
             host,
             folder: folder.clone(),
             keep: config.keep,
+            suspicion: suspicion.clone(),
         });
         async { Some(scheduler?.run().await) }
     });
@@ -69,6 +75,7 @@ pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
 /// Withdraws what a scheduler with earlier settings has reported.
 fn clear_status() {
     let status = LocalStatus::get();
+    status.remove_gauge(BACKUPS_UNCHECKED);
     for (gauge, alarm) in [(RUNNING_GAUGE, "backup_failed"), (LAST_GAUGE, "backup_late")] {
         status.remove_gauge(gauge);
         status.set_alarms(alarm, Vec::new());
@@ -88,6 +95,7 @@ struct Scheduler {
     folder: PathBuf,
     /// The `backup.keep` that this process runs with.
     keep: usize,
+    suspicion: Suspicion,
 }
 
 /// The error that the child process prints.
@@ -99,28 +107,56 @@ struct ChildError {
 
 impl Scheduler {
     async fn run(self) -> Infallible {
+        let status = LocalStatus::get();
+        status.set_gauge(BACKUPS_UNCHECKED, 1);
         let _lock = loop {
             sleep(POLL).await;
             if let Some(lock) = File::create(self.folder.join(LOCK)).ok().filter(|lock| lock.try_lock().is_ok()) {
                 break lock;
             }
+            status.remove_gauge(BACKUPS_UNCHECKED);
         };
+        status.set_gauge(BACKUPS_UNCHECKED, 1);
         if let Err(error) = replace_file(&self.folder.join(KEEP), self.keep.to_string().as_bytes(), 0o600) {
             tracing::warn!(%error, "cannot record how many backups to keep");
         }
         tokio::select! {
             never = self.back_up() => never,
             never = self.watch() => never,
+            never = self.compare() => never,
+        }
+    }
+
+    /// Compares the backups with the store at the start, without waiting for this host's turn, and again for as long as they
+    /// make it suspect. Otherwise the hourly check does that.
+    async fn compare(&self) -> Infallible {
+        let (status, mut is_decided, mut pause) = (LocalStatus::get(), false, POLL);
+        loop {
+            if is_decided && self.suspicion.open(Sign::Backups).is_none() {
+                pause = POLL;
+            } else {
+                // The backup itself reports a failure.
+                is_decided |= self.run_child(&["--compare"]).await.is_ok_and(|outcome| outcome["backup"] != POSTPONED);
+                self.suspicion.report(status);
+                pause = COMPARE_PAUSE_MAX.min(pause + pause / 2);
+            }
+            if is_decided {
+                status.remove_gauge(BACKUPS_UNCHECKED);
+            }
+            sleep(pause).await;
         }
     }
 
     async fn back_up(&self) -> Infallible {
         let (status, mut failures) = (LocalStatus::get(), 0_u32);
         loop {
+            while self.suspicion.open(Sign::NoData).is_some() {
+                sleep(POLL).await;
+            }
             self.wait_for_turn().await;
             let mut reached = hosts_up().await;
             status.set_gauge(RUNNING_GAUGE, 1);
-            let result = self.run_child().await;
+            let result = self.run_child(&[]).await;
             status.set_gauge(RUNNING_GAUGE, 0);
             if result.as_ref().is_ok_and(|outcome| outcome["backup"] == POSTPONED) {
                 sleep(POLL).await;
@@ -165,12 +201,12 @@ impl Scheduler {
     }
 
     /// Returns what the child has printed.
-    async fn run_child(&self) -> Result<Value, ChildError> {
+    async fn run_child(&self, flags: &[&str]) -> Result<Value, ChildError> {
         let failed = |message| ChildError { message, hint: format!("run `gaggle backup now` on {}", self.host) };
         // This path still works after an upgrade has replaced the file.
         let mut command = Command::new("/proc/self/exe");
         command.arg0("gaggle").args(["backup", "now", "--scheduled", "--json", "--host", &self.host.to_string()]);
-        command.arg("--topology").arg(&self.topology).stdin(Stdio::null()).kill_on_drop(true);
+        command.args(flags).arg("--topology").arg(&self.topology).stdin(Stdio::null()).kill_on_drop(true);
         let output = timeout(limits::BACKUP_RUN_MAX, command.output()).await;
         let output = output.map_err(|_| failed("it did not finish in time".to_owned()))?;
         let output = output.map_err(|error| failed(format!("it cannot start: {error}")))?;
@@ -203,7 +239,7 @@ impl Scheduler {
 
     /// The time of the newest backup that this host knows, or zero.
     fn last(&self) -> u64 {
-        fs::read_to_string(self.folder.join(LAST)).ok().and_then(|text| text.parse().ok()).unwrap_or(0)
+        last_seconds(&self.folder)
     }
 
     /// The same for all reachable hosts that know of a backup.

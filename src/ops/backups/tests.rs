@@ -12,6 +12,8 @@ use super::destination::Destination;
 use super::format::{self, Backup, BackupId, Checksum, INDEX, Manifest, PRUNING};
 use super::{plan, prune};
 use gaggle_base::topology::BackupTarget;
+use gaggle_engine::replica::position::Position;
+use gaggle_engine::replica::position::Relation::{self, Ahead, Covered, Forked, Passed};
 
 const DAY: u64 = 86_400;
 
@@ -21,10 +23,14 @@ fn id(number: u64, day: u64, host: &str) -> BackupId {
 
 /// A series with one backup for each day and number of writes.
 fn series(name: &str, backups: &[(u64, u64)]) -> Vec<Backup> {
+    let of_origin = |value| [("a.1".to_owned(), value)].into();
     let backup = |(number, (day, writes)): (u64, &(u64, u64))| Backup {
         series: name.to_owned(),
         id: id(number, *day, "a"),
-        manifest: Some(Manifest { vector: [("a.1".to_owned(), *writes)].into(), ..Manifest::default() }),
+        manifest: Some(Manifest {
+            position: Position { vector: of_origin(*writes), timestamps: of_origin(*day) },
+            ..Manifest::default()
+        }),
     };
     (1..).zip(backups).map(backup).collect()
 }
@@ -80,7 +86,10 @@ fn a_backup_without_a_host_is_current_only_while_that_host_is_unreachable() {
 #[test]
 fn pruning_keeps_the_newest_and_what_they_lack() {
     let expired = |backups: &[Backup], new: usize, keep| -> Vec<u64> {
-        plan::expired(backups, backups[new - 1].id, keep).iter().map(|id| id.number).collect()
+        plan::expired(backups, &backups[new - 1], keep, backups[new - 1].id.seconds)
+            .iter()
+            .map(|id| id.number)
+            .collect()
     };
     let mut backups = series("s", &[(900, 1), (2, 2), (3, 3), (4, 4)]);
     assert_eq!(expired(&backups, 4, 2), [2, 1]);
@@ -100,6 +109,33 @@ fn a_restore_chooses_only_a_backup_that_has_everything() {
     assert_eq!(days(&series("s", &[(1, 8), (2, 9), (3, 1)])), [3, 2]);
     assert_eq!(days(&[series("restored", &[(5, 3)]), series("lost", &[(1, 1), (2, 2)])].concat()), [5]);
     assert_eq!(days(&[series("drill", &[(5, 1)]), series("real", &[(1, 1), (2, 2)])].concat()), [5, 2]);
+}
+
+#[test]
+fn a_backup_of_another_history_stays_for_thirty_measured_days_and_a_restore_asks() {
+    let mut backups = series("s", &[(1, 120), (400, 160)]);
+    backups[1].manifest.as_mut().unwrap().unknown = [id(1, 1, "a").to_string()].into();
+    assert_eq!([31 * DAY - 1, 31 * DAY].map(|now| plan::expired(&backups, &backups[1], 1, now).len()), [0, 1]);
+    assert_eq!(plan::candidates(&backups).len(), 2);
+}
+
+#[test]
+fn a_backup_is_unknown_once_no_host_can_have_its_writes_and_stays_so() {
+    let (mut backups, none) = (series("s", &[(900, 120), (2, 160)]), BTreeSet::new());
+    let (first, away) = (BTreeSet::from([backups[0].id.to_string()]), BTreeSet::from(["b".to_owned()]));
+    let compare = |backups: &[Backup], relation: Relation, earlier, unreached| {
+        let found = plan::compare(&[(&backups[0], relation), (&backups[1], Passed)], earlier, unreached);
+        assert!(found.newest <= 2 * DAY, "it must be possible to accept the backup of a wrong clock");
+        (found.unknown.len(), found.undecided.len())
+    };
+    let all = [Passed, Covered, Ahead, Forked];
+    assert_eq!(all.map(|one| compare(&backups, one, &none, &none)), [(0, 0), (0, 0), (1, 0), (1, 0)]);
+    assert_eq!(all.map(|one| compare(&backups, one, &none, &away)), [(0, 0), (0, 0), (0, 1), (1, 0)]);
+    assert_eq!(all.map(|one| compare(&backups, one, &first, &away)), [(0, 0), (1, 0), (1, 0), (1, 0)]);
+    backups[0].manifest.as_mut().unwrap().position.timestamps.clear();
+    assert_eq!(compare(&backups, Ahead, &none, &none), (0, 0), "an upgrade after a restore");
+    backups[1].manifest.as_mut().unwrap().unknown = first.clone();
+    assert_eq!(compare(&backups, Covered, &none, &none), (1, 0), "a new host learns it from the manifest");
 }
 
 fn write(root: &Path, key: &str, text: &str) {

@@ -11,6 +11,7 @@ use gaggle_base::topology::read_text;
 use gaggle_base::topology::shared::Layers;
 use gaggle_engine::hosts::{self, MARKER, Member, Membership, Rewrite, Roster, settings_of};
 use gaggle_node::files::disk;
+use gaggle_node::runtime::FIRST_INVITE;
 use gaggle_node::settings::local;
 
 /// The paths of an enrolled machine.
@@ -32,7 +33,7 @@ impl Files {
 
     /// The first user's invite, until the running cluster has it.
     pub(super) fn first_invite(&self) -> PathBuf {
-        self.certs.join("private").join("first-invite")
+        self.certs.join(FIRST_INVITE)
     }
 
     /// This machine's copy of the roster. If it is missing or damaged, the cluster's replaces it.

@@ -5,10 +5,10 @@
 //! It also gets a new prefix in the media bucket: the old cluster may still run, and each would collect the other's files.
 //! A practice restore gets `backup.drill`, so that it neither sends messages nor makes backups that a real restore could choose.
 
-use std::fs::{self, DirBuilder, File, Permissions};
+use std::fs::{self, DirBuilder, File};
 use std::io::Write;
 use std::net::IpAddr;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
@@ -34,8 +34,6 @@ use gaggle_node::settings::local;
 const MACHINE_KEYS: [&str; 4] = ["this_host", "data", "certs", "host"];
 /// The keys of `[web]` that a new `--url` replaces, along with `[acme]` and `[dns]`.
 const SITE_KEYS: [&str; 5] = ["url", "cert", "key", "behind_proxy", "floating_address"];
-/// The start of the name of a restore's temporary folder.
-const SCRATCH: &str = ".restore-";
 /// The setting with the URL of the media bucket.
 const MEDIA_BUCKET: &str = "media.s3";
 /// The notice that the operator sees after a practice restore.
@@ -99,7 +97,8 @@ impl NewMachine {
             return Err(not_empty(&certs));
         }
         let created: Vec<&Path> = data.ancestors().take_while(|folder| !folder.exists()).collect();
-        let result = scratch_in(&data).and_then(|scratch| {
+        let scratch = fs::create_dir_all(&data).and_then(|()| runtime::restore_draft(&data));
+        let result = scratch.map_err(|error| file_error(&data, &error)).and_then(|scratch| {
             let fetched = source.fetch(scratch.path(), cancel)?;
             let folder = data.join(fetched.head.host.to_string());
             if folder.symlink_metadata().is_ok() {
@@ -166,18 +165,6 @@ impl NewMachine {
 fn not_empty(path: &Path) -> Error {
     Error::invalid(format!("this machine is not empty: {} exists", path.display()))
         .hint("stop Gaggle and move it aside")
-}
-
-/// A private folder on the data disk. It replaces those of restores that were killed.
-fn scratch_in(data: &Path) -> Result<tempfile::TempDir, Error> {
-    let create = || {
-        fs::create_dir_all(data)?;
-        let mut old =
-            fs::read_dir(data)?.flatten().filter(|one| one.file_name().to_string_lossy().starts_with(SCRATCH));
-        old.try_for_each(|folder| fs::remove_dir_all(folder.path()))?;
-        tempfile::Builder::new().prefix(SCRATCH).permissions(Permissions::from_mode(0o700)).tempdir_in(data)
-    };
-    create().map_err(|error| file_error(data, &error))
 }
 
 fn write_secret(path: &Path, text: &str) -> Result<(), Error> {

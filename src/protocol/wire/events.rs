@@ -33,6 +33,8 @@ pub enum EventKind {
     Alert,
     /// `[failover] command` moved the floating address, or failed.
     Failover,
+    /// An operator has accepted a suspect store.
+    Accept,
 }
 
 impl EventKind {
@@ -49,6 +51,7 @@ impl EventKind {
             Self::Settings => "settings",
             Self::Alert => "alert",
             Self::Failover => "failover",
+            Self::Accept => "accept",
         }
     }
 }

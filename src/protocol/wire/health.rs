@@ -9,6 +9,8 @@ use minicbor::{Decode, Encode};
 
 use crate::model::cluster::alert::ActiveAlarm;
 use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::limits;
+use gaggle_base::steady::SteadyTime;
 
 /// The characters of each text of an alarm, which may quote a CA's whole error. The rest is cut off.
 const ALARM_CHARS_MAX: usize = 4_000;
@@ -18,6 +20,18 @@ pub const RESTART_GAUGE: &str = "restarting";
 /// The gauges by which gateways agree on who runs `[failover] command`. A change of them spreads at once.
 #[doc(hidden)]
 pub const FAILOVER_GAUGES: [&str; 3] = ["failover_priority", "failover_claim", "failover_claim_seen"];
+/// The code of the alarm that the store may be empty, rolled back or a copy.
+#[doc(hidden)]
+pub const SUSPECT_ALARM: &str = "store_suspect";
+/// The gauge that exists while a process serves nobody for lack of data, and the problem of a gateway that depends on it.
+#[doc(hidden)]
+pub const UNFILLED: &str = "no_data";
+/// The gauge that exists from a process's start until its store has been compared with the media bucket.
+#[doc(hidden)]
+pub const BUCKET_UNCHECKED: &str = "bucket_unchecked";
+/// The gauge that exists from a process's start until its store has been compared with the automatic backups.
+#[doc(hidden)]
+pub const BACKUPS_UNCHECKED: &str = "backups_unchecked";
 
 /// A problem that needs an operator.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -173,9 +187,28 @@ pub struct ClusterHealth {
     #[cbor(skip)]
     #[doc(hidden)]
     pub alarms: Vec<ActiveAlarm>,
+    /// The steady clock, for work in the same process. It is not sent.
+    #[cbor(skip)]
+    #[doc(hidden)]
+    pub steady: SteadyTime,
 }
 
 impl ClusterHealth {
+    /// Whether a host has found a sign that the store is empty, rolled back or a copy.
+    #[doc(hidden)]
+    pub fn is_suspect(&self) -> bool {
+        self.processes.iter().flat_map(|report| &report.alarms).any(|alarm| alarm.code == SUSPECT_ALARM)
+    }
+
+    /// Whether the hosts have looked for such signs since they started, and found none. Only then does the absence of a
+    /// pin or a follow mean anything. A destination that stays unreachable has its own alarm, and delays this by a day.
+    #[doc(hidden)]
+    pub fn is_confirmed(&self) -> bool {
+        let mut gauges = self.processes.iter().flat_map(|report| &report.gauges);
+        let is_checking = |gauge: &Gauge| [BUCKET_UNCHECKED, BACKUPS_UNCHECKED].contains(&gauge.name.as_str());
+        !self.is_suspect() && (self.steady.steady_for >= limits::DAY || !gauges.any(is_checking))
+    }
+
     /// Whether the cluster has just started, and is about to enable the features of the current version.
     #[doc(hidden)]
     pub fn is_starting(&self) -> bool {

@@ -19,6 +19,7 @@ use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_client::LocalStatus;
 use gaggle_client::v2::delivery_model::DeliveryRetry;
 use gaggle_client::v2::federation_model::{Activity, Outgoing, Page, ServerId, ServerStatus};
 use gaggle_client::v2::reads;
@@ -219,9 +220,11 @@ impl Sender {
         });
     }
 
+    /// Reads the steady clock and the admins' requests for a retry, if that is due.
     async fn read_retries(&mut self) -> ApiResult<()> {
         if Instant::now() >= self.next_retries {
             self.next_retries = Instant::now() + RETRIES_PAUSE;
+            self.deliveries.measured = LocalStatus::get().expiry_time().await.measured;
             for DeliveryRetry { server, id } in self.site.client.values_if_supported::<DeliveryRetry>().await? {
                 if self.retried.insert(server, id) != Some(id) {
                     self.deliveries.retry(self.site.now(), server);

@@ -5,7 +5,8 @@
 //!
 //! A wrong list ends follows for good, so both directions are cautious:
 //!
-//! - A list is served or adopted only while all hosts are up and hold each other's writes.
+//! - A list is served or adopted only while all hosts are up and hold each other's writes, and the store is not
+//!   suspect.
 //! - A follow ends only if all pages were fetched, and together have the digest of the header.
 //! - A follow that changes during the fetch is left alone.
 
@@ -23,6 +24,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_client::LocalStatus;
 use gaggle_client::v2::delivery_model::Follower;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Received, ServerId, Toggle};
 use gaggle_client::v2::{Client, key_of, reads};
@@ -57,14 +59,17 @@ fn server_of(uri: &str) -> Option<ServerId> {
 
 /// [`stored`], once every host holds what any host held at the start. Otherwise a follow may be missing here.
 async fn agreed(site: &Site, user: UserId) -> ApiResult<BTreeMap<String, Follower>> {
-    if site.hosts_catch_up().await? {
+    if LocalStatus::get().is_store_confirmed().await && site.hosts_catch_up().await? {
         return stored(site, user).await?.ok_or_else(|| unavailable("This site is being upgraded"));
     }
-    Err(unavailable("Another host of this site may know further followers. Try again later"))
+    Err(unavailable("This site may have further followers. Try again later"))
 }
 
-/// The digest of a local account's followers at each server that has some.
+/// The digest of a local account's followers at each server that has some; `None` if the list may be wrong.
 pub(super) async fn digests(site: &Site, user: UserId) -> ApiResult<Option<BTreeMap<ServerId, Digest>>> {
+    if !LocalStatus::get().is_store_confirmed().await {
+        return Ok(None);
+    }
     let Some(followers) = stored(site, user).await? else { return Ok(None) };
     let mut all = BTreeMap::<ServerId, Digest>::new();
     for (server, uri) in approved(&followers).filter_map(|uri| Some((server_of(uri)?, uri))) {

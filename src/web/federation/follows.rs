@@ -9,7 +9,7 @@ use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{Activity, Outgoing, Received, Toggle, is_of_gaggle};
 use gaggle_client::v2::{Collection, RecordKey, Value, reads};
-use gaggle_client::{ClientError, ErrorCode};
+use gaggle_client::{ClientError, ErrorCode, LocalStatus};
 use gaggle_federation::Reference;
 
 /// Stores an activity. If a follow is refused, or ends without an undo of its own, its server gets a `Reject`.
@@ -86,8 +86,12 @@ pub(super) async fn disown(site: &Site, sender: &Remote, follower: UserId, follo
     queue_undo(site, sender, follower, id).await
 }
 
-/// If the account follows again, another Gaggle gets that follow instead, and responds to it.
+/// If the account follows again, another Gaggle gets that follow instead, and responds to it. A suspect store may
+/// have lost the follow, and undoes none.
 async fn queue_undo(site: &Site, sender: &Remote, follower: UserId, id: UserId) -> ApiResult<()> {
+    if !LocalStatus::get().is_store_confirmed().await {
+        return Err(known_elsewhere("follow"));
+    }
     let undo = Activity::Undo(id, Toggle::Follow(sender.user));
     Ok(site.client.queue_repair(&Outgoing::new(follower, undo, vec![sender.user], site.now())).await?)
 }

@@ -10,7 +10,7 @@ use super::{accounts, deferred, inbox, unknown};
 use crate::error::ApiResult;
 use crate::server::state::Gateway;
 use gaggle_base::limits;
-use gaggle_base::time::micros;
+use gaggle_client::LocalStatus;
 use gaggle_federation::Document;
 
 /// The pause before each pass.
@@ -22,8 +22,9 @@ pub(super) async fn pass(gateway: &Arc<Gateway>) -> ApiResult<()> {
     let site = Site::required(gateway).await?;
     let waiting = deferred::all(&site).await?;
     let is_complete = waiting.is_empty() || site.hosts_catch_up().await?;
+    let cutoff = LocalStatus::get().expiry_time().await.cutoff(limits::DEFERRED_WAIT);
     for one in waiting {
-        let is_overdue = site.now().0.saturating_sub(one.arrived.wall().0) > micros(limits::DEFERRED_WAIT);
+        let is_overdue = one.arrived.wall() < cutoff;
         let knowledge = if is_complete || is_overdue { Knowledge::Complete } else { Knowledge::Partial };
         let is_done = match &one.body {
             Some(body) => unless_permanent(Box::pin(apply(&site, body, knowledge)).await).is_ok(),

@@ -101,7 +101,7 @@ impl Reader {
     async fn account(&self, user: UserId) -> ApiResult<AccountState> {
         let Some(state) = self.site.client.account_state(user).await?.filter(|state| state.profile.remote.is_none())
         else {
-            return Err(self.site.not_found().await);
+            return Err(self.site.no_document().await);
         };
         if state.is_deleted {
             return Err(ApiError::new(StatusCode::GONE, "This account was deleted"));
@@ -140,7 +140,7 @@ async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
         Err(error) if error.is_not_found() => None,
         Err(error) => return Err(error),
     };
-    let Some(post) = post.filter(|post| post.details.remote().is_none()) else { return Err(site.not_found().await) };
+    let Some(post) = post.filter(|post| post.details.remote().is_none()) else { return Err(site.no_document().await) };
     let note = note_in_thread(site, &post).await?;
     fetchers::note(site, parts, vec![post]);
     Ok(respond(if path.ends_with("/activity") { documents::create(&note) } else { outgoing::note(&note) }))
@@ -216,7 +216,7 @@ async fn replies(
     let (reader, post) =
         (Reader::of(&gateway, &parts).await?, PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?);
     if reader.site.client.federated_post(reader.user, post.clone()).await?.is_none() {
-        return Err(reader.site.not_found().await);
+        return Err(reader.site.no_document().await);
     }
     let thread = reader.page(Timeline::Thread(post.clone()), None, limits::ANSWER_POSTS_MAX).await?.into_iter();
     let replies = thread.filter(|reply| reply.details.reply_to.as_ref() == Some(&post) && is_listed(reply));
@@ -243,7 +243,7 @@ async fn stamp(
     let found = consent::approved_quote(&site, &quote)
         .await?
         .filter(|(_, post)| post.author.to_string() == user && post.author != quote.author);
-    let Some(([quoting, quoted], PostId { author, .. })) = found else { return Err(site.not_found().await) };
+    let Some(([quoting, quoted], PostId { author, .. })) = found else { return Err(site.no_document().await) };
     Ok(respond(outgoing::quote_authorization(
         &site.stamp_uri(author, &quote),
         &site.account_uri(author),
@@ -264,7 +264,7 @@ pub async fn webfinger(site: &Site, resource: &str) -> ApiResult<Json> {
         (name, site.server_actor(), site.base().to_owned())
     } else {
         let found = site.client.profiles(Query::Profiles(vec![local_name(&name)])).await?.pop();
-        let Some(profile) = found else { return Err(site.not_found().await) };
+        let Some(profile) = found else { return Err(site.no_document().await) };
         Reader { site: site.clone(), user: UserId::NOBODY, client: site.client.clone() }.account(profile.user).await?;
         let page = format!("{}/@{}", site.base(), profile.name.to_ascii_lowercase());
         (published_name(&profile.name), site.account_uri(profile.user), page)

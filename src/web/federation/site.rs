@@ -11,6 +11,7 @@ use crate::server::federation::{Federation, Identity, Loaded, Rules};
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
+use gaggle_client::LocalStatus;
 use gaggle_client::v2::federation_model::{AccountState, Registration, account_uri};
 use gaggle_client::v2::relay::Relay;
 use gaggle_client::v2::{Client, PostId};
@@ -169,6 +170,15 @@ impl Site {
         match Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len()) {
             Reach::Majority => ApiError::not_found(),
             Reach::Isolated => unavailable("This host cannot reach most other hosts. Try again later"),
+        }
+    }
+
+    /// [`Self::not_found`] for a document that another server has requested. After a 404 it may drop its copy and its
+    /// follows, so a suspect store responds with 503.
+    pub(super) async fn no_document(&self) -> ApiError {
+        match LocalStatus::get().cluster().await.is_some_and(|health| health.is_suspect()) {
+            true => unavailable("This site may lack some of its data. Try again later"),
+            false => self.not_found().await,
         }
     }
 

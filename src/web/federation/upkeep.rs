@@ -12,7 +12,7 @@ use crate::readiness::leader;
 use crate::server::federation::Federation;
 use crate::server::state::Gateway;
 use gaggle_base::id::ProcessId;
-use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_base::time::Hlc;
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, operator_id};
 use gaggle_client::{Alarm, LocalStatus};
@@ -148,7 +148,7 @@ async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
     let max_age = site.federation.config.post_max_age;
     let mut hosts = hosts_up().await;
     sanctions::apply_to_all(&site).await?;
-    let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(Wall(site.now().0.saturating_sub(micros(max_age)))));
+    let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(LocalStatus::get().expiry_time().await.cutoff(max_age)));
     while let Some(start) = from {
         from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
     }

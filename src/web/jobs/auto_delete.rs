@@ -8,10 +8,11 @@ use tokio::time::{Instant, sleep};
 use crate::retry::Retry;
 use crate::server::unknown_tokens::held_by_any;
 use gaggle_base::id::UserId;
+use gaggle_base::steady::advance;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_client::ClientError;
-use gaggle_client::v2::auto_delete::{Expired, advance};
+use gaggle_client::v2::auto_delete::Expired;
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, reads};
+use gaggle_client::{ClientError, LocalStatus};
 use gaggle_engine::jobs::{RUN_MAX, Task};
 
 /// How often clocks advance. A restart or a new policy loses at most this, which the clock then catches up.
@@ -28,6 +29,9 @@ type Readings = BTreeMap<UserId, (Wall, Instant)>;
 pub(super) async fn run(client: &Client, user: UserId, cause: Hlc, mut from: Hlc) -> Result<(), Retry> {
     let started = Instant::now();
     while started.elapsed() < RUN_MAX / 2 {
+        if !LocalStatus::get().is_store_confirmed().await {
+            return Err(Retry::of("the store may be an old one, which lacks the user's newer pins"));
+        }
         let Expired { posts, boosts, next } = next_batch(client, user, from).await?;
         let undos = boosts.into_iter().map(|post| Operation::set_post(Collection::Boost, post, Value::Off));
         let ops: Vec<Operation> = posts.into_iter().map(Operation::delete).chain(undos).collect();

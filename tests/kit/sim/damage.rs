@@ -113,7 +113,9 @@ impl World {
                 && self.procs.iter().any(|proc| proc.host == *other && proc.state == State::Running)
         };
         let states = (0..self.disks.len()).filter(responds).filter_map(|other| self.disks[other].store_state.as_ref());
-        states.map(|state| Replica { held: state.vector.clone(), is_intact: state.snapshot.is_none() }).collect()
+        states
+            .map(|state| Replica { held: state.vector.clone(), is_intact: state.snapshot.is_none(), is_unfilled: None })
+            .collect()
     }
 
     fn notify_host(&mut self, host: usize, upkeep: &Upkeep) {

@@ -21,6 +21,7 @@ use gaggle_base::id::HostId;
 use gaggle_base::topology::BucketConfig;
 use gaggle_node::runtime::{BackupContents, create, remove_drafts, restore, verify};
 use gaggle_node::runtime::{BackupError, BackupHead, BackupSummary, HostPlace};
+use gaggle_ops::backups::check_replaceable;
 use gaggle_ops::error::Error;
 use place::{host_place, local_host_place, report_crashes, wait_for_writes};
 
@@ -47,6 +48,9 @@ enum Action {
         /// The host; needed only if several hosts have their data on this machine
         #[arg(long, value_name = "NAME")]
         host: Option<HostId>,
+        /// An earlier backup that you will delete afterwards: fail if the store may lack its writes
+        #[arg(long, value_name = "FILE")]
+        supersedes: Option<PathBuf>,
     },
     /// Verify a backup's checksums, and show what it contains
     #[command(after_help = "Example:\n  gaggle backup verify lenss3.backup")]
@@ -81,16 +85,17 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         Action::Now(now) => return now.run(context).await,
         Action::List(list) => return list.run(context),
         Action::Check(check) => return check.run(context).await,
-        Action::Create { file, host } => {
+        Action::Create { file, host, supersedes } => {
             let topology = context.topology()?;
             let place = local_host_place(&topology, host)?;
-            // Only warn about a lagging host: its data may be all that can be saved, and the file replaces no other
-            // backup.
-            if let Err(error) = interruptible(wait_for_writes(context, place.host)).await?.check(place.host) {
+            let coverage = interruptible(wait_for_writes(context, place.host)).await?;
+            // Only warn about a lagging host: its data may be all that can be saved.
+            if let Err(error) = coverage.check(place.host) {
                 context.output.notice("behind", &format!("{}, so the backup lacks them", error.message));
             }
             let path = file.clone();
             report_crashes(context, &place, move || remove_drafts(&path))?;
+            supersedes.iter().try_for_each(|old| check_replaceable(&place, old, &coverage))?;
             (Work::Create(place, file), topology.settings.bucket)
         }
         Action::Verify { file } => (Work::Verify(file), None),

@@ -6,3 +6,4 @@ pub(crate) mod import;
 pub(crate) mod import_own;
 pub(crate) mod media;
 pub(crate) mod mirror;
+pub(crate) mod store;

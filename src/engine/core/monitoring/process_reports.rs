@@ -10,6 +10,7 @@ use crate::core::monitoring::clones::CLONED;
 use crate::wire::client::{ClusterStatus, HostStatus, ProcessStatus};
 use crate::wire::health::{
     Alarm, ClusterHealth, FAILOVER_GAUGES, GatewayReport, GatewayStatus, Gauge, ProcessReport, RESTART_GAUGE,
+    SUSPECT_ALARM, UNFILLED,
 };
 use crate::wire::heartbeat::Life;
 use gaggle_base::build;
@@ -52,7 +53,7 @@ fn is_alike(one: &ProcessReport, other: &ProcessReport) -> bool {
     state(one) == state(other)
         && one.alarms == other.alarms
         && one.floating_clients == other.floating_clients
-        && [VERSION_GAUGE, RESTART_GAUGE]
+        && [VERSION_GAUGE, RESTART_GAUGE, UNFILLED]
             .iter()
             .chain(&FAILOVER_GAUGES)
             .all(|name| gauge_in(one, name) == gauge_in(other, name))
@@ -92,8 +93,13 @@ impl ProcessReports {
 
     /// Whether any process has detected a cloned machine.
     pub(crate) fn has_clone(&self, now: Instant) -> bool {
+        !self.clones.is_empty() || self.has_alarm(now, CLONED)
+    }
+
+    /// Whether any process has raised an alarm with this code.
+    pub(crate) fn has_alarm(&self, now: Instant, code: &str) -> bool {
         let others = self.others.keys().filter_map(|process| self.get(now, *process));
-        others.flat_map(|report| &report.alarms).chain(&self.clones).any(|alarm| alarm.code == CLONED)
+        others.chain(&self.own).flat_map(|report| &report.alarms).any(|alarm| alarm.code == code)
     }
 
     /// The version that a primary has reported for its store.
@@ -174,7 +180,8 @@ impl ProcessReports {
     /// The lines that the reports add to the alarms of a status.
     pub(crate) fn alarms(&self, status: &ClusterStatus, health: &ClusterHealth) -> Vec<ActiveAlarm> {
         let gateways = health.gateways.iter().filter_map(|gateway| {
-            let problem = gateway.problem.as_ref().filter(|problem| problem.code != DOWN)?;
+            let has_own_alarm = |code: &str| code == DOWN || (code == UNFILLED && health.is_suspect());
+            let problem = gateway.problem.as_ref().filter(|problem| !has_own_alarm(&problem.code))?;
             let is_due = problem.code != UNREPORTED
                 || self.versions(status, gateway.host).all(|wire| wire >= capability::PROCESS_REPORTS);
             let text = format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host);
@@ -182,10 +189,13 @@ impl ProcessReports {
         });
         // An alarm that several hosts raise is listed once, without a host.
         let mut others: BTreeMap<&Alarm, Option<HostId>> = BTreeMap::new();
+        let mut suspicion = None;
         for report in &health.processes {
             let host = status.hosts.iter().find(|host| host.processes.iter().any(|one| one.id == report.process));
             let host = host.map(|host| host.name);
             for alarm in &report.alarms {
+                // Hosts find different signs of one mishap.
+                let alarm = if alarm.code == SUSPECT_ALARM { *suspicion.get_or_insert(alarm) } else { alarm };
                 others.entry(alarm).or_insert(host).take_if(|first| Some(*first) != host);
             }
         }

@@ -26,6 +26,7 @@ impl Node {
         let (mut status, of_hosts) = cluster_status(now.mono, &cluster, &self.reports);
         let mut health = self.process_reports.health(now.mono, &self.config.topology, &status);
         health.starting = self.is_starting(now, &status).then_some(true);
+        health.steady = self.steady_clock.read(now);
         if rank != Rank::Operator {
             redact(&mut health);
             status = without_machine_details(status);

@@ -4,6 +4,8 @@ mod duties;
 
 use std::net::Ipv4Addr;
 
+use std::time::Duration;
+
 use super::*;
 use crate::core::cluster::membership::ViewSource;
 use crate::core::io::{Input, Output, Rank};
@@ -13,6 +15,7 @@ use crate::service::commit::Write;
 use crate::service::query::LiveList;
 use crate::service::trim::RetentionLimits;
 use crate::wire::client::{Request, RequestBody, ServerFrame};
+use crate::wire::heartbeat::HostView;
 use crate::wire::heartbeat::{Fitness, HostRecord, Life};
 use crate::wire::peer::PeerHello;
 use crate::wire::report::{HostHealth, HostReport};

@@ -4,6 +4,7 @@ use super::Node;
 use crate::core::damage::{Replacement, Upkeep};
 use crate::core::io::Outputs;
 use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::steady::SteadyClock;
 use gaggle_base::time::Now;
 
 impl Node {
@@ -18,6 +19,7 @@ impl Node {
         match upkeep {
             Upkeep::ProbeLate => self.monitor.on_probe_late(now.mono),
             Upkeep::ProbeDone => self.monitor.on_probe_done(),
+            Upkeep::Measured(time) => self.steady_clock = SteadyClock::new(now, time),
             Upkeep::Refilling => self.on_replacement(Replacement::Refilling),
             Upkeep::Salvaging => self.on_replacement(Replacement::Salvaging),
             Upkeep::Refilled => self.on_replacement(Replacement::Done),
@@ -40,12 +42,12 @@ impl Node {
         self.serving.compare_with_others(&self.members);
     }
 
-    /// Rejects clients while a damaged store is being refilled, even if no other host is up. Taken names would seem
+    /// Rejects clients while the store is being refilled, even if no other host is up. Taken names would seem
     /// free, and blocks would be unknown.
     pub(super) fn check_refilled(&self) -> Result<(), Refusal> {
         if self.serving.replacement != Replacement::Refilling {
             return Ok(());
         }
-        Err(Refusal::new(ErrorCode::Behind, format!("{} is replacing its damaged data: try another host", self.host)))
+        Err(Refusal::new(ErrorCode::Behind, format!("{} is waiting for its data: try another host", self.host)))
     }
 }

@@ -24,8 +24,9 @@ const CLOCK_WAIT: Duration = Duration::from_secs(5);
 /// What a pass removes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pass {
-    /// Overwritten records, at every host. It may advance only while all hosts agree.
-    Records,
+    /// Overwritten records, at every host, and those that have expired by this time. It may advance only while all hosts
+    /// agree.
+    Records(Wall),
     /// Deleted text, from this host's log.
     Purge,
 }
@@ -58,7 +59,7 @@ impl Compaction {
         match self {
             Self::Idle { since, pause } if now.wall.0.abs_diff(since.0) >= micros(*pause) => {
                 let step = match pass {
-                    Pass::Records => CompactionStep::first(now.wall, progress.held_by_any()),
+                    Pass::Records(time) => CompactionStep::first(now.wall, progress.held_by_any()).expiring_by(time),
                     Pass::Purge => CompactionStep::first_of_purge(now.wall, progress.own().clone()),
                 };
                 let due = if pass == Pass::Purge { now.mono + CLOCK_WAIT } else { now.mono };
@@ -105,7 +106,7 @@ mod tests {
         let now = crate::core::testing::at(0);
         let mut compaction = Compaction::Idle { since: now.wall, pause: Duration::ZERO };
         let mut begins = |progress: &ReplicaProgress| {
-            compaction.on_tick(now, Pass::Records, progress, |_| WriteId(1));
+            compaction.on_tick(now, Pass::Records(now.wall), progress, |_| WriteId(1));
             matches!(compaction, Compaction::Persisting(_))
         };
         progress.on_held(b, &entries);

@@ -78,30 +78,6 @@ pub(crate) enum Agreement {
     NotYet,
 }
 
-/// Measures how long the wall clock has run without a jump. A wrong clock must not expire posts.
-#[derive(Debug)]
-pub(crate) struct SteadyClock {
-    since: Instant,
-    /// The wall clock's offset from the boot clock, which cannot be set.
-    ahead: i64,
-}
-
-impl SteadyClock {
-    pub(crate) fn new(now: Now) -> Self {
-        Self { since: now.boot, ahead: now.ahead(now.wall) }
-    }
-
-    /// Checks for a jump, and returns the time since the last one or since the start of this process.
-    pub(crate) fn look(&mut self, now: Now) -> Duration {
-        let by = now.ahead(now.wall).saturating_sub(self.ahead);
-        if by.unsigned_abs() > micros(limits::TRIM_SKEW_MAX) {
-            tracing::warn!(by_s = by / 1_000_000, "the clock jumped, so retention by age is paused for a day");
-            *self = Self::new(now);
-        }
-        now.boot.since(self.since)
-    }
-}
-
 /// Whether this host has requested a trim in the current interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Requested {
@@ -195,6 +171,7 @@ impl Trimming {
 mod tests {
     use super::*;
     use crate::core::testing::upto;
+    use gaggle_base::steady::SteadyClock;
 
     const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -233,11 +210,11 @@ mod tests {
     #[test]
     fn a_clock_jump_suspends_trimming_by_age() {
         let kept = PostsKept { max_age: Some(10 * HOUR), max_count: Some(5) };
-        let mut clock = SteadyClock::new(at(0));
+        let mut clock = SteadyClock::new(at(0), at(0).wall);
         let mut looks = |seconds: u64, set_s: u64| {
             let now = at(seconds);
             let now = Now { boot: now.mono, wall: Wall(now.wall.0 + set_s * 1_000_000), ..now };
-            let steady = clock.look(now);
+            let steady = clock.read(now).steady_for;
             let keep = Trimming::new(at(0).mono, kept, 0, Hlc::ZERO).on_timeout(now, Agreement::All, steady);
             keep.is_some_and(|keep| keep.posts == Some(5) && keep.since > Hlc::ZERO)
         };

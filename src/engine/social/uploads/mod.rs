@@ -179,3 +179,10 @@ pub fn released(rows: &dyn Rows, hash: FileHash, now: Wall) -> Option<u64> {
     });
     hasher.finalize().as_bytes().first_chunk().copied().map(u64::from_be_bytes).filter(|_| !is_needed)
 }
+
+/// The date of the newest reference to a file, whether it is released or not.
+pub fn last_referenced(rows: &dyn Rows, hash: FileHash) -> Option<Wall> {
+    let mut newest = None;
+    files::each_by_hash(rows, &hash.0, &mut |_, reference| newest = newest.max(Some(reference.at.hlc)));
+    newest.map(|at| dates::of(rows, at))
+}

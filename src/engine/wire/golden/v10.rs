@@ -57,7 +57,10 @@ fn version_10_messages_have_their_golden_bytes() {
         sample("Repair.Unavailable", response(Finding::Unavailable)),
         sample("Repair.Hint", PeerMessage::Repair(RepairMessage::Hint(host()))),
         sample("FileRequest.Replica", Value::of(&FileRequest::Replica)),
-        sample("FileResponse.Replica", Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true }))),
+        sample(
+            "FileResponse.Replica",
+            Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true, is_unfilled: None })),
+        ),
         sample("Task.SuspendTwin", Value::of(&Task::SuspendTwin(user()))),
         sample("Change.audience", build!(Change { audience: Some(Box::new(Audience::NOBODY)), ..Change::default() })),
         sample("Change.exclusions", build!(Change { exclusions: Some(user()), ..Change::default() })),

@@ -41,6 +41,10 @@ const PARTS_MAX: u64 = 10_000;
 const OUTAGE_PAUSE: Duration = Duration::from_secs(2);
 /// The characters of a failure's reason that are reported.
 const REASON_CHARS_MAX: usize = 200;
+/// The name of the mark. Earlier releases overwrite it to check that they can write.
+const MARK: &str = "probe";
+/// A larger object is no mark. This is enough for the longest version vector.
+const MARK_BYTES_MAX: u64 = 1 << 20;
 
 /// A cluster's part of a bucket.
 pub(super) struct Bucket {
@@ -219,10 +223,27 @@ impl Bucket {
         self.find(Content { hash: FileHash([0; 32]), bytes: 0 }).await.map(drop)
     }
 
-    /// Checks that the bucket can be written.
+    /// Checks that the bucket can be written, and leaves its mark as it is.
     pub(super) async fn probe_write(&self) -> Result<(), FileError> {
-        let (client, key) = (self.client()?, self.root.clone().join("probe"));
-        self.step(client.put(&key, "gaggle".into())).await.map(drop)
+        self.write_mark(self.read_mark().await?).await
+    }
+
+    /// The object in which a store says how far its history has come. It is empty if there is none.
+    pub(super) async fn read_mark(&self) -> Result<Vec<u8>, FileError> {
+        let (client, key) = (self.client()?, self.root.clone().join(MARK));
+        let read = async {
+            match client.get(&key).await {
+                Ok(found) if found.meta.size <= MARK_BYTES_MAX => Ok(found.bytes().await?.into()),
+                Ok(_) | Err(object_store::Error::NotFound { .. }) => Ok(Vec::new()),
+                Err(error) => Err(error),
+            }
+        };
+        self.step(read).await
+    }
+
+    pub(super) async fn write_mark(&self, bytes: Vec<u8>) -> Result<(), FileError> {
+        let (client, key) = (self.client()?, self.root.clone().join(MARK));
+        self.step(client.put(&key, bytes.into())).await.map(drop)
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! After every step, no acknowledged copy of a served file may be gone. At the end the faults stop, and every disk must
 //! come to hold exactly the needed files. Each seed runs again with hosts that change to a bucket at different times.
+//! Twice in a run, all hosts start with empty or rolled-back stores, which must not delete any later copy.
 //! `GAGGLE_FILES_SEEDS=N` runs more seeds.
 
 use std::collections::BTreeSet;
@@ -10,10 +11,10 @@ use std::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
-use super::world::{BUCKET, HOSTS, Mutant, World};
+use super::world::{BUCKET, HOSTS, Mutant, Stores, World};
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_engine::service::commit::{self, Write};
 use gaggle_engine::service::trim::RetentionLimits;
 use gaggle_engine::social::uploads;
@@ -173,9 +174,34 @@ impl Run {
         self.catching_up = Some(host);
     }
 
+    /// Takes a snapshot of all stores at a quiet time, and returns it with its date.
+    fn snapshot(&mut self) -> (Stores, Wall) {
+        let stores = self.world.stores();
+        self.wait_long();
+        (stores, self.world.clock(0))
+    }
+
+    /// Collects with earlier stores, and then brings the real ones back.
+    fn roll_back(&mut self, (stores, taken): (Stores, Wall)) -> Result<(), String> {
+        self.wait_long();
+        let (real, before) = (self.world.stores(), self.world.copies());
+        self.world.start_with(stores);
+        self.world.converge();
+        // The steady clock is rolled back too, so nothing has expired since.
+        self.world.measured = taken;
+        (0..HOSTS).for_each(|host| self.world.collect(host));
+        self.world.measured = Wall(u64::MAX);
+        self.world.start_with(real);
+        match before.difference(&self.world.copies()).find(|(_, _, stored)| *stored >= taken) {
+            Some(lost) => Err(format!("stores from {taken:?} have deleted {lost:?}")),
+            None => self.world.check(),
+        }
+    }
+
     /// Ends the faults, and lets repair and collection finish.
     fn heal(&mut self) -> Result<(), String> {
         self.world.converge();
+        self.world.accept_strays();
         for _ in 0..2 {
             (0..HOSTS * HOSTS).for_each(|pair| self.world.repair(pair / HOSTS, pair % HOSTS));
             self.world.wait(limits::DAY * 2);
@@ -221,7 +247,12 @@ fn simulate(seed: u64, storage: Storage, mutant: Option<Mutant>) -> Result<usize
         catching_up: None,
         trace: Vec::new(),
     };
+    let mut snapshot = (Stores::default(), Wall(0));
     for step in 0..STEPS {
+        if step == STEPS / 2 {
+            run.roll_back(snapshot)?;
+            snapshot = run.snapshot();
+        }
         if storage == Storage::Mixed {
             run.reconfigure();
         }
@@ -229,6 +260,7 @@ fn simulate(seed: u64, storage: Storage, mutant: Option<Mutant>) -> Result<usize
         run.world.check().map_err(|reason| format!("step {step}: {reason}\n{}", run.trace.join("\n")))?;
     }
     let collected = run.world.collected;
+    run.roll_back(snapshot)?;
     run.heal()?;
     run.world.request(0, Operation::set_account(Collection::Suspend, "ann", Value::On)).unwrap();
     run.heal()?;
@@ -252,9 +284,14 @@ fn no_acknowledged_file_is_lost_and_unused_ones_go() {
 /// The other mutants need rarer interleavings, which `rules` plays out.
 #[test]
 fn the_simulation_catches_its_mutants() {
-    use Mutant::{HasNoGrace, IgnoresOwnReferences, IgnoresSilentHosts, SkipsPush, TrustsDamagedFiles};
-    let on_disks = [IgnoresSilentHosts, IgnoresOwnReferences, HasNoGrace, SkipsPush, TrustsDamagedFiles];
-    let mixed = [IgnoresSilentHosts, HasNoGrace].map(|mutant| (Storage::Mixed, mutant));
+    use Mutant::{
+        DeletesUnknownFiles, HasNoGrace, HasNoLedger, IgnoresOwnReferences, IgnoresSilentHosts, SkipsPush,
+        TrustsDamagedFiles,
+    };
+    let on_disks =
+        [IgnoresSilentHosts, IgnoresOwnReferences, HasNoGrace, SkipsPush, TrustsDamagedFiles, DeletesUnknownFiles];
+    let mixed =
+        [IgnoresSilentHosts, HasNoGrace, DeletesUnknownFiles, HasNoLedger].map(|mutant| (Storage::Mixed, mutant));
     for (storage, mutant) in on_disks.map(|mutant| (Storage::Disks, mutant)).into_iter().chain(mixed) {
         let caught = (0..MUTANT_SEEDS).find(|seed| simulate(*seed, storage, Some(mutant)).is_err());
         println!("{storage:?}, {mutant:?}: seed {caught:?}");

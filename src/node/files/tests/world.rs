@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::files::plan::{self, Listed, Object, Survey};
+use crate::files::plan::{self, KnownFiles, Listed, Object, Survey};
 use gaggle_base::build;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Epoch, HostId, Origin, PublicKey, UserId, VersionVector};
@@ -63,12 +63,17 @@ pub(super) enum Mutant {
     MovesToAnyObject,
     /// Of two objects, the newer one is deleted.
     KeepsOldestObject,
+    /// A file that no host knows counts as released.
+    DeletesUnknownFiles,
+    /// A host keeps no ledger.
+    HasNoLedger,
 }
 
 pub(super) struct Host {
     pub(super) rows: Tables,
     epoch: Epoch,
     pub(super) disk: BTreeMap<FileHash, Listed>,
+    ledger: KnownFiles,
     /// Whether its topology names the bucket.
     pub(super) has_bucket: bool,
     pub(super) round: Option<Round>,
@@ -76,9 +81,14 @@ pub(super) struct Host {
     forgotten: Vec<VersionVector>,
 }
 
+/// The store of each host, with the ledger beside it.
+pub(super) type Stores = [(Tables, KnownFiles); HOSTS];
+
 /// A round of collection.
 pub(super) struct Round {
     proposal: Proposal,
+    /// The released files on the disk.
+    files: Vec<FileHash>,
     /// The unused objects, as they were listed before.
     objects: BTreeMap<FileHash, Object>,
     consents: BTreeMap<HostId, Consent>,
@@ -100,6 +110,10 @@ pub(super) struct World {
     pub(super) uploads: Vec<Upload>,
     /// The number of files that were collected.
     pub(super) collected: usize,
+    /// The ledger of a lost disk. Its unfinished uploads stay in the bucket until an operator accepts the store.
+    lost_ledger: KnownFiles,
+    /// The steady clock, where that is behind the hosts' clocks.
+    pub(super) measured: Wall,
     now: Wall,
     requests: u32,
     mutant: Option<Mutant>,
@@ -122,7 +136,15 @@ impl Host {
         let mut rows = Tables::default();
         let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_6 };
         let epoch = commit::take_epoch(&mut rows, &mark).epoch;
-        Self { rows, epoch, disk: BTreeMap::new(), has_bucket: false, round: None, forgotten: Vec::new() }
+        Self {
+            rows,
+            epoch,
+            disk: BTreeMap::new(),
+            ledger: KnownFiles::default(),
+            has_bucket: false,
+            round: None,
+            forgotten: Vec::new(),
+        }
     }
 
     pub(super) fn held(&self) -> VersionVector {
@@ -139,8 +161,17 @@ impl World {
     pub(super) fn new(mutant: Option<Mutant>) -> Self {
         let hosts = (0..HOSTS).map(|_| Host::empty()).collect();
         let now = Wall(1_800_000_000_000_000);
-        let mut world =
-            Self { hosts, bucket: BTreeSet::new(), uploads: Vec::new(), collected: 0, now, requests: 0, mutant };
+        let mut world = Self {
+            hosts,
+            bucket: BTreeSet::new(),
+            uploads: Vec::new(),
+            collected: 0,
+            lost_ledger: KnownFiles::default(),
+            measured: Wall(u64::MAX),
+            now,
+            requests: 0,
+            mutant,
+        };
         (0..HOSTS).for_each(|host| world.begin(host, 1));
         world.request(0, Operation::register("ann".parse().unwrap())).unwrap();
         world.converge();
@@ -225,6 +256,7 @@ impl World {
 
     fn install(&mut self, host: usize, hash: FileHash) {
         let stored = self.clock(host);
+        self.hosts[host].ledger.raise(KnownFiles::key(hash), stored);
         if self.hosts[host].has_bucket {
             self.bucket.insert(Object { hash, stored, bytes: BYTES });
         } else {
@@ -292,8 +324,44 @@ impl World {
         if self.mutant == Some(Mutant::HasNoGrace) { Duration::ZERO } else { limits::FILE_GRACE }
     }
 
+    fn ledger(&self, host: usize) -> KnownFiles {
+        if self.mutant == Some(Mutant::HasNoLedger) { KnownFiles::default() } else { self.hosts[host].ledger.clone() }
+    }
+
+    fn new_survey(&self, host: usize) -> Survey {
+        Survey { ledger: self.ledger(host), ..Survey::default() }
+    }
+
+    /// Updates a host's ledger after a survey, and returns the unused files that any host knows.
+    fn released(&mut self, host: usize, survey: &mut Survey) -> Vec<FileHash> {
+        survey.renewed.0.iter().for_each(|(key, until)| self.hosts[host].ledger.raise(*key, *until));
+        let hashes = Vec::from_iter(survey.unknown.keys().copied());
+        for other in ALL {
+            survey.explain(&hashes, &self.ledger(other).with_tables(&self.hosts[other].rows, &hashes));
+        }
+        if self.mutant == Some(Mutant::DeletesUnknownFiles) { survey.unused.clone() } else { survey.released() }
+    }
+
+    pub(super) fn stores(&self) -> Stores {
+        ALL.map(|host| (self.hosts[host].rows.clone(), self.hosts[host].ledger.clone()))
+    }
+
+    /// Restarts all hosts with other stores, beside the same files.
+    pub(super) fn start_with(&mut self, stores: Stores) {
+        for (host, (rows, ledger)) in self.hosts.iter_mut().zip(stores) {
+            (host.rows, host.ledger, host.round) = (rows, ledger, None);
+        }
+    }
+
+    /// All copies of files, each with its holder and the time at which it was stored. Superseded objects are left out.
+    pub(super) fn copies(&self) -> BTreeSet<(usize, FileHash, Wall)> {
+        let on_disks = ALL.map(|host| self.hosts[host].disk.iter().map(move |(hash, file)| (host, *hash, file.stored)));
+        let objects = self.bucket.iter().filter_map(|object| self.newest(object.hash));
+        on_disks.into_iter().flatten().chain(objects.map(|object| (BUCKET, object.hash, object.stored))).collect()
+    }
+
     pub(super) fn survey(&self, host: usize) -> Survey {
-        let (mut survey, now, mut disk) = (Survey::default(), self.clock(host), self.hosts[host].disk.clone());
+        let (mut survey, now, mut disk) = (self.new_survey(host), self.clock(host), self.hosts[host].disk.clone());
         if self.mutant == Some(Mutant::TrustsDamagedFiles) {
             disk.values_mut().for_each(|file| file.is_damaged = false);
         }
@@ -303,7 +371,7 @@ impl World {
 
     /// The bucket as a host sees it; nothing if the host does not use it.
     fn survey_bucket(&self, host: usize) -> Survey {
-        let (mut survey, now) = (Survey::default(), self.clock(host));
+        let (mut survey, now) = (self.new_survey(host), self.clock(host));
         if self.hosts[host].has_bucket {
             let needed = uploads::needed(&self.hosts[host].rows, &[], now);
             survey.add_objects(&needed, self.bucket.iter().copied().collect(), self.grace(), now);
@@ -339,21 +407,24 @@ impl World {
 
     /// Deletes superseded objects, and begins a round of collection.
     pub(super) fn propose(&mut self, host: usize) {
-        let Survey { superseded, unused_objects: objects, .. } = self.survey_bucket(host);
+        let (mut disk, mut bucket) = (self.survey(host), self.survey_bucket(host));
+        let (files, in_bucket) = (self.released(host, &mut disk), self.released(host, &mut bucket));
+        let Survey { superseded, unused_objects: mut objects, .. } = bucket;
+        objects.retain(|hash, _| in_bucket.contains(hash));
         for older in superseded {
             let newer = self.newest(older.hash).filter(|_| self.mutant == Some(Mutant::KeepsOldestObject));
             self.bucket.remove(&newer.unwrap_or(older));
         }
-        let unused: Vec<_> = self.survey(host).unused.into_iter().chain(objects.keys().copied()).collect();
+        let unused = [&files[..], &in_bucket].concat();
         let proposal = plan::propose(&self.hosts[host].rows, &names(), &unused, self.clock(host));
-        self.hosts[host].round = Some(Round { proposal, objects, consents: BTreeMap::new(), is_second: false });
+        self.hosts[host].round = Some(Round { proposal, files, objects, consents: BTreeMap::new(), is_second: false });
         self.ask(host, host);
     }
 
     /// Gets the response of another host to a host's proposal.
     pub(super) fn ask(&mut self, host: usize, other: usize) {
         let Some(mut proposal) = self.hosts[host].round.as_ref().map(|round| round.proposal.clone()) else { return };
-        let (rows, now) = (&self.hosts[other].rows, self.clock(other));
+        let (rows, now) = (&self.hosts[other].rows, self.clock(other).min(self.measured));
         if self.mutant == Some(Mutant::IgnoresLag) {
             proposal.held = VersionVector::new();
         }
@@ -373,11 +444,11 @@ impl World {
 
     /// Ends a round, and returns the next one with what was agreed.
     fn tally(&mut self, host: usize) -> Option<Round> {
-        let Round { proposal, objects, consents, .. } = self.hosts[host].round.take()?;
+        let Round { proposal, files, objects, consents, .. } = self.hosts[host].round.take()?;
         let asked =
             if self.mutant == Some(Mutant::IgnoresSilentHosts) { consents.keys().copied().collect() } else { names() };
         let proposal = plan::agreed(&asked, proposal, &consents);
-        Some(Round { proposal, objects, consents: BTreeMap::new(), is_second: true })
+        Some(Round { proposal, files, objects, consents: BTreeMap::new(), is_second: true })
     }
 
     fn needs_second_round(&self, host: usize) -> bool {
@@ -401,7 +472,7 @@ impl World {
     /// Ends the second round, and deletes what was agreed.
     pub(super) fn finish(&mut self, host: usize) {
         assert!(!self.needs_second_round(host));
-        let Some(Round { proposal, objects, .. }) = self.tally(host) else { return };
+        let Some(Round { proposal, files, objects, .. }) = self.tally(host) else { return };
         for (hash, _) in proposal.files {
             if let Some(object) = objects.get(&hash) {
                 let is_by_hash = self.mutant == Some(Mutant::DeletesByHash);
@@ -410,7 +481,7 @@ impl World {
             }
             let is_old =
                 self.hosts[host].disk.get(&hash).is_some_and(|file| file.is_past(self.grace(), self.clock(host)));
-            if is_old || self.mutant == Some(Mutant::SkipsRecheck) {
+            if files.contains(&hash) && (is_old || self.mutant == Some(Mutant::SkipsRecheck)) {
                 self.hosts[host].disk.remove(&hash);
                 self.collected += 1;
             }
@@ -428,9 +499,15 @@ impl World {
     /// Gives a host an empty disk.
     pub(super) fn lose_disk(&mut self, host: usize) {
         let forgotten = (0..HOSTS).filter(|other| *other != host).map(|other| self.hosts[other].held()).collect();
+        self.lost_ledger = self.hosts[host].ledger.clone();
         self.hosts[host] = Host { has_bucket: self.hosts[host].has_bucket, forgotten, ..Host::empty() };
         self.begin(host, 2);
         self.forget_copies(host);
+    }
+
+    /// Does what `gaggle store accept` would do about the strays of a lost disk.
+    pub(super) fn accept_strays(&mut self) {
+        self.lost_ledger.0.iter().for_each(|(key, until)| self.hosts[0].ledger.raise(*key, *until));
     }
 
     /// Damages all files of a host, as its scrub then finds.

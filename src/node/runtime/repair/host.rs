@@ -70,7 +70,7 @@ pub(super) fn salvage(store: &Path, held: &VersionVector) -> Salvage {
 }
 
 /// What a store holds, if that can be read. Blocks.
-pub(super) fn held_by(store: &LmdbStore) -> Option<VersionVector> {
+pub(in crate::runtime) fn held_by(store: &LmdbStore) -> Option<VersionVector> {
     let mut held = None;
     store.read(&mut |rows| held = Some(commit::store_state(rows).vector)).ok().and(held)
 }
@@ -86,7 +86,7 @@ pub(in crate::runtime) fn is_writer(store: &LmdbStore) -> bool {
 #[derive(Clone)]
 pub(in crate::runtime) struct Repair {
     pub(super) me: ProcessId,
-    pub(super) place: Arc<HostPlace>,
+    pub(in crate::runtime) place: Arc<HostPlace>,
     pub(in crate::runtime) folder: DataFolder,
     pub(in crate::runtime) files: Files,
     pub(super) program: PathBuf,

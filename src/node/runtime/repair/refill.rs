@@ -5,6 +5,8 @@
 //! 3. **Row salvage.** The primary merges the requests that the new store still lacks from the damaged files' rows.
 //!
 //! Whether the refill and the salvage are finished is recorded on disk, so another process can continue after a crash.
+//!
+//! A host that has found no data at all goes through the first phase too.
 
 use std::io;
 use std::sync::Arc;
@@ -13,6 +15,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use super::host::{Repair, held_by, is_writer, salvage};
+use crate::files::suspicion::Sign;
 use crate::runtime::event::Event;
 use crate::store::{LmdbStore, SetAside, Store, carve_requests};
 use gaggle_base::id::VersionVector;
@@ -23,6 +26,8 @@ use gaggle_engine::service::commit::Write;
 use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::salvage::{Carved, Wanted};
 use gaggle_engine::wire::events::{self, EventKind};
+use gaggle_engine::wire::health::UNFILLED;
+use gaggle_net::LocalStatus;
 use gaggle_net::tasks::spawn_blocking;
 
 /// The pause between two steps.
@@ -45,11 +50,13 @@ impl Refiller {
     }
 
     async fn finish_all(&self) -> io::Result<()> {
+        self.wait_for_data().await?;
         let folder = self.repair.folder.clone();
         let all = spawn_blocking(move || folder.set_aside_stores()).await?;
         for aside in &all {
             self.refill(aside).await?;
         }
+        LocalStatus::get().remove_gauge(UNFILLED);
         if self.repair.folder.is_salvaging() {
             self.send(Upkeep::Salvaging).await;
         }
@@ -57,6 +64,29 @@ impl Refiller {
         futures_util::future::try_join_all(all.iter().map(|aside| self.salvage(aside))).await?;
         self.send(Upkeep::Refilled).await;
         Ok(())
+    }
+
+    /// Waits until an empty store has what a filled peer had, or is accepted. Raises the alarm while no such peer responds.
+    async fn wait_for_data(&self) -> io::Result<()> {
+        let (suspicion, mut target) = (self.repair.place.suspicion(), None);
+        let set_alarm = |alarm| LocalStatus::get().set_alarms("no data", Vec::from_iter(alarm));
+        loop {
+            let reader = suspicion.clone();
+            let Some(finding) = spawn_blocking(move || reader.open(Sign::NoData)).await? else { break };
+            let Some(held) = self.next_step().await? else { continue };
+            let peers = self.repair.files.peer_replicas().await;
+            let source = damage::first_source(&peers);
+            let found = || format!("{}, and it serves nobody while no other host supplies the data", finding.text);
+            set_alarm(source.is_none().then(|| suspicion.alarm(&found())));
+            // The first vector is the target, because a busy peer is always a little ahead.
+            target = source.map(|source| target.filter(|first| source.covers(first)).unwrap_or_else(|| source.clone()));
+            if target.as_ref().is_some_and(|target| held.covers(target)) {
+                break;
+            }
+        }
+        set_alarm(None);
+        // Also after an acceptance: a wrong clock or a lost event must not close the site again.
+        spawn_blocking(move || suspicion.set(Sign::NoData, None)).await?
     }
 
     async fn refill(&self, aside: &SetAside) -> io::Result<()> {
@@ -164,7 +194,7 @@ impl Refiller {
         let found = format!("{} had set its damaged store aside", self.repair.place.host);
         let done = format!("refilled it, and salvaged {salvaged} entries from {}", aside.name());
         tracing::info!("{found}: {done}");
-        gaggle_net::LocalStatus::get().record(events::Event::new(EventKind::Repair, found, done));
+        LocalStatus::get().record(events::Event::new(EventKind::Repair, found, done));
         on_disk(aside, SetAside::end_salvage).await?
     }
 

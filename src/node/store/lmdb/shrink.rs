@@ -18,7 +18,7 @@ use super::handle::LmdbStore;
 use super::packing::Packing;
 use super::read_ahead::ReadAhead;
 use super::trap::InStore;
-use crate::store::damage::SUBFOLDER;
+use crate::store::damage::{DataFolder, SUBFOLDER};
 use crate::store::interface::{OpenError, disk_bytes};
 use crate::store::scrub::Scrub;
 use gaggle_base::limits;
@@ -86,6 +86,7 @@ fn replace(folder: &Path, identity: &StoreIdentity, taken_max: u64) -> Result<()
     copy(&old, &new)?;
     Scrub::load(&folder.join(SUBFOLDER)).save(&draft.join(SUBFOLDER))?;
     drop((old, new));
+    DataFolder(folder.to_owned()).copy_notes(&DataFolder(draft.clone()))?;
     renameat_with(CWD, draft.join(SUBFOLDER), CWD, folder.join(SUBFOLDER), RenameFlags::EXCHANGE)?;
     Ok(File::open(folder)?.sync_all()?)
 }

@@ -9,7 +9,7 @@ use super::show::{self, invalid};
 use crate::context::{Context, TopologyFile};
 use crate::failure::Failure;
 use crate::folder_owner::FolderOwner;
-use crate::input;
+use crate::input::{self, can_ask};
 use crate::output::Output;
 use crate::runner::{as_operator, interruptible, on_one_thread};
 use gaggle_base::convert::{path, text};
@@ -73,10 +73,6 @@ fn read_value(key: &Key, name: &str, typed: &str) -> io::Result<String> {
     }
 }
 
-fn can_ask(output: Output) -> bool {
-    stdin().is_terminal() && !output.is_json()
-}
-
 impl ChangeOptions {
     /// Validates the changes, asks if they cost data, and stores them.
     pub(super) fn apply(&self, context: &Context, changes: &[Change]) -> Result<(), Failure> {
@@ -125,13 +121,6 @@ impl ChangeOptions {
             output.notice("warning", &warning);
             return Ok(());
         }
-        if can_ask(output) {
-            output.notice("warning", &format!("{warning}. Continue? [y/N]"));
-            let reply = input::lines().recv().await.and_then(|line| line.text.ok()).unwrap_or_default();
-            if matches!(reply.trim().to_ascii_lowercase().as_str(), "y" | "yes") {
-                return Ok(());
-            }
-        }
-        Err(Failure::usage(warning).hint("nothing was changed; to confirm, add --yes"))
+        input::confirm(output, warning).await
     }
 }

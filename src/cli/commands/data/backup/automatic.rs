@@ -33,6 +33,7 @@ const BUSY_PAUSE: Duration = Duration::from_millis(250);
 /// Run the automatic backup now, on this machine
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  gaggle backup now")]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(super) struct Now {
     /// The host to read [default: the first on this machine]
     #[arg(long, value_name = "NAME")]
@@ -40,6 +41,9 @@ pub(super) struct Now {
     /// Back up only if one is due, and the host runs. The scheduler passes this to its child process
     #[arg(long, hide = true)]
     scheduled: bool,
+    /// Only compare the backups with the host's store, for the scheduler
+    #[arg(long, hide = true)]
+    compare: bool,
 }
 
 /// List the automatic backups
@@ -152,6 +156,10 @@ impl Now {
         coverage: &Coverage,
         cancel: &CancellationToken,
     ) -> Result<(), Failure> {
+        if self.compare {
+            let is_decided = backups::compare_series(file, host, founder(file)?, coverage)?;
+            return print_skipped(output, if is_decided { "compared" } else { POSTPONED });
+        }
         let job = loop {
             match Job::try_new(file, host, founder(file)?)? {
                 Some(job) => break job,
