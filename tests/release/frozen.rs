@@ -71,6 +71,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("site-822c9c7a.txt", "dc1f90e6e6f5aad93e3ee492680b46a7785f60efd3bd9daa0c38682e03b9ac85"),
     ("responses-2a59f548.txt", "ed83029af9742cbdb1d525f970d5fde057e3420a2dafabd20916f6d7dfebd918"),
     ("responses-822c9c7a.txt", "f736071d9fb5221ceae175925ce8b9fa22a0f94e1d7300543eb0f3bd4ae9ad85"),
+    ("wire-15-deletion.txt", "ba54b682949d757ec2948e96673273b0563b56bbb6b16dcd822169926b759bc1"),
 ];
 
 #[test]

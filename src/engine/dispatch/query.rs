@@ -196,6 +196,7 @@ pub(crate) fn read_record(
 ) -> Result<Value, Refusal> {
     Ok(match (collection, key) {
         (Collection::Password, _) => devices::password(view.rows, user).map_or(Value::Off, Value::Text),
+        (Collection::AutoDelete, _) => invites::credential(view.rows, user, collection),
         (Collection::Upload, RecordKey::Id(id)) => uploads::redraft::upload(view, user, MediaId(*id)),
         (_, _) => view.value(user, collection, &key.clone().try_map(|name| names::resolve(view.rows, &name))?),
     })

@@ -40,10 +40,11 @@ async fn an_applicant_waits_confirms_an_address_and_later_blocks_sign_ups() {
     bob.wait_for_text("Password resets go to bob@example.org");
 
     bob.click("[data-action=auto-delete]");
-    bob.wait_for("dialog [name=days]");
+    bob.wait_for_text("Posts that this would delete today: 0.");
     bob.check_accessibility("entrance-auto-delete");
     bob.click("dialog [data-action=confirm]");
     bob.wait_for_text("Age in days: 14");
+    bob.wait_for_text("Nothing is deleted before");
 
     single.gaggle(&["admin", "grant", "bob", "--json"], b"").await.json();
     bob.open(&format!("{gateway}/admin/sign-up-blocks"));

@@ -33,6 +33,7 @@ async fn a_follower_elsewhere_gets_the_delete_of_an_old_post() {
         browser.log_in("ann", PASSWORD, "").ok();
         let mut policy = browser.get("/api/gaggle/auto_delete").ok();
         (policy["days"], policy["now"]) = (json!(1), json!(jiff::Timestamp::now().as_second() + LATER));
+        policy["current_password"] = PASSWORD.into();
         clock::set(&file, LATER);
         eventually("the new date", || {
             (browser.send("PUT", "/api/gaggle/auto_delete", &policy).status == 200).then_some(())

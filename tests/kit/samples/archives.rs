@@ -11,7 +11,7 @@ use zip::write::SimpleFileOptions;
 use super::media::jpeg;
 
 pub const ACTOR: &str = "https://old.example/users/ann";
-const PUBLIC: &str = "https://www.w3.org/ns/activitystreams#Public";
+pub const PUBLIC: &str = "https://www.w3.org/ns/activitystreams#Public";
 
 pub type Files = Vec<(&'static str, Vec<u8>)>;
 
@@ -35,7 +35,8 @@ pub fn tar_gz(files: &Files, extra: u64) -> Vec<u8> {
     tar.into_inner().unwrap().finish().unwrap()
 }
 
-fn create(number: u32, to: &str, content: &str, more: &Value) -> Value {
+/// A post of the first nine days of March 2019, with further properties.
+pub fn create(number: u32, to: &str, content: &str, more: &Value) -> Value {
     let mut note = json!({
         "id": format!("{ACTOR}/statuses/{number}"), "type": "Note", "published": format!("2019-03-0{number}T10:00:00Z"),
         "attributedTo": ACTOR, "to": [to], "cc": [], "content": format!("<p>{content}</p>"), "summary": null,

@@ -44,7 +44,7 @@ pub(crate) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
     invite(rows, user).map_or(Hlc::ZERO, |(at, _)| at.hlc)
 }
 
-/// The value of an account's password, two-factor secret or e-mail address, unless a lockout has revoked it.
+/// The value of an account's password, or of another setting that a thief could abuse, unless a lockout has revoked it.
 pub(crate) fn credential(rows: &dyn Rows, user: UserId, collection: Collection) -> Value {
     let last = records::last(rows, user, collection, &RecordKey::Own);
     last.filter(|(at, _)| at.hlc > last_lockout(rows, user)).map_or(Value::Off, |(_, row)| row.record.value)

@@ -1,28 +1,31 @@
 //! Selects the posts that an account's [`Policy`] deletes. A job then sends ordinary deletes, which federate as usual.
 
+mod exceptions;
 #[cfg(test)]
 mod tests;
 
 use crate::replica::keys;
 use crate::replica::rows::{self, Table, Walk};
+use crate::social::auth::invites;
 use crate::social::declaration::prelude::*;
 use crate::social::tables::calendar;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
-use crate::social::tables::records::{self, RecordRow};
+use crate::social::tables::records::RecordRow;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
 use crate::social::{dates, moderation};
+use exceptions::WholePost;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::payload::{Kind, Payload};
-use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::QueryResponse;
-use gaggle_protocol::model::users::auto_delete::{AutoDeleteQuery, Exception, Expired, Policy};
+use gaggle_protocol::model::users::auto_delete::{AutoDeleteQuery, Expired, Policy};
 
 /// The most posts, or accounts, that one query covers.
 const SCAN_MAX: usize = 1_000;
@@ -45,13 +48,14 @@ fn admit(_: Context<'_>, record: &Record) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The job that an entry causes: when a policy is saved, and whenever its clock enters another day.
+/// The job that an entry causes: when a policy is saved, when its delay ends, and whenever its clock enters another day.
 pub(crate) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
     let Payload::Record(Record { collection, key, value, .. }) = &entry.payload else { return None };
-    let day = |value: &Value| value.get::<Wall>().map(|time| time.0 / micros(DAY));
     let user = match (collection, key) {
         (Collection::AutoDelete, _) if *value != Value::Off => entry.user,
         (Collection::AutoDeleteClock, &RecordKey::Id(user)) => {
+            let (policy, _) = policy(view, user)?;
+            let day = |value: &Value| value.get::<Wall>().map(|time| (time.0 / micros(DAY), policy.waits_until(time)));
             let before = view.record_before(entry.user, *collection, key, Some(entry.timestamp()));
             (before.and_then(|(_, row)| day(&row.record.value)) != day(value)).then_some(user)?
         }
@@ -68,17 +72,21 @@ pub(crate) fn read(view: View<'_>, caller: UserId, query: &AutoDeleteQuery) -> R
     Ok(QueryResponse::Value(match *query {
         AutoDeleteQuery::Clocks(after) => Value::of(&clocks(view.unbounded(), after)),
         AutoDeleteQuery::Expired(user, from, now) => Value::of(&expired(view.unbounded(), user, from, now)),
+        AutoDeleteQuery::Preview(user, from, ref policy) => {
+            Value::of(&select(view.unbounded(), user, from, policy, policy.saved))
+        }
     }))
 }
 
-/// An account's policy, and the time of its clock. Saving a policy restarts the clock.
+/// An account's policy, and the time of its clock. Saving a policy restarts the clock, and a lockout ends it.
 fn policy(view: View<'_>, user: UserId) -> Option<(Policy, Wall)> {
     moderation::check_not_deleted(view.rows, user).ok()?;
-    let (saved, row) = view.record(user, Collection::AutoDelete, &RecordKey::Own)?;
-    let policy: Policy = row.record.value.get()?;
+    let (saved, _) = view.record(user, Collection::AutoDelete, &RecordKey::Own)?;
+    let policy: Policy = invites::credential(view.rows, user, Collection::AutoDelete).get()?;
     let tick = view.record(operator_id(), Collection::AutoDeleteClock, &RecordKey::Id(user));
-    let time = tick.filter(|(at, _)| *at > saved).and_then(|(_, row)| row.record.value.get()).unwrap_or(policy.saved);
-    Some((policy, time))
+    let time = tick.filter(|(at, _)| *at > saved).and_then(|(_, row)| row.record.value.get()).unwrap_or(Wall(0));
+    let start = policy.delay.map_or(policy.saved, |delay| delay.saved);
+    Some((policy, time.max(start)))
 }
 
 fn clocks(view: View<'_>, after: Option<UserId>) -> Vec<(UserId, Wall)> {
@@ -93,53 +101,37 @@ fn clocks(view: View<'_>, after: Option<UserId>) -> Vec<(UserId, Wall)> {
 }
 
 fn expired(view: View<'_>, user: UserId, from: Hlc, now: Wall) -> Expired {
-    let mut found = Expired::default();
-    let policy = policy(view, user).filter(|_| !moderation::is_suspended(view.rows, user));
-    let Some((policy, time)) = policy else { return found };
-    let cutoff = Wall(time.min(now).0.saturating_sub(micros(DAY).saturating_mul(policy.days.into())));
+    let Some((policy, time)) = policy(view, user) else { return Expired::default() };
+    if policy.waits_until(time.min(now)).is_some() || moderation::is_suspended(view.rows, user) {
+        return Expired::default();
+    }
+    select(view, user, from, &policy, time.min(now))
+}
+
+/// What a policy removes at the time `now`, among the next posts and boosts.
+fn select(view: View<'_>, user: UserId, from: Hlc, policy: &Policy, now: Wall) -> Expired {
+    let cutoff = Wall(now.0.saturating_sub(micros(DAY).saturating_mul(policy.days.into())));
     let (viewer, mut calendar) = (Viewer::new(view, user, Scope::All), calendar::load(view.rows));
     // A clock that was behind has made posts look old.
     calendar.0.retain(|correction| correction.is_retroactive);
-    let items = Merged::rising(view, &[Source::all(Topic::By(user))], from);
-    for (scanned, item) in items.take_while(|item| calendar.date(item.timestamp.hlc) < cutoff).enumerate() {
-        if scanned == SCAN_MAX || found.posts.len() + found.boosts.len() == limits::COMMAND_ITEMS_MAX {
+    let mut items = Merged::rising(view, &[Source::all(Topic::By(user))], from).peekable();
+    let (mut found, mut scanned) = (Expired::default(), 0);
+    while let Some(item) = items.next_if(|item| calendar.date(item.timestamp.hlc) < cutoff) {
+        if scanned >= SCAN_MAX || found.posts.len() + found.boosts.len() >= limits::COMMAND_ITEMS_MAX {
             found.next = Some(item.timestamp.hlc);
             break;
         }
-        match item.kind == Kind::Post {
-            true => found.posts.extend(unless_kept(&viewer, &policy, &item)),
-            false => found.boosts.extend(current_boost(view, &item)),
+        scanned += 1;
+        if item.kind != Kind::Post {
+            found.boosts.extend(current_boost(view, &item));
+        } else if let Some(mut post) = WholePost::starting_at(&viewer, &item) {
+            while items.next_if(|next| post.try_add(&viewer, next)).is_some() {
+                scanned += 1;
+            }
+            found.posts.extend(post.unless_kept(view, policy));
         }
     }
     found
-}
-
-/// The post of an item, unless an exception applies to it.
-fn unless_kept(viewer: &Viewer<'_>, policy: &Policy, item: &Item) -> Option<PostId> {
-    let (view, post) = (viewer.view, viewer.peek(item)?);
-    let id = PostId { author: item.user, request: item.cause(view.rows)?.request };
-    let has = |collection| view.is_on(item.user, collection, &RecordKey::Post(id.clone()));
-    let applies = |exception: &Exception| match exception {
-        Exception::Direct => post.visibility() == Visibility::Direct,
-        Exception::Pinned => has(Collection::Pin),
-        Exception::Liked => has(Collection::Like),
-        Exception::Bookmarked => has(Collection::Bookmark),
-        Exception::Polls => post.details.poll.is_some(),
-        Exception::Media => post.details.attachments.as_ref().is_some_and(|all| !all.is_empty()),
-    };
-    // Unlike in the post's counts, suspended accounts are included: a mistaken block of a server must not delete posts.
-    let reaches = |collection, min: u32| {
-        let mut count = 0;
-        records::each_owner(view.rows, collection, &RecordKey::Post(id.clone()), &mut |_| {
-            count += 1;
-            if count < min { Walk::On } else { Walk::Stop }
-        });
-        count >= min
-    };
-    let is_kept = policy.keep.iter().any(applies)
-        || policy.min_likes.is_some_and(|min| reaches(Collection::Like, min))
-        || policy.min_boosts.is_some_and(|min| reaches(Collection::Boost, min));
-    (!is_kept).then_some(id)
 }
 
 /// The post that an item boosts, unless the boost was undone or repeated since.

@@ -1,6 +1,7 @@
 //! What a policy selects, and that only its own clock makes posts old.
 
-use super::{clocks, expired};
+use super::{clocks, expired, job, policy};
+use crate::replica::log;
 use crate::service::commit::Write;
 use crate::service::testing::club::{ANN, BOB, club, mark, new_post};
 use crate::service::testing::host::{Host, user};
@@ -17,7 +18,7 @@ use gaggle_protocol::model::users::auto_delete::{Expired, Policy};
 fn with_policy() -> Host {
     let mut host = club();
     host.write(Write::RaiseVersion(limits::VERSION_14));
-    let policy = Policy { days: 7, keep: Vec::new(), min_likes: None, min_boosts: None, saved: host.wall };
+    let policy = Policy { days: 7, keep: Vec::new(), min_likes: None, min_boosts: None, saved: host.wall, delay: None };
     host.run(ANN, Operation::set_own(Collection::AutoDelete, Value::of(&policy)));
     host
 }
@@ -60,4 +61,23 @@ fn a_boost_ages_from_when_it_was_last_made() {
     let now = host.wall;
     tick(&mut host, now);
     assert_eq!(select(&host, now), Expired { boosts: vec![old], ..Expired::default() });
+}
+
+#[test]
+fn a_delayed_policy_causes_a_job_and_deletes_once_its_own_clock_has_passed_the_delay() {
+    let mut host = with_policy();
+    let post = host.publish(ANN, new_post(Visibility::Public, "hello"));
+    host.wall.0 += 8 * micros(DAY);
+    let (earlier, _) = policy(View::of_all(&host.rows), user(ANN)).unwrap();
+    let (until, never) = (Wall(host.wall.0 + micros(DAY) + 1_000), Wall(u64::MAX));
+    let delayed = Policy { saved: host.wall, ..earlier }.delayed(until);
+    host.run(ANN, Operation::set_own(Collection::AutoDelete, Value::of(&delayed)));
+    tick(&mut host, Wall(until.0 - 2));
+    let mut at = |time| {
+        tick(&mut host, Wall(time));
+        let state = host.store_state();
+        let entry = log::find(&host.rows, &state.vector, state.hlc).unwrap();
+        (job(View::of_all(&host.rows), &entry).is_some(), select(&host, never).posts)
+    };
+    assert_eq!([at(until.0 - 1), at(until.0)], [(false, vec![]), (true, vec![post])]);
 }

@@ -18,7 +18,7 @@ fn the_entrance_has_its_golden_bytes() {
     let block =
         IpBlock { range, severity: IpSeverity::NoAccess, comment: "a".into(), created: now, expires: Some(now) };
     let keep = vec![Direct, Pinned, Liked, Bookmarked, Polls, Media];
-    let policy = Policy { days: 14, keep, min_likes: Some(1), min_boosts: Some(2), saved: now };
+    let policy = Policy { days: 14, keep, min_likes: Some(1), min_boosts: Some(2), saved: now, delay: None };
     let samples = [
         ("SignUpAddress", Value::of(&IpAddr::from([192, 0, 2, 1]))),
         ("Applicant", Value::of(&Applicant { user, password: UserId([8; 16]) })),

@@ -1,13 +1,34 @@
 //! Golden bytes of version 15.
 
-use super::{check, sample, user};
+use super::{check, sample, user, vector};
+use crate::replica::cutoff;
+use crate::wire::files::{FileRequest, FileResponse, Replica};
+use gaggle_base::id::RequestId;
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::media::files::FileHash;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
+use gaggle_protocol::model::users::auto_delete::{AutoDeleteQuery, Policy};
 
 #[test]
 fn locks_have_their_golden_bytes() {
     let query = Query::Standing(StandingQuery::Locked(vec![user()]));
     check("wire-15.txt", vec![sample("Collection", Collection::SuspensionLock), sample("Query", Value::of(&query))]);
+}
+
+#[test]
+fn the_guards_against_deletion_have_their_golden_bytes() {
+    let policy = Policy { days: 14, keep: Vec::new(), min_likes: None, min_boosts: None, saved: Wall(1), delay: None };
+    let replica = Replica { held: vector(), is_intact: true, is_unfilled: Some(true) };
+    let samples = vec![
+        sample("AutoDelete", Value::of(&policy.clone().delayed(Wall(2)))),
+        sample("Query", Value::of(&Query::AutoDelete(AutoDeleteQuery::Preview(user(), Hlc(3), policy)))),
+        sample("FileRequest.Known", Value::of(&FileRequest::Known(vec![FileHash([4; 32])]))),
+        sample("FileResponse.Known", Value::of(&FileResponse::Known(vec![None, Some(Wall(5))]))),
+        sample("FileResponse.Replica", Value::of(&FileResponse::Replica(replica))),
+        sample("FinalCutoff", RequestId::from(cutoff::final_id(Wall(6_000)))),
+    ];
+    check("wire-15-deletion.txt", samples);
 }

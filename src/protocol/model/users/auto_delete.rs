@@ -1,18 +1,13 @@
 //! The automatic deletion of an account's old posts.
 //!
 //! A delete is final, so posts do not age by the wall clock alone. Each policy has a clock of its own. It starts at a time
-//! on which the user's device and the cluster agree, and [advances](advance) by what gateways measure on a monotonic clock.
-
-use std::time::Duration;
+//! on which the user's device and the cluster agree, and [advances](gaggle_base::steady::advance) as the steady clock does.
 
 use minicbor::{Decode, Encode};
 
 use crate::model::posts::post::PostId;
 use gaggle_base::id::UserId;
-use gaggle_base::time::{Hlc, Wall, micros};
-
-/// A policy's clock may gain one part in so many, to catch up after the site was down.
-const CATCH_UP: u32 = 10;
+use gaggle_base::time::{Hlc, Wall};
 
 /// Which of an account's posts are deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -32,6 +27,44 @@ pub struct Policy {
     /// The time at which its clock starts.
     #[n(4)]
     pub saved: Wall,
+    /// Set if it does not apply at once. Since version 15.
+    #[n(5)]
+    pub delay: Option<Delay>,
+}
+
+/// The time in which a user can still take a policy back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Delay {
+    /// Replaces the policy's `saved`. That is zero, so that an older host, which ignores the delay, finds no post old.
+    #[n(0)]
+    pub saved: Wall,
+    /// Nothing is deleted until the policy's clock shows this time.
+    #[n(1)]
+    pub until: Wall,
+}
+
+impl Policy {
+    /// The same policy, deleting nothing before a time.
+    #[must_use]
+    pub fn delayed(self, until: Wall) -> Self {
+        Self { saved: Wall(0), delay: Some(Delay { saved: self.saved, until }), ..self }
+    }
+
+    /// When it begins to delete, if that is after `now`.
+    pub fn waits_until(&self, now: Wall) -> Option<Wall> {
+        self.delay.map(|delay| delay.until).filter(|until| now < *until)
+    }
+
+    /// Whether it may delete a post that another policy keeps.
+    pub fn is_wider_than(&self, other: &Self) -> bool {
+        let needs_more =
+            |own: Option<u32>, other: Option<u32>| other.is_some_and(|other| own.is_none_or(|own| own > other));
+        self.days < other.days
+            || other.keep.iter().any(|exception| !self.keep.contains(exception))
+            || needs_more(self.min_likes, other.min_likes)
+            || needs_more(self.min_boosts, other.min_boosts)
+    }
 }
 
 /// A kind of post that stays.
@@ -76,22 +109,6 @@ pub enum AutoDeleteQuery {
     Clocks(#[n(0)] Option<UserId>),
     #[n(1)]
     Expired(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Wall),
-}
-
-/// A policy's clock after `elapsed` has really passed. It follows the wall clock `now`, but never jumps or goes back.
-pub fn advance(clock: Wall, elapsed: Duration, now: Wall) -> Wall {
-    now.clamp(clock, Wall(clock.0.saturating_add(micros(elapsed + elapsed / CATCH_UP))))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_clock_follows_the_wall_clock_only_as_fast_as_time_passes() {
-        let at = |minutes| Wall(micros(Duration::from_mins(minutes)));
-        for (now, expected) in [(160, 160), (165, 165), (167, 166), (500_000, 166), (1, 100)] {
-            assert_eq!(advance(at(100), Duration::from_hours(1), at(now)), at(expected), "{now}");
-        }
-    }
+    #[n(2)]
+    Preview(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Policy),
 }
