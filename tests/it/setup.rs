@@ -1,6 +1,7 @@
 //! Machines that `gaggle init` and `gaggle host` set up. Each has its own home folder and loopback address.
 
 mod backups;
+mod mishaps;
 mod package;
 mod restarts;
 mod services;
@@ -61,8 +62,12 @@ impl Machine {
         self.gaggle(&format!("init --token {token} --address {}", self.address)).await
     }
 
+    fn launch(&self, wrapper: &[String]) -> Up {
+        Up::start(wrapper, &self.path("topology.toml"), &[], self.home.path().join("up.log"))
+    }
+
     fn up(&self) -> Up {
-        let up = Up::start(&[], &self.path("topology.toml"), &[], self.home.path().join("up.log"));
+        let up = self.launch(&[]);
         up.wait_ready(PATIENCE);
         up
     }

@@ -39,7 +39,7 @@ async fn a_server_learns_only_its_own_approved_followers() {
 }
 
 /// Delivers a post of an account whose header has the digest of these followers, and this URL of their list.
-fn claim(peer: &Peer, name: &str, followers: &[&App], list: &Value) {
+pub(crate) fn claim(peer: &Peer, name: &str, followers: &[&App], list: &Value) {
     let digest = Digest::of(followers.iter().map(|user| text(&uri(user))));
     let summary =
         Summary { collection: peer.url(&format!("{name}/followers")), url: text(&list["id"]).parse().unwrap(), digest };
@@ -47,7 +47,7 @@ fn claim(peer: &Peer, name: &str, followers: &[&App], list: &Value) {
     peer.deliver_with(name, create, Some((HEADER, summary.to_string())));
 }
 
-fn page(peer: &Peer, at: &str, followers: &[&App], more: Value) -> Value {
+pub(crate) fn page(peer: &Peer, at: &str, followers: &[&App], more: Value) -> Value {
     let items = Vec::from_iter(followers.iter().map(|user| uri(user)));
     peer.put(with(json!({"id": peer.url(at), "type": "OrderedCollectionPage", "orderedItems": items}), more))
 }

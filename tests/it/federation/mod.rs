@@ -8,12 +8,12 @@ mod content;
 mod conversations;
 mod drill;
 mod everyday;
-mod followers;
+pub(crate) mod followers;
 mod identity;
 mod media;
 mod moves;
 mod outages;
-mod peer;
+pub(crate) mod peer;
 mod recovery;
 mod sending;
 mod severed;
@@ -30,7 +30,7 @@ use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{App, LOOK, PATIENCE};
 
 /// The tables that let a site federate on loopback. Further keys continue `[federation]`.
-const FEDERATING: &str =
+pub(crate) const FEDERATING: &str =
     "[outbound]\nallow_private = true\nlink_previews = true\n[federation]\nenabled = true\nallow_http = true\n";
 
 /// Starts a site of one process, with `more` after [`FEDERATING`] in its topology.
@@ -46,7 +46,7 @@ pub(crate) fn user(site: &Single, name: &str) -> App {
 }
 
 /// Registers a user, and waits until the site has generated its key, which takes long on a busy machine.
-fn user_at(gateway: String, name: &str) -> App {
+pub(crate) fn user_at(gateway: String, name: &str) -> App {
     let user = App::register(vec![gateway], name);
     until(200, || fetch_status(&user, &json!(format!("http://{}/actor", user.gateways[0]))));
     user
@@ -121,6 +121,6 @@ pub(crate) fn notifications(user: &App) -> Vec<String> {
 }
 
 /// The status of an unsigned request for an ActivityPub document.
-fn fetch_status(user: &App, uri: &Value) -> u16 {
+pub(crate) fn fetch_status(user: &App, uri: &Value) -> u16 {
     user.agent.get(text(uri)).header("accept", "application/activity+json").call().unwrap().status().as_u16()
 }

@@ -39,7 +39,7 @@ struct State {
     headers: BTreeMap<String, HeaderMap>,
 }
 
-pub(super) struct Peer {
+pub(crate) struct Peer {
     pub(super) domain: String,
     /// An anonymous client of the site under test.
     site: App,
@@ -55,7 +55,7 @@ pub(super) fn with(mut object: Value, more: Value) -> Value {
 }
 
 /// The URI of a local user.
-pub(super) fn uri(user: &App) -> Value {
+pub(crate) fn uri(user: &App) -> Value {
     user.get("/api/v1/accounts/verify_credentials")["uri"].clone()
 }
 
@@ -65,7 +65,7 @@ pub(super) fn copy(user: &App, note: &Value) -> Value {
 }
 
 /// The API's path of a status, with an ending.
-pub(super) fn path(status: &Value, end: &str) -> String {
+pub(crate) fn path(status: &Value, end: &str) -> String {
     format!("/api/v1/statuses/{}{end}", text(&status["id"]))
 }
 
@@ -103,7 +103,7 @@ async fn respond(
 }
 
 impl Peer {
-    pub(super) async fn start(gateway: String) -> Self {
+    pub(crate) async fn start(gateway: String) -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (domain, state, mut server) =
             (listener.local_addr().unwrap().to_string(), Arc::<Mutex<State>>::default(), JoinSet::new());
@@ -114,7 +114,7 @@ impl Peer {
         Self { domain, site: App::at(vec![gateway], ""), state, ids: AtomicU32::new(0), _server: server }
     }
 
-    pub(super) fn url(&self, path: &str) -> String {
+    pub(crate) fn url(&self, path: &str) -> String {
         format!("http://{}/{path}", self.domain)
     }
 
@@ -158,7 +158,7 @@ impl Peer {
         );
     }
 
-    pub(super) fn actor(&self, name: &str, more: Value) -> Value {
+    pub(crate) fn actor(&self, name: &str, more: Value) -> Value {
         let id = self.url(name);
         self.finger(&self.handle(name), &self.handle(name), name);
         let actor = json!({
@@ -179,13 +179,13 @@ impl Peer {
     }
 
     /// Serves and delivers a public post.
-    pub(super) fn create(&self, name: &str, words: &str, more: Value) -> Value {
+    pub(crate) fn create(&self, name: &str, words: &str, more: Value) -> Value {
         let note = self.note(name, words, more);
         self.act(name, "Create", &note);
         note
     }
 
-    pub(super) fn act(&self, name: &str, kind: &str, object: &Value) -> Value {
+    pub(crate) fn act(&self, name: &str, kind: &str, object: &Value) -> Value {
         self.deliver(name, json!({"type": kind, "object": object}))
     }
 
@@ -217,7 +217,7 @@ impl Peer {
 
     /// Waits for an activity of this type, and removes it from the inbox with all earlier ones.
     #[track_caller]
-    pub(super) fn take(&self, kind: &str) -> Value {
+    pub(crate) fn take(&self, kind: &str) -> Value {
         let position = || self.state.lock().unwrap().inbox.iter().position(|activity| activity["type"] == kind);
         until(Some(kind), || position().map(|_| kind));
         let at = position().unwrap();
@@ -225,7 +225,7 @@ impl Peer {
     }
 
     /// The types of the activities in the inbox, the oldest first.
-    pub(super) fn received(&self) -> Vec<String> {
+    pub(crate) fn received(&self) -> Vec<String> {
         self.state.lock().unwrap().inbox.iter().map(|activity| text(&activity["type"])).collect()
     }
 
@@ -235,7 +235,7 @@ impl Peer {
     }
 
     /// A document of the site, fetched with an account's signature.
-    pub(super) fn fetch_as(&self, name: &str, url: &str) -> Value {
+    pub(crate) fn fetch_as(&self, name: &str, url: &str) -> Value {
         let now = jiff::Timestamp::now().as_second().unsigned_abs();
         let headers = sign(&KEY, &self.url(&format!("{name}#key")), "GET", &url.parse().unwrap(), None, now);
         let request = self.site.agent.get(url).header("accept", "application/activity+json");
@@ -251,7 +251,7 @@ impl Peer {
     }
 
     /// Makes a user follow an account, and returns that account's id in the API.
-    pub(super) fn followed_by(&self, name: &str, user: &App) -> String {
+    pub(crate) fn followed_by(&self, name: &str, user: &App) -> String {
         let id = id_of(user, &self.handle(name));
         let response = send(user, &format!("accounts/{id}/follow"), json!({}));
         assert_eq!([&response["following"], &response["requested"]], [true, false]);

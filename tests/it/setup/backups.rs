@@ -24,7 +24,7 @@ const OPEN: &str = "[people]\nregistration = 'open'\n";
 
 impl Machine {
     /// Creates a cluster with more settings.
-    async fn found_with(&self, ports: &Ports, settings: &str) {
+    pub(super) async fn found_with(&self, ports: &Ports, settings: &str) {
         self.found(ports).await;
         let (path, more) = (self.path("topology.toml"), format!("{OPEN}{settings}\n[web]"));
         fs::write(&path, fs::read_to_string(&path).unwrap().replacen("[web]", &more, 1)).unwrap();
@@ -34,7 +34,7 @@ impl Machine {
         self.gaggle(&format!("init --address {} --port {} --restore {from}", self.address, ports.get(1))).await
     }
 
-    async fn cannot_restore(&self, ports: &Ports, from: &str, status: i32, reason: &str) {
+    pub(super) async fn cannot_restore(&self, ports: &Ports, from: &str, status: i32, reason: &str) {
         assert_fails(&self.restore(ports, from).await, status, reason);
         assert!(!self.path("").exists(), "{reason}");
     }
@@ -44,7 +44,7 @@ impl Machine {
         let deadline = Instant::now() + PATIENCE * 2;
         loop {
             let ended = self.gaggle(command).await;
-            if ended.out.contains(wanted) {
+            if ended.out.contains(wanted) || ended.err.contains(wanted) {
                 return;
             }
             assert!(Instant::now() < deadline, "no {wanted}: {ended:?}");
@@ -54,7 +54,7 @@ impl Machine {
 }
 
 /// The files below a folder whose names end like this, in order.
-fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
+pub(super) fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let mut found: Vec<_> =
         entries.flat_map(|path| if path.is_dir() { files(&path, "") } else { vec![path] }).collect();
@@ -84,13 +84,13 @@ fn register(ports: &Ports, name: &str) -> App {
 }
 
 /// Returns the post's path in the API.
-fn post_picture(app: &App, width: u32) -> String {
+pub(super) fn post_picture(app: &App, width: u32) -> String {
     let media = upload(app, &samples::jpeg((width, 40), 1, None));
     let post = app.call("POST", "/api/v1/statuses", "", &json!({"status": "confidential", "media_ids": [media["id"]]}));
     format!("/api/v1/statuses/{}", text(&post["id"]))
 }
 
-fn picture(app: &App, post: &str) -> Vec<u8> {
+pub(super) fn picture(app: &App, post: &str) -> Vec<u8> {
     download(&app.get(post)["media_attachments"][0]["url"])
 }
 

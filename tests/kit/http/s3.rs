@@ -17,13 +17,18 @@ const SKEW_SECONDS_MAX: u64 = 15 * 60;
 
 /// Serves `/bucket` in `us-east-1` to the key `id` with the secret `right`. The first `failures` uploads get 503.
 pub fn bucket(failures: usize) -> axum::Router {
-    let bucket = Arc::new(Mutex::new(Bucket { objects: BTreeMap::new(), uploads: 0, failures }));
+    serve(Arc::new(Mutex::new(Bucket { failures, ..Bucket::default() })))
+}
+
+/// [`bucket`], for a test that inspects or changes the objects.
+pub fn serve(bucket: Arc<Mutex<Bucket>>) -> axum::Router {
     axum::Router::new()
         .fallback(move |head: Parts, body: Bytes| std::future::ready(bucket.lock().unwrap().respond(&head, body)))
 }
 
-struct Bucket {
-    objects: BTreeMap<String, Bytes>,
+#[derive(Debug, Clone, Default)]
+pub struct Bucket {
+    pub objects: BTreeMap<String, Bytes>,
     uploads: usize,
     failures: usize,
 }
