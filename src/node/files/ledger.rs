@@ -7,10 +7,11 @@
 //! A record has the first eight bytes of a hash and a time, both big-endian.
 
 use std::collections::BTreeSet;
-use std::fs::File;
+use std::fs::{File, TryLockError};
 use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::plan::{KnownFiles, LEDGER_RENEWAL};
 use crate::store::DataFolder;
@@ -40,6 +41,17 @@ fn decode(mut file: &File, is_wanted: impl Fn(u64, Wall) -> bool) -> io::Result<
     Ok(known)
 }
 
+/// Waits for the lock for a second. A stopped process may hold it, and uploads must continue.
+fn lock(file: &File) -> io::Result<()> {
+    for _ in 0..200 {
+        match file.try_lock() {
+            Err(TryLockError::WouldBlock) => std::thread::sleep(Duration::from_millis(5)),
+            result => return Ok(result?),
+        }
+    }
+    Err(io::ErrorKind::TimedOut.into())
+}
+
 impl Ledger {
     pub(super) fn new(host_folder: &Path) -> Self {
         Self(DataFolder(host_folder.to_owned()).note("media-ledger"))
@@ -49,7 +61,7 @@ impl Ledger {
     /// as an empty ledger.
     fn with_file<T: Default>(&self, work: impl FnOnce(&File) -> io::Result<T>) -> T {
         let file = File::options().read(true).write(true).create(true).truncate(false).open(&self.0);
-        let result = file.and_then(|file| file.lock().and_then(|()| work(&file)));
+        let result = file.and_then(|file| lock(&file).and_then(|()| work(&file)));
         result.inspect_err(|error| tracing::debug!(%error, "cannot use the media ledger")).unwrap_or_default()
     }
 
@@ -94,5 +106,7 @@ mod tests {
         assert_eq!(ledger.load(day(89)).0.len(), 2);
         assert_eq!(ledger.load(day(90)), record(2, 50));
         assert_eq!(std::fs::read(&ledger.0).unwrap(), encode(&record(2, 50)));
+        let found_while_locked = ledger.with_file(|_| Ok(ledger.find(&[FileHash([2; 32])])));
+        assert_eq!(found_while_locked, KnownFiles::default());
     }
 }
