@@ -4,10 +4,16 @@
 //! last used the bucket. It reveals a rollback that has lost only one picture, or none.
 //!
 //! A host that is merely behind must raise no alarm, so both count only once every other host has responded.
+//!
+//! A fresh copy of a site shows neither sign. So a store that finds itself in another folder or at another address leaves
+//! the bucket alone for a day. If the original still runs, its next mark gives the copy away.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io;
+use std::net::IpAddr;
+use std::os::unix::fs::MetadataExt;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -22,7 +28,7 @@ use super::server::{FileServer, read};
 use super::suspicion::{Finding, Sign};
 use crate::store::DataFolder;
 use gaggle_base::id::VersionVector;
-use gaggle_base::time::Wall;
+use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_engine::replica::meta::Meta;
 use gaggle_engine::replica::position::{Position, Relation};
 use gaggle_protocol::model::payload::Payload;
@@ -32,9 +38,11 @@ const STRAYS_MAX: usize = 5;
 /// The longest time between two marks of a store that takes writes. A bucket may keep every version.
 const MARK_INTERVAL: Duration = Duration::from_hours(1);
 /// The first pause after a mark could not be written. It doubles.
-const MARK_RETRY: Duration = Duration::from_millis(500);
+const MARK_RETRY: Duration = Duration::from_secs(1);
 /// The note that exists while `media.s3_delete` is off.
 const SHARED_BUCKET: &str = "shared-bucket";
+/// The note that says where the store is and, if it was elsewhere before, since when.
+const LOCATION: &str = "location";
 
 /// The content of the mark, as JSON.
 #[derive(Serialize, Deserialize)]
@@ -44,7 +52,38 @@ struct Mark {
     position: Position,
 }
 
+/// When a store came to its present folder and address, by the steady clock; `None` if it has always been there. Blocks.
+fn moved_at(folder: &DataFolder, address: IpAddr, now: Wall) -> io::Result<Option<Wall>> {
+    let metadata = folder.0.metadata()?;
+    // Inode numbers are reused.
+    let here = (metadata.ino(), metadata.created().ok(), address);
+    let noted = fs::read(folder.note(LOCATION)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+    let since = match noted {
+        Some((place, since)) if here == place => return Ok(since),
+        elsewhere => elsewhere.map(|_| now),
+    };
+    folder.write_note(LOCATION, &serde_json::to_vec(&(here, since))?).map(|()| since)
+}
+
 impl FileServer {
+    /// Whether the files are this store's to delete: it is not suspect, and nothing suggests that it shares its bucket.
+    pub(super) async fn owns_files(&self) -> bool {
+        let (inner, Some(health)) = (&self.files.0, self.status.cluster().await) else { return false };
+        let Some(bucket) = &inner.storage.bucket else { return !health.is_suspect() };
+        let now = health.steady.measured;
+        let may_be_copy = self.blocking(move |server| server.may_be_copy(now)).await.unwrap_or(true);
+        bucket.config.may_delete && !may_be_copy && health.is_confirmed()
+    }
+
+    /// Whether the store is declared to be a copy, or has moved within a day and was not accepted since. Blocks.
+    fn may_be_copy(&self, now: Wall) -> io::Result<bool> {
+        let inner = &self.files.0;
+        let is_recent = |moved: &Wall| now.0 < moved.0.saturating_add(micros(DAY));
+        let moved = moved_at(&DataFolder(inner.folder.clone()), inner.address, now)?.filter(is_recent);
+        let accepted = || self.suspicion().accepted(Sign::BucketFiles).max(self.suspicion().accepted(Sign::BucketMark));
+        Ok(inner.is_drill.load(Ordering::Relaxed) || (moved.is_some() && accepted() < moved))
+    }
+
     /// Records the result of a comparison, and raises or ends the alarm.
     async fn conclude(&self, sign: Sign, finding: Option<Finding>) -> io::Result<()> {
         self.blocking(move |server| {

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,6 +34,8 @@ pub struct Files(pub(super) Arc<Inner>);
 pub(super) struct Inner {
     pub(super) config: MediaConfig,
     pub(super) host: HostId,
+    /// The address of its first process.
+    pub(super) address: IpAddr,
     /// Its data folder.
     pub(super) folder: PathBuf,
     /// All hosts, this one included.
@@ -65,6 +68,7 @@ impl Files {
         Some(Self(Arc::new(Inner {
             config: settings.media,
             host: own.host,
+            address: topology.host(own.host)?.processes.first()?.addr.ip(),
             folder: base.join(&topology.data).join(own.host.to_string()),
             hosts: topology.hosts.iter().map(|host| host.id).collect(),
             role: own.role,

@@ -2,7 +2,6 @@
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use tokio::task::JoinSet;
 
@@ -130,13 +129,6 @@ impl FileServer {
             Ok(known.collect::<io::Result<Vec<_>>>()?.concat())
         })
         .await
-    }
-
-    /// Whether the files are this store's to delete: it is not suspect, and nothing suggests that it shares its bucket.
-    pub(super) async fn owns_files(&self) -> bool {
-        let (inner, Some(health)) = (&self.files.0, self.status.cluster().await) else { return false };
-        let Some(bucket) = &inner.storage.bucket else { return !health.is_suspect() };
-        bucket.config.may_delete && !inner.is_drill.load(Ordering::Relaxed) && health.is_confirmed()
     }
 
     /// The proposed files that may be deleted. There are none during a backup, which may have yet to fetch one.

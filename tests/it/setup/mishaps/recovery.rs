@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::site::{ACCEPT, Site, TWO_PASSES};
+use super::site::{ACCEPT, Site, TWO_PASSES, copy};
 use crate::federation::{until, user_at};
 use crate::setup::backups::{files, picture, post_picture};
 use crate::setup::{Machine, assert_fails};
@@ -140,6 +140,33 @@ async fn the_mark_in_the_bucket_reveals_a_rollback_that_has_lost_one_picture() {
     site.load("real");
     site.start();
     site.wait_healthy().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
+async fn a_fresh_copy_deletes_nothing_from_the_bucket_for_a_day() {
+    let mut site = Site::found(1).await;
+    site.use_bucket().await;
+    let ann = user_at(site.gateway(), "ann");
+    let post = post_picture(&ann, 50);
+    site.save("real");
+    site.age_media();
+    copy(&site.first().home.path().join("real"), &site.first().path(""));
+    site.start();
+    ann.call("DELETE", &format!("{post}?delete_media=true"), "", &Value::Null);
+    site.wait_healthy().await;
+    let note = site.first().path("data/a/store/note-location");
+    let (place, moved): (Value, u64) = serde_json::from_slice(&fs::read(&note).unwrap()).unwrap();
+    let backdate = |minutes: u64| {
+        let draft = note.with_file_name("draft");
+        fs::write(&draft, json!([place, moved - minutes * 60_000_000]).to_string()).unwrap();
+        fs::rename(draft, &note).unwrap();
+    };
+    backdate(1_430);
+    sleep(TWO_PASSES).await;
+    assert_eq!(site.media().0.len(), 1);
+    backdate(1_440);
+    until(0, || site.media().0.len());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -111,6 +111,8 @@ impl Site {
     pub(super) fn load(&mut self, image: &str) {
         self.stop();
         self.machines.iter().for_each(|machine| copy(&machine.home.path().join(image), &machine.path("")));
+        // Unlike `cp`, a disk image keeps the inodes, so the store does not notice a move.
+        self.folders().for_each(|folder| drop(fs::remove_file(folder.join("store/note-location"))));
     }
 
     /// Waits until no alarm is raised, although every host has compared its store with the bucket and the backups.
