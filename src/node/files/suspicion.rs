@@ -62,8 +62,8 @@ impl Sign {
         match self {
             Self::NoData => "the site will open without its accounts and posts",
             Self::DiskFiles | Self::BucketFiles => "they will be deleted permanently",
-            Self::BucketMark => "this store will delete the files that it no longer needs",
-            Self::Backups => "they will be deleted at the age of 30 days",
+            Self::BucketMark => "this store will delete the files of its deleted posts, even if the other needs them",
+            Self::Backups => "they will be pruned, the newest at the age of 30 days",
             Self::BackupFiles => "they will be replaced in their turn",
         }
     }
@@ -161,9 +161,9 @@ impl Suspicion {
             SUSPECT_ALARM,
             format!("{found}, so automatic deletion is paused"),
             format!(
-                "a disk may not be mounted, or this is an old snapshot or an unfinished restore, or a copy of the site has \
-                 run; mount the disk, restore a backup (`gaggle init --restore` or `gaggle backup restore`), or keep this \
-                 data with `gaggle store accept` on {host}"
+                "likely causes are a disk that is not mounted, an old snapshot, a restore, or a copy of the site; mount the \
+                 disk, stop the copy, or restore the newest backup (`gaggle init --restore`, `gaggle backup restore`); if \
+                 this is the real site and no better data exists, run `gaggle store accept` on {host}"
             ),
         )
     }

@@ -102,7 +102,7 @@ pub struct Manifest {
     pub(super) position: Position,
     /// The ids of the series' backups that belong to another history, although this one's vector may cover theirs.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) unknown: BTreeSet<String>,
+    pub unknown: BTreeSet<String>,
     pub(super) rows: Checksum,
     pub(super) inventory: Checksum,
     /// The media files that it has.

@@ -13,6 +13,7 @@ use crate::topology_file::TopologyFile;
 use gaggle_base::id::{HostId, UserId};
 use gaggle_base::time::Wall;
 use gaggle_engine::replica::position::Position;
+use gaggle_node::files::disk;
 use gaggle_node::files::suspicion::{Finding, Sign};
 use gaggle_node::runtime::{BackupHead, HostPlace, read_head, relations};
 
@@ -52,12 +53,14 @@ pub fn check_replaceable(place: &HostPlace, old: &Path, coverage: &Coverage) -> 
         if relation.is_unknown(|| earlier.items.contains(&head.digest.to_string())) {
             found.items.insert(head.digest.to_string());
             found.text = format!("this store lacks writes that are in backup files such as {}", path.display());
-            found.newest = found.newest.max(head.made);
         }
     }
     let kept =
         |reason: &str| Error::failed(format!("{} stays, because {reason}", old.display())).hint("see `gaggle status`");
-    if !found.items.is_subset(&earlier.items) && !coverage.unreached(place).is_empty() {
+    // A file may be dated in the future, where no acceptance would reach it.
+    let is_new = !found.items.is_subset(&earlier.items);
+    found.newest = if is_new { disk::now() } else { earlier.newest };
+    if is_new && !coverage.unreached(place).is_empty() {
         return Err(kept(&found.text));
     }
     suspicion.set(Sign::BackupFiles, (!found.items.is_empty()).then_some(&found)).map_err(store_error)?;

@@ -48,7 +48,8 @@ enum Action {
         /// The host; needed only if several hosts have their data on this machine
         #[arg(long, value_name = "NAME")]
         host: Option<HostId>,
-        /// An earlier backup that you will delete afterwards: fail if the store may lack its writes
+        /// An earlier backup that you will delete afterwards: fail if the store may lack its writes, or those of a newer
+        /// file with the same folder and extension
         #[arg(long, value_name = "FILE")]
         supersedes: Option<PathBuf>,
     },

@@ -5,7 +5,7 @@ use crate::core::io::{Output, Outputs, Rank};
 use crate::core::monitoring::process_reports::redact;
 use crate::core::monitoring::status::{cluster_status, without_machine_details};
 use crate::wire::client::ClusterStatus;
-use crate::wire::health::{ClusterHealth, ProcessReport};
+use crate::wire::health::{ClusterHealth, ProcessReport, UNFILLED};
 use crate::wire::heartbeat::Duty;
 use crate::wire::peer::PeerMessage;
 use gaggle_base::id::ProcessId;
@@ -23,10 +23,20 @@ impl Node {
         self.report_own(now);
         let (own, director) = (self.own_record(now), self.current_director(now));
         let cluster = self.members.cluster(&self.config.topology, own, director);
-        let (mut status, of_hosts) = cluster_status(now.mono, &cluster, &self.reports);
+        let (mut status, mut of_hosts) = cluster_status(now.mono, &cluster, &self.reports);
         let mut health = self.process_reports.health(now.mono, &self.config.topology, &status);
         health.starting = self.is_starting(now, &status).then_some(true);
         health.steady = self.steady_clock.read(now);
+        if health.is_suspect() {
+            // A host without a source is not catching up, and the operator must not wait for that.
+            let is_waiting = |host| {
+                health.gateways.iter().any(|one| {
+                    Some(one.host) == host && one.problem.as_ref().is_some_and(|problem| problem.code == UNFILLED)
+                })
+            };
+            of_hosts.retain(|alarm| !alarm.key.starts_with("lag ") || !is_waiting(alarm.host));
+            status.alarms = of_hosts.iter().map(|alarm| alarm.text.clone()).collect();
+        }
         if rank != Rank::Operator {
             redact(&mut health);
             status = without_machine_details(status);

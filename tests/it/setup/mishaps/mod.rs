@@ -120,7 +120,7 @@ impl Life {
         }
         if outcome == Closed {
             assert_fails(&site.first().gaggle("backup now").await, 1, "found no data");
-            assert_eq!(self.browser.get("/readyz").status, 503);
+            until(503, || Browser::at(&site.gateway()).get("/readyz").status);
         } else {
             site.ups.iter().for_each(|up| up.wait_ready(PATIENCE));
         }
@@ -138,7 +138,9 @@ impl Life {
         }
         sleep(TWO_PASSES).await;
         assert_eq!(site.suspicions().await.len(), usize::from(outcome != Serves));
-        if outcome == Suspect {
+        if outcome == Closed && site.machines.len() == 1 {
+            assert!(!site.first().gaggle("status").await.out.contains("is catching up"));
+        } else if outcome == Suspect {
             ann.get(&path(&self.pinned, ""));
         }
     }

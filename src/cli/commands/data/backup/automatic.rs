@@ -199,6 +199,14 @@ impl List {
         if context.output.is_json() {
             return all.iter().try_for_each(|backup| context.output.print(to_json(backup), ""));
         }
+        for Backup { id, manifest, .. } in all.chunk_by(|one, next| one.series == next.series).filter_map(<[_]>::last) {
+            if let Some(unknown) = manifest.as_ref().map(|one| &one.unknown).filter(|unknown| !unknown.is_empty()) {
+                let others = escape(&Vec::from_iter(unknown.iter().cloned()).join(", "));
+                context
+                    .output
+                    .notice("history", &format!("{id} is of another history than {others}, and lacks writes"));
+            }
+        }
         let row = |backup: &Backup| {
             let one = to_json(backup);
             let key = backup.manifest.as_ref().map_or(Some("(damaged)"), |one| one.encrypted_to.as_deref());
@@ -247,6 +255,7 @@ fn to_json(Backup { series, id, manifest }: &Backup) -> Value {
         "media_bytes": manifest.map(|one| one.media_bytes),
         "missing_media_files": manifest.map(|one| one.missing_media_files),
         "unreached_hosts": manifest.map(|one| &one.unreached_hosts),
+        "other_history": manifest.map(|one| &one.unknown),
     })
 }
 
