@@ -74,7 +74,11 @@ impl EventFolder {
 
     /// Like [`Self::record`], for an event that must sort after another, even if that host's clock was ahead.
     pub fn record_after(&self, event: &Event, other: Wall) {
-        let time = disk::now().max(Wall(other.0.saturating_add(1)));
+        self.record_at(event, disk::now().max(Wall(other.0.saturating_add(1))));
+    }
+
+    /// Like [`Self::record`], with a given time.
+    pub(super) fn record_at(&self, event: &Event, time: Wall) {
         self.store(event, tagged::encode(&Recorded::new(event, time, self.host, None)).into());
     }
 

@@ -39,7 +39,7 @@ const STRAYS_MAX: usize = 5;
 const MARK_INTERVAL: Duration = Duration::from_hours(1);
 /// The first pause after a mark could not be written. It doubles.
 const MARK_RETRY: Duration = Duration::from_secs(1);
-/// The note that exists while `media.s3_delete` is off.
+/// The note that has the time of the last listing while `media.s3_delete` is off.
 const SHARED_BUCKET: &str = "shared-bucket";
 /// The note that says where the store is and, if it was elsewhere before, since when.
 const LOCATION: &str = "location";
@@ -185,17 +185,19 @@ impl FileServer {
         Ok(true)
     }
 
-    /// Turning `media.s3_delete` back on accepts what is in the bucket: the operator has confirmed that loss. Blocks.
+    /// Turning `media.s3_delete` back on accepts what is in the bucket: the operator has confirmed that loss. A rolled-back
+    /// store sees that change a second time, so it covers only what this store had listed. Call it after a listing. Blocks.
     pub(super) fn note_sharing(&self) -> io::Result<()> {
         let folder = DataFolder(self.files.0.folder.clone());
         if self.files.0.storage.bucket.as_ref().is_some_and(|bucket| !bucket.config.may_delete) {
-            return folder.write_note(SHARED_BUCKET, &[]);
+            return folder.write_note(SHARED_BUCKET, &serde_json::to_vec(&disk::now())?);
         }
-        if disk::found(fs::remove_file(folder.note(SHARED_BUCKET)))?.is_some() {
+        let Some(note) = disk::found(fs::read(folder.note(SHARED_BUCKET)))? else { return Ok(()) };
+        if let Ok(listed) = serde_json::from_slice(&note) {
             for sign in [Sign::BucketFiles, Sign::BucketMark] {
-                self.suspicion().accept(sign, "media.s3_delete was turned on");
+                self.suspicion().accept_until(sign, "media.s3_delete was turned on", listed);
             }
         }
-        Ok(())
+        fs::remove_file(folder.note(SHARED_BUCKET))
     }
 }

@@ -202,13 +202,13 @@ impl FileServer {
 
     /// Returns the pause before the next pass.
     async fn bucket_pass(&self, bucket: &Bucket) -> Result<Duration, FileError> {
-        self.blocking(Self::note_sharing).await?;
         let (mut survey, mut listing) = (self.new_survey().await?, bucket.list()?);
         for shard in 0..=u8::MAX {
             let (server, now, objects) = (self.clone(), disk::now(), listing.shard(shard).await?);
             survey.add_objects(&blocking(move || server.needed(shard)).await?, objects, limits::FILE_GRACE, now);
         }
         report::bucket_usage(&survey);
+        self.blocking(Self::note_sharing).await?;
         let is_compared = self.compare_mark(bucket).await? & self.compare_files(Sign::BucketFiles, &mut survey).await?;
         if is_compared {
             self.status.remove_gauge(BUCKET_UNCHECKED);

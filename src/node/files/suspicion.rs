@@ -145,7 +145,12 @@ impl Suspicion {
 
     /// Accepts all that exists of a sign, on every host. `reason` appears in the event.
     pub fn accept(&self, sign: Sign, reason: &str) {
-        self.events().record(&Event::new(EventKind::Accept, reason, sign.acceptance()), None);
+        self.accept_until(sign, reason, disk::now());
+    }
+
+    /// Like [`Self::accept`], for what existed at an earlier time.
+    pub(super) fn accept_until(&self, sign: Sign, reason: &str, time: Wall) {
+        self.events().record_at(&Event::new(EventKind::Accept, reason, sign.acceptance()), time);
     }
 
     /// Raises or ends this process's alarm. Missing data is left to the refill, which knows whether a peer supplies it.

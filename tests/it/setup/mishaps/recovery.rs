@@ -170,6 +170,24 @@ async fn a_fresh_copy_deletes_nothing_from_the_bucket_for_a_day() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
+async fn a_rollback_to_when_deletions_were_off_accepts_no_later_file() {
+    let mut site = Site::found(1).await;
+    site.use_bucket().await;
+    site.first().gaggle("config set media.s3_delete false").await.json();
+    until(true, || site.first().path("data/a/store/note-shared-bucket").exists());
+    site.save("old");
+    site.start();
+    site.first().gaggle("config unset media.s3_delete --yes").await.json();
+    let ann = user_at(site.gateway(), "ann");
+    (50..56).for_each(|width| drop(post_picture(&ann, width)));
+    site.stop();
+    copy(&site.first().home.path().join("old/data"), &site.first().path("data"));
+    site.start();
+    site.first().wait_for("status", "6 media files that this store has never heard of").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_hand_written_topology_starts_afresh_without_its_data_unless_a_restore_was_killed() {
     let mut site = Single::prepare();
     for _ in 0..2 {
