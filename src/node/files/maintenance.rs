@@ -60,6 +60,12 @@ fn bucket_pause(tick: Duration, problems: usize) -> Duration {
     if problems == 0 { tick } else { tick.min(RECHECK_PAUSE_MAX) }
 }
 
+/// The pause after so many passes in a row have found no consent to a deletion. The restart of any process withholds that
+/// for a moment, and an absent host for weeks.
+fn consent_pause(tick: Duration, refusals: u32) -> Duration {
+    if refusals == 0 { tick } else { tick.min(PAUSE * 2_u32.saturating_pow(refusals)) }
+}
+
 /// The pause of the checks that `scrub_seconds` speeds up.
 fn tick(scrub: Duration) -> Duration {
     (scrub / 1_024).clamp(PAUSE, PAUSE_MAX)
@@ -189,8 +195,9 @@ impl FileServer {
             }
         };
         let passes = async {
+            let mut refusals = 0;
             loop {
-                let next = self.bucket_pass(bucket).await.unwrap_or_else(|error| {
+                let next = self.bucket_pass(bucket, &mut refusals).await.unwrap_or_else(|error| {
                     tracing::warn!(error = %io::Error::from(error), "cannot check the media bucket");
                     bucket_pause(self.tick(), 1)
                 });
@@ -201,7 +208,7 @@ impl FileServer {
     }
 
     /// Returns the pause before the next pass.
-    async fn bucket_pass(&self, bucket: &Bucket) -> Result<Duration, FileError> {
+    async fn bucket_pass(&self, bucket: &Bucket, refusals: &mut u32) -> Result<Duration, FileError> {
         let (mut survey, mut listing) = (self.new_survey().await?, bucket.list()?);
         for shard in 0..=u8::MAX {
             let (server, now, objects) = (self.clone(), disk::now(), listing.shard(shard).await?);
@@ -217,28 +224,31 @@ impl FileServer {
         if !bucket.config.may_delete {
             report::undeleted(survey.unused.len());
         } else if is_compared && self.owns_files().await {
-            self.collect_objects(bucket, &survey).await?;
+            *refusals = if self.collect_objects(bucket, &survey).await? == 0 { 0 } else { *refusals + 1 };
         } else {
+            *refusals = 0;
             waiting += survey.unused.len();
         }
         // An alarm ends only with a pass, and the host that has the files may be starting.
-        Ok(pause(bucket_pause(self.tick(), waiting), survey.files, PAUSE_MICROS_PER_OBJECT))
+        Ok(pause(bucket_pause(consent_pause(self.tick(), *refusals), waiting), survey.files, PAUSE_MICROS_PER_OBJECT))
     }
 
-    /// Deletes the objects that have a newer copy, and the unused ones to which all hosts consent.
-    async fn collect_objects(&self, bucket: &Bucket, survey: &Survey) -> Result<(), FileError> {
+    /// Deletes the objects that have a newer copy, and the unused ones to which all hosts consent. Counts the others.
+    async fn collect_objects(&self, bucket: &Bucket, survey: &Survey) -> Result<usize, FileError> {
         for object in &survey.superseded {
             bucket.delete(*object).await?;
         }
-        for unused in survey.released().chunks(limits::FILES_PROPOSED_MAX) {
+        let (released, mut deleted) = (survey.released(), 0);
+        for unused in released.chunks(limits::FILES_PROPOSED_MAX) {
             let Some(agreed) = self.agreed(unused).await else { break };
+            deleted += agreed.len();
             for hash in agreed {
                 if let Some(object) = survey.unused_objects.get(&hash) {
                     bucket.delete(*object).await?;
                 }
             }
         }
-        Ok(())
+        Ok(released.len() - deleted)
     }
 
     /// Copies the missing files to their holder, which is this host or the bucket. Reports and counts those that remain.
@@ -391,5 +401,6 @@ mod tests {
     fn a_bucket_is_probed_every_five_minutes_unless_it_fails() {
         let tick = tick(MediaConfig::default().scrub);
         assert_eq!([0, 1].map(|problems| bucket_pause(tick, problems).as_secs()), [300, 20]);
+        assert_eq!([0, 1, 2, 8, 99].map(|refusals| consent_pause(tick, refusals).as_secs()), [300, 4, 8, 300, 300]);
     }
 }
