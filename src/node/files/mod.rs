@@ -36,7 +36,7 @@ pub mod suspicion;
 mod tests;
 mod transfer;
 
-pub use bucket::objects::Objects;
+pub use bucket::objects::{Objects, Upload};
 pub use error::FileError;
 pub use events::{EventFolder, parse_event};
 pub use handle::Files;

@@ -36,14 +36,12 @@ use crate::streamed::Streamed;
 use gaggle_base::limits;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::core::node::too_old;
-use gaggle_engine::replica::position::Position;
 use gaggle_engine::wire::VERSION;
 use gaggle_engine::wire::events::{Event, EventKind};
-use gaggle_protocol::model::payload::Payload;
 pub use media::{MediaSource, restore_to_bucket};
 
 /// Bytes read or written at once.
-const BUFFER_BYTES: usize = 1 << 16;
+pub(super) const BUFFER_BYTES: usize = 1 << 16;
 
 /// The kind of cause that a [`BackupError`] has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,7 +79,7 @@ impl BackupError {
         Self::new(Blame::Interrupted, "interrupted: nothing was changed", "run the command again")
     }
 
-    fn invalid(path: &Path, error: &InvalidBackup) -> Self {
+    pub(super) fn invalid(path: &Path, error: &InvalidBackup) -> Self {
         let hint = match error {
             InvalidBackup::OtherFile => "pass a file created by `gaggle backup create`",
             InvalidBackup::Newer { .. } => "use a newer version of gaggle",
@@ -98,7 +96,24 @@ impl BackupError {
         Self::machine(message, "the store is damaged: back up another host")
     }
 
-    fn io(path: &Path, error: &io::Error) -> Self {
+    pub(super) fn create(place: &HostPlace, path: &Path, error: CreateError) -> Self {
+        match error {
+            CreateError::Io(error) => Self::io(path, &error),
+            CreateError::Store(error) => Self::store(place, &error),
+            CreateError::Unfinished => {
+                Self::machine(error.to_string(), "wait until `gaggle status` reports healthy, or use another host")
+            }
+            CreateError::Cancelled => Self::interrupted(),
+        }
+    }
+
+    /// An invalid backup may be a faithful copy of a store that has lost rows. This reports the store's damage in that case.
+    pub(super) fn or_damage(self, place: &HostPlace, store: &LmdbStore) -> Self {
+        let found = if self.blame == Blame::Interrupted { None } else { store.verify().err() };
+        found.map_or(self, |found| Self::store(place, &found))
+    }
+
+    pub(super) fn io(path: &Path, error: &io::Error) -> Self {
         if error.kind() == ErrorKind::NotConnected {
             return Self::machine(error.to_string(), "check the store, and `s3` and the credentials under [media]");
         }
@@ -147,45 +162,18 @@ pub fn create(
     if path.symlink_metadata().is_ok() {
         return Err(already_exists(path));
     }
-    let (store, mut source) = open_host(place, bucket, path)?;
+    let (store, mut source) = open_host(place, bucket, parent(path))?;
     let mut open = |hash, bytes| source.open(Content { hash, bytes });
     let contents = save(place, &store, Media::Include(&mut open), path, cancel)?;
     record(place, "a backup was requested", format!("wrote {} rows to {}", contents.summary.rows, path.display()));
     Ok(contents)
 }
 
-/// A verified backup without media files, and the files that it needs.
-pub struct RowsBackup {
-    /// The backup's header, row count and size.
-    pub summary: BackupSummary,
-    /// Its position in the store's history.
-    pub position: Position,
-    /// The media files that its rows need.
-    pub needed: Vec<Content>,
-    /// The source of those files. No media file is garbage-collected while it exists.
-    pub source: MediaSource,
-}
-
-/// Like [`create`], for a caller that stores the media files separately.
-pub fn create_rows(
+/// Opens the store and the media source for a backup. `scratch` is a folder for temporary files.
+pub(super) fn open_host(
     place: &HostPlace,
     bucket: Option<&BucketConfig>,
-    path: &Path,
-    cancel: &CancellationToken,
-) -> Result<RowsBackup, BackupError> {
-    let (store, source) = open_host(place, bucket, path)?;
-    let mut needed = Vec::new();
-    let summary = save(place, &store, Media::List(&mut needed), path, cancel)?.summary;
-    let position = settings::read(&store, |rows| Position::at::<Payload>(rows, &summary.head.vector));
-    let position = position.map_err(|error| BackupError::io(&place.folder(), &error))?;
-    Ok(RowsBackup { summary, position, needed, source })
-}
-
-/// Opens the store and the media source for a backup to `path`.
-fn open_host(
-    place: &HostPlace,
-    bucket: Option<&BucketConfig>,
-    path: &Path,
+    scratch: PathBuf,
 ) -> Result<(LmdbStore, MediaSource), BackupError> {
     if let Some(finding) = place.suspicion().open(Sign::NoData) {
         return Err(BackupError::machine(finding.text, "a backup would lack the site's data: see `gaggle status`"));
@@ -196,7 +184,7 @@ fn open_host(
             "run this command on the host's machine, as the user that runs its processes",
         )
     })?;
-    let source = MediaSource::new(place, storage(place, bucket), parent(path));
+    let source = MediaSource::new(place, storage(place, bucket), scratch);
     Ok((store, source.map_err(|error| BackupError::io(&place.folder(), &error))?))
 }
 
@@ -213,11 +201,7 @@ fn save(
     write(place, media, store, file.as_file(), path, cancel)?;
     file.as_file().sync_all().map_err(failed)?;
     // Check what is on disk, not what was meant to be written.
-    let contents = verify(file.path(), path, cancel).map_err(|error| {
-        // The file may be a faithful copy of a store that has lost rows. Report the store's damage in that case.
-        let found = if cancel.is_cancelled() { None } else { store.verify().err() };
-        found.map_or(error, |found| BackupError::store(place, &found))
-    })?;
+    let contents = verify(file.path(), path, cancel).map_err(|error| error.or_damage(place, store))?;
     file.persist_noclobber(path).map_err(|error| match error.error.kind() == ErrorKind::AlreadyExists {
         true => already_exists(path),
         false => failed(error.error),
@@ -254,14 +238,7 @@ fn write(
     let made = Clock::start().now().wall;
     let written = write_backup_with_files(store, (&place.identity(), made), out, media, &|| cancel.is_cancelled());
     // Writing a backup also flushes it.
-    written.map(drop).map_err(|error| match error {
-        CreateError::Io(error) => failed(error),
-        CreateError::Store(error) => BackupError::store(place, &error),
-        CreateError::Unfinished => {
-            BackupError::machine(error.to_string(), "wait until `gaggle status` reports healthy, or use another host")
-        }
-        CreateError::Cancelled => BackupError::interrupted(),
-    })
+    written.map(drop).map_err(|error| BackupError::create(place, path, error))
 }
 
 /// A backup file that leaves free space if it shares a disk with the host's data. On a full disk, the host would reject
@@ -334,7 +311,14 @@ pub fn read_head(path: &Path) -> Result<BackupHead, BackupError> {
 
 /// Like [`verify_backup`], but also reports on the media files. Errors call the file `name`.
 pub fn verify(path: &Path, name: &Path, cancel: &CancellationToken) -> Result<BackupContents, BackupError> {
-    let mut reader = open(path, name)?;
+    read_to_end(open(path, name)?, name, cancel)
+}
+
+pub(super) fn read_to_end(
+    mut reader: BackupReader<impl io::Read>,
+    name: &Path,
+    cancel: &CancellationToken,
+) -> Result<BackupContents, BackupError> {
     while reader.step(&mut |_, _, _| {}).map_err(|error| BackupError::invalid(name, &error))? == Progress::More {
         if cancel.is_cancelled() {
             return Err(BackupError::interrupted());

@@ -19,6 +19,7 @@
 //! cover what only a real process has: threads, pids, signals and connections.
 
 mod backup;
+mod backup_stream;
 mod clients;
 mod clock;
 mod commit_size;
@@ -53,11 +54,10 @@ mod testing;
 mod writer;
 
 #[doc(hidden)]
-pub use backup::{
-    BackupContents, MediaSource, RowsBackup, create, create_rows, read_head, remove_drafts, restore, restore_to_bucket,
-    verify,
-};
+pub use backup::{BackupContents, MediaSource, create, read_head, remove_drafts, restore, restore_to_bucket, verify};
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
+#[doc(hidden)]
+pub use backup_stream::{RowsBackup, RowsSource};
 #[doc(hidden)]
 pub use notes::{FIRST_INVITE, measured_time, relations, restore_draft};
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};

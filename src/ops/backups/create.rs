@@ -1,4 +1,4 @@
-//! Makes one backup of a host: the index, new media files, the rows, the inventory, and last the manifest.
+//! Makes one backup of a host: the rows, the index, new media files, the inventory, and last the manifest.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, TryLockError};
@@ -29,7 +29,7 @@ use gaggle_base::topology::shared::{KEYS, Layers, Scope};
 use gaggle_engine::replica::position::Position;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_node::files::{Content, EventFolder, disk};
-use gaggle_node::runtime::{MediaSource, RowsBackup, create_rows, measured_time};
+use gaggle_node::runtime::{MediaSource, RowsBackup, RowsSource, measured_time};
 
 /// The file in a host's data folder with the time of the newest backup that the host has made or seen.
 const LAST: &str = "backup.last";
@@ -39,6 +39,8 @@ pub(super) const KEEP: &str = "backup.keep";
 const LOCK: &str = "backup.lock";
 /// The folder there for temporary files.
 const SCRATCH: &str = "backup.tmp";
+/// How much larger than the store, which compresses them, the rows may be. It matters only beyond 50 GB in a bucket.
+const EXPANSION_MAX: u64 = 8;
 
 /// The backups of one host. Only one process of the host has a job at a time. All calls block.
 pub struct Job {
@@ -135,25 +137,32 @@ impl Job {
     /// Makes a backup, and then prunes.
     pub fn run(self, coverage: &Coverage, cancel: &CancellationToken) -> Result<Created, Error> {
         let number = self.series().files()?.keys().next_back().map_or(1, |id| id.number.saturating_add(1));
-        let (place, path) = (self.file.place(self.host), self.scratch.path().join(ROWS));
-        let mut inventory = settings_of(&self.file)?;
-        let RowsBackup { summary, position, needed, source } =
-            create_rows(&place, self.file.settings.bucket.as_ref(), &path, cancel)?;
-        let id = BackupId { number, seconds: summary.head.made.0 / 1_000_000, host: self.host };
-        let head = self.describe(position, coverage)?;
+        let (place, made, mut inventory) = (self.file.place(self.host), disk::now(), settings_of(&self.file)?);
+        let id = BackupId { number, seconds: made.0 / 1_000_000, host: self.host };
+        let open = || RowsSource::open(&place, self.file.settings.bucket.as_ref(), self.scratch.path());
+        // The comparison with earlier backups opens the store too, which a process can do only once at a time.
+        let position = open()?.position(None)?;
+        let (head, host) = (self.describe(position, coverage)?, open()?);
+        if !self.is_suspect() {
+            prune::abandoned(self.series(), id)?;
+        }
+        let (key, bytes_max) = (id.key(&self.series, ROWS), host.store_bytes() * EXPANSION_MAX);
+        let (rows, RowsBackup { summary, position, needed, source }) =
+            self.destination.write(&key, bytes_max, |out| {
+                let sealed = self.encryption.seal_into(out, |out| host.write(made, out, cancel));
+                Ok(sealed.map_err(|error| self.destination.error(error))??)
+            })?;
 
         let mut media: BTreeMap<_, _> = needed.iter().map(|one| (self.encryption.media_name(one.hash), *one)).collect();
         self.put(id, INDEX, &self.encode(&media.keys().collect::<Vec<_>>())?)?;
         std::thread::sleep(prune::stop_others(self.series(), id)?);
-        if !self.is_suspect() {
-            prune::abandoned(self.series(), id)?;
-        }
         let saved = self.save_media(id, &media, source, cancel)?;
         media.retain(|name, _| saved.get(name) != Some(&Saved::Missing));
         inventory.media = media.iter().map(|(name, one)| (name.clone(), (one.hash.to_string(), one.bytes))).collect();
 
         let manifest = Manifest {
-            rows: self.put(id, ROWS, &self.seal(File::open(&path).map_err(local_error)?)?)?,
+            rows,
+            position,
             inventory: self.put(id, INVENTORY, &self.seal(self.encode(&inventory)?)?)?,
             media_files: media.len() as u64,
             media_bytes: media.values().map(|one| one.bytes).sum(),

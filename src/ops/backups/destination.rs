@@ -97,19 +97,48 @@ impl Destination {
         found.map_err(|error| self.error(error))
     }
 
-    /// Stores a file durably, under the key that follows from its checksum, and reads it back.
-    pub(super) fn put(&self, file: &File, key: impl FnOnce(&Checksum) -> String) -> Result<Checksum, Error> {
-        let checksum = disk::streamed_content_of(file).map_err(local_error)?.into();
-        let key = key(&checksum);
-        let stored = match &self.store {
-            Store::Folder(root) => write(root, &key, file),
-            Store::Bucket(objects) => objects.put(&key, file),
-        };
-        stored.map_err(|error| self.error(error))?;
-        if self.verify(&key, &checksum, &mut io::sink())? {
-            return Ok(checksum);
+    /// Stores a file under the key that follows from its checksum.
+    pub(super) fn put(&self, mut file: &File, key: impl FnOnce(&Checksum) -> String) -> Result<Checksum, Error> {
+        let expected: Checksum = disk::streamed_content_of(file).map_err(local_error)?.into();
+        file.rewind().map_err(local_error)?;
+        let copy = |out: &mut dyn Write| io::copy(&mut Streamed::new(file), out).map_err(|error| self.error(error));
+        let key = key(&expected);
+        if self.write(&key, expected.bytes, copy)?.0 == expected {
+            return Ok(expected);
         }
         self.delete(&key)?;
+        Err(local_error("it has changed while it was copied"))
+    }
+
+    /// Stores what `fill` writes durably, and reads it back. A bucket may reject more than `bytes_max`.
+    pub(super) fn write<T>(
+        &self,
+        key: &str,
+        bytes_max: u64,
+        fill: impl FnOnce(&mut dyn Write) -> Result<T, Error>,
+    ) -> Result<(Checksum, T), Error> {
+        let failed = |error: io::Error| self.error(error);
+        let fill = |out: &mut dyn Write| {
+            let mut out = HashingWriter { out, hasher: blake3::Hasher::new(), bytes_max: u64::MAX };
+            fill(&mut out).map(|result| (out.checksum(), result))
+        };
+        let written;
+        match &self.store {
+            Store::Folder(root) => {
+                let mut draft = Draft::create(root, key).map_err(failed)?;
+                written = fill(&mut draft)?;
+                draft.finish(root, key).map_err(failed)?;
+            }
+            Store::Bucket(objects) => {
+                let mut upload = objects.create(key, bytes_max);
+                written = fill(&mut upload)?;
+                upload.finish().map_err(failed)?;
+            }
+        }
+        if self.verify(key, &written.0, &mut io::sink())? {
+            return Ok(written);
+        }
+        self.delete(key)?;
         Err(self.error(format!("{key} did not read back as it was written")))
     }
 
@@ -133,7 +162,7 @@ impl Destination {
             Store::Bucket(objects) => objects.get(key, &mut out),
         };
         match copied {
-            Ok(()) => Ok(Some(Content { hash: out.hasher.finalize().into(), bytes: out.hasher.count() }.into())),
+            Ok(()) => Ok(Some(out.checksum())),
             Err(error) if error.kind() == ErrorKind::NotFound || out.hasher.count() > bytes_max => Ok(None),
             Err(error) if error.kind() == ErrorKind::StorageFull => Err(local_error(error)),
             Err(error) => Err(self.error(error)),
@@ -180,18 +209,46 @@ fn walk(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
     Ok(found)
 }
 
-/// The draft's name starts with the file's, so what a crash leaves is pruned with it.
-fn write(root: &Path, key: &str, mut file: &File) -> io::Result<()> {
-    let (folder, name) = key.rsplit_once('/').unwrap_or(("", key));
-    let folder = root.join(folder);
-    DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-    check_space(&folder, file.metadata()?.len())?;
-    let mut draft = NamedTempFile::with_prefix_in(format!("{name}."), &folder)?;
-    file.rewind()?;
-    io::copy(&mut Streamed::new(file), &mut Streamed::new(draft.as_file_mut()))?;
-    draft.as_file().sync_all()?;
-    draft.persist(folder.join(name))?;
-    folder.ancestors().take_while(|one| one.starts_with(root)).try_for_each(|one| File::open(one)?.sync_all())
+/// A file that is being written to a folder. Its name starts with the final one, so what a crash leaves is pruned with it.
+struct Draft {
+    file: Streamed<NamedTempFile>,
+    folder: PathBuf,
+    /// The bytes that may be written before the free space is checked again.
+    allowance: usize,
+}
+
+impl Draft {
+    fn create(root: &Path, key: &str) -> io::Result<Self> {
+        let (folder, name) = key.rsplit_once('/').unwrap_or(("", key));
+        let folder = root.join(folder);
+        DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
+        Ok(Self {
+            file: Streamed::new(NamedTempFile::with_prefix_in(format!("{name}."), &folder)?),
+            folder,
+            allowance: 0,
+        })
+    }
+
+    fn finish(self, root: &Path, key: &str) -> io::Result<()> {
+        let file = self.file.into_inner();
+        file.as_file().sync_all()?;
+        file.persist(root.join(key))?;
+        self.folder.ancestors().take_while(|one| one.starts_with(root)).try_for_each(|one| File::open(one)?.sync_all())
+    }
+}
+
+impl Write for Draft {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.allowance = match self.allowance.checked_sub(bytes.len()) {
+            Some(rest) => rest,
+            None => check_space(&self.folder, bytes.len() as u64).map(|()| 1 << 20)?,
+        };
+        self.file.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
 }
 
 /// Hashes what it passes on, and fails beyond a size.
@@ -199,6 +256,12 @@ struct HashingWriter<'a> {
     out: &'a mut dyn Write,
     hasher: blake3::Hasher,
     bytes_max: u64,
+}
+
+impl HashingWriter<'_> {
+    fn checksum(&self) -> Checksum {
+        Content { hash: self.hasher.finalize().into(), bytes: self.hasher.count() }.into()
+    }
 }
 
 impl Write for HashingWriter<'_> {

@@ -3,7 +3,7 @@
 #![expect(deprecated, reason = "X25519 keys are what age-keygen creates")]
 
 use std::fs::File;
-use std::io::{self, BufReader, Seek};
+use std::io::{self, BufReader, Seek, Write};
 use std::iter::once;
 use std::path::Path;
 
@@ -47,12 +47,26 @@ impl Encryption {
 
     /// The file as it is to be stored. `temporary` creates an empty file.
     pub(super) fn seal(&self, mut file: File, temporary: impl FnOnce() -> io::Result<File>) -> io::Result<File> {
-        let Some(recipient) = &self.0 else { return Ok(file) };
-        let encryptor = age::Encryptor::with_recipients(once(recipient as &dyn age::Recipient));
-        let mut out = encryptor.map_err(io::Error::other)?.wrap_output(Streamed::new(temporary()?))?;
+        if self.0.is_none() {
+            return Ok(file);
+        }
+        let mut sealed = Streamed::new(temporary()?);
         file.rewind()?;
-        io::copy(&mut Streamed::new(file), &mut out)?;
-        out.finish().map(Streamed::into_inner)
+        self.seal_into(&mut sealed, |out| io::copy(&mut Streamed::new(file), out))?;
+        Ok(sealed.into_inner())
+    }
+
+    /// Passes what `fill` writes on to `out`, as it is to be stored.
+    pub(super) fn seal_into<T>(
+        &self,
+        out: &mut dyn Write,
+        fill: impl FnOnce(&mut dyn Write) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let Some(recipient) = &self.0 else { return fill(out) };
+        let encryptor = age::Encryptor::with_recipients(once(recipient as &dyn age::Recipient));
+        let mut out = encryptor.map_err(io::Error::other)?.wrap_output(out)?;
+        let result = fill(&mut out)?;
+        out.finish().map(|_| result)
     }
 }
 

@@ -405,3 +405,34 @@ async fn a_recorded_destination_is_restored_under_another_url() {
     assert_eq!(post["content"], "<p>recorded</p>");
     assert_eq!(image::load_from_memory(&download(&post["media_attachments"][0]["url"])).unwrap().width(), 8);
 }
+
+/// A backup's rows are uploaded while they are read, so their size is not known in advance.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Garage"]
+async fn a_streamed_object_appears_whole_or_not_at_all() {
+    const PART: usize = 5 << 20;
+    let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
+    let (file, url) = (tempfile::NamedTempFile::new().unwrap(), garage.url());
+    fs::write(&file, garage.variables().map(|(name, value)| format!("{name}={value}\n")).concat()).unwrap();
+    let (endpoint, name) = url.rsplit_once('/').unwrap();
+    let config = gaggle_base::topology::BucketConfig {
+        endpoint: Some(endpoint.to_owned()),
+        name: name.to_owned(),
+        prefix: "streamed".to_owned(),
+        credentials: Some(file.path().to_owned()),
+        cache_bytes: 0,
+        may_delete: true,
+    };
+    let objects = gaggle_node::files::Objects::open(&config, "/".as_ref()).unwrap();
+    for (size, is_finished) in [(0, true), (PART, true), (PART + 1, true), (2 * PART, true), (PART + 2, false)] {
+        let (key, bytes, mut stored) = (size.to_string(), Vec::from_iter((0..251).cycle().take(size)), Vec::new());
+        let mut upload = objects.create(&key, 0);
+        std::io::copy(&mut &bytes[..], &mut upload).unwrap();
+        is_finished.then_some(upload).into_iter().for_each(|upload| upload.finish().unwrap());
+        assert_eq!(
+            objects.get(&key, &mut stored).ok().map(|()| stored == bytes),
+            is_finished.then_some(true),
+            "{size}"
+        );
+    }
+}

@@ -1,20 +1,19 @@
 //! Objects under keys that the caller chooses, for automatic backups. All calls block.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 use std::sync::Arc;
 
 use futures_util::TryStreamExt;
 use object_store::path::Path as Key;
-use object_store::{ObjectStore, ObjectStoreExt};
+use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt};
 
-use super::Bucket;
 use super::http::Patience;
-use crate::files::disk;
+use super::{Bucket, PART_BYTES, PARTS_MAX};
 use crate::files::error::FileError;
 use crate::files::transfer::block_on_transfer_thread;
+use gaggle_base::convert::to_usize;
 use gaggle_base::topology::BucketConfig;
 
 /// The objects below a bucket's prefix. Keys are relative to that prefix.
@@ -55,11 +54,10 @@ impl Objects {
         block_on_transfer_thread(list)?.map_err(plain)
     }
 
-    /// Stores a whole file.
-    pub fn put(&self, key: &str, file: &File) -> io::Result<()> {
-        let ((bucket, key), content, file) =
-            (self.at(key), disk::streamed_content_of(file)?, Arc::new(file.try_clone()?));
-        block_on_transfer_thread(async move { bucket.put_key(key, &file, content).await })?.map_err(plain)
+    /// Begins an object of up to this size. The size must be known, because some stores need parts of equal length.
+    pub fn create(&self, key: &str, bytes_max: u64) -> Upload {
+        let ((bucket, key), part_bytes) = (self.at(key), to_usize(PART_BYTES.max(bytes_max.div_ceil(PARTS_MAX))));
+        Upload { bucket, key, part_bytes, part: Vec::new(), multipart: None }
     }
 
     /// Copies an object to `out`. Fails with `NotFound` if there is none.
@@ -92,5 +90,65 @@ impl Objects {
     pub fn delete(&self, key: &str) -> io::Result<()> {
         let (bucket, key) = self.at(key);
         block_on_transfer_thread(async move { bucket.delete_key(key).await })?.map_err(plain)
+    }
+}
+
+/// An object that is being written, with one part in memory. It appears only when it is finished.
+pub struct Upload {
+    bucket: Arc<Bucket>,
+    key: Key,
+    part_bytes: usize,
+    part: Vec<u8>,
+    /// `None` while the object may fit into one request.
+    multipart: Option<Box<dyn MultipartUpload>>,
+}
+
+impl Upload {
+    fn send_part(&mut self) -> io::Result<()> {
+        let (bucket, key) = (Arc::clone(&self.bucket), self.key.clone());
+        let begin = async move { bucket.step(bucket.client()?.put_multipart(&key)).await };
+        let multipart = self.multipart.take().map_or_else(|| block_on_transfer_thread(begin)?.map_err(plain), Ok)?;
+        let put = self.multipart.insert(multipart).put_part(std::mem::take(&mut self.part).into());
+        let bucket = Arc::clone(&self.bucket);
+        block_on_transfer_thread(async move { bucket.step(put).await })?.map_err(plain)
+    }
+
+    /// Sends the rest, and creates the object.
+    pub fn finish(mut self) -> io::Result<()> {
+        if self.multipart.is_some() {
+            self.send_part()?;
+        }
+        let (bucket, key, whole) = (Arc::clone(&self.bucket), self.key.clone(), std::mem::take(&mut self.part));
+        let Some(mut multipart) = self.multipart.take() else {
+            let put = async move { bucket.step(bucket.client()?.put(&key, whole.into())).await };
+            return block_on_transfer_thread(put)?.map(drop).map_err(plain);
+        };
+        let (result, multipart) =
+            block_on_transfer_thread(async move { (bucket.step(multipart.complete()).await, multipart) })?;
+        self.multipart = result.is_err().then_some(multipart);
+        result.map(drop).map_err(plain)
+    }
+}
+
+impl Write for Upload {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.part.len() == self.part_bytes && !bytes.is_empty() {
+            self.send_part()?;
+        }
+        let count = bytes.len().min(self.part_bytes - self.part.len());
+        self.part.extend_from_slice(&bytes[..count]);
+        Ok(count)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Drop for Upload {
+    fn drop(&mut self) {
+        let (bucket, Some(mut multipart)) = (Arc::clone(&self.bucket), self.multipart.take()) else { return };
+        // If this fails too, the parts stay until the bucket's lifecycle rule removes them.
+        let _ = block_on_transfer_thread(async move { bucket.step(multipart.abort()).await });
     }
 }
