@@ -24,12 +24,13 @@ pub(crate) fn origin() -> Origin {
     Origin { host: "lenss3".parse().unwrap(), incarnation: 7 }
 }
 
-/// Opens a host's folder, takes an epoch and raises the cluster version to the newest.
+/// Opens a host's folder, takes an epoch and raises the cluster version to that of the processes.
 pub(crate) fn open(folder: &Path, host: &str) -> (LmdbStore, Epoch) {
     let identity = StoreIdentity { cluster: "lenss".to_owned(), host: host.parse().unwrap() };
     let store = LmdbStore::open(folder, &identity).unwrap();
     let epoch = store.take_epoch(&WriterMark { process: "W0".parse().unwrap(), pid: 1, version: 1 }).unwrap().epoch;
-    store.commit(epoch, Wall(0), vec![(WriteId(0), Write::RaiseVersion(gaggle::wire::VERSION))]).unwrap();
+    let version = std::env::var("GAGGLE_WIRE").map_or(gaggle::wire::VERSION, |version| version.parse().unwrap());
+    store.commit(epoch, Wall(0), vec![(WriteId(0), Write::RaiseVersion(version))]).unwrap();
     (store, epoch)
 }
 
@@ -56,7 +57,7 @@ pub(crate) fn fill(arguments: &Arguments, folder: &Path, name: &str) -> (LmdbSto
     (store, epoch)
 }
 
-fn entry(arguments: &Arguments, seq: u64) -> Entry {
+pub(crate) fn entry(arguments: &Arguments, seq: u64) -> Entry {
     let person = seq % arguments.people;
     let key = PublicKey(*blake3::hash(&person.to_be_bytes()).as_bytes());
     let at = FIRST + seq * STEP;

@@ -1,10 +1,10 @@
-//! What a snapshot costs: `cargo bench --profile dist --bench snapshot` (`-- --help` for more).
+//! What the return of a host costs: `cargo bench --bench snapshot` (`-- --help` for more).
 //!
-//! Fills the stores of two hosts of the reference topology with the same posts, and leaves the third host's folder
-//! empty; the log is short, so that only a snapshot helps. Measures the two ends of a snapshot alone (reading, merging),
-//! and then the whole between real processes: how long until the empty host holds everything,
-//! and the latency of people's posts before it and meanwhile. With `--log` the log is long, and
-//! the same is measured of catching up from the log.
+//! Fills two hosts of the reference topology with the same posts, and leaves the third empty. It first measures the two ends
+//! of a snapshot alone, and the bytes for a host that has missed 1 %. Between real processes, it then measures how long the
+//! empty host takes to fill, what users notice of that, and the scratch space of a backup.
+//!
+//! The empty host clones a store. With `GAGGLE_WIRE=14` it takes a snapshot, or with `--log` too, the log.
 //!
 //! All happens in a temporary folder. Nothing is asserted: the figures are for people.
 
@@ -23,6 +23,7 @@ use clap::Parser;
 use gaggle::id::{Seq, VersionVector};
 use gaggle::limits;
 use gaggle::service::commit::{Write, WriteId, WriteOutcome};
+use gaggle::service::rows::Rows;
 use gaggle::service::snapshot::{self, Chunk, Part};
 use gaggle::store::{LmdbStore, Store};
 use gaggle::time::Wall;
@@ -53,7 +54,7 @@ struct Arguments {
     /// The first of eleven UDP ports.
     #[arg(long, default_value_t = 22_000)]
     port: u16,
-    /// Keep the log whole: the empty host catches up from it.
+    /// Keep the log whole.
     #[arg(long)]
     log: bool,
     /// Measure the two ends alone, without processes.
@@ -83,11 +84,12 @@ fn main() {
         threads.into_iter().map(|thread| thread.join().unwrap()).collect()
     });
     println!("filled two stores with {} posts in {:.1} s", arguments.posts, begun.elapsed().as_secs_f64());
-    let size = measure_ends(&filled[1]);
+    measure_ends(&filled[1]);
+    measure_missed(&arguments, &filled[1]);
     drop(filled);
     if !arguments.alone {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-        runtime.block_on(mesh::measure(&arguments, folder.path(), &size));
+        runtime.block_on(mesh::measure(&arguments, folder.path()));
     }
 }
 
@@ -108,7 +110,7 @@ fn rate(bytes: u64, took: Duration) -> f64 {
 
 /// Reads all of a store as a relay does, and merges it into an empty one as a primary does, each chunk in a commit of
 /// its own.
-fn measure_ends(from: &LmdbStore) -> Size {
+fn measure_ends(from: &LmdbStore) {
     let folder = TempDir::with_prefix("gaggle-snapshot-").unwrap();
     let (into, epoch) = fill::open(folder.path(), "empty");
     let mut size = Size { rows: 0, bytes: 0 };
@@ -144,7 +146,25 @@ fn measure_ends(from: &LmdbStore) -> Size {
             worst.as_secs_f64() * 1e3
         );
     }
-    size
+}
+
+/// Compares a snapshot with the log, for a host that lacks the last hundredth of the entries.
+fn measure_missed(arguments: &Arguments, from: &LmdbStore) {
+    let entries = arguments.people + arguments.posts;
+    let held: VersionVector = [(fill::origin(), Seq(entries - entries / 100))].into_iter().collect();
+    let (mut at, mut bytes, started) = (Some(Vec::new()), 0, Instant::now());
+    while let Some(place) = at.take() {
+        let mut read = |rows: &dyn Rows| {
+            let chunk = snapshot::read_missed(rows, &place, limits::SNAPSHOT_BYTES_MAX, &held);
+            at.clone_from(&chunk.next);
+            let part = Part { at: place.clone(), bytes: chunk.bytes, next: chunk.next, vector: held.clone() };
+            bytes += gaggle_base::convert::encode(&part).len();
+        };
+        from.read(&mut read).unwrap();
+    }
+    let took = started.elapsed().as_secs_f64();
+    let log: usize = (0..entries / 100).map(|back| fill::entry(arguments, entries - back).encode().len()).sum();
+    println!("\nmissed 1 %: the snapshot has {bytes} bytes and is read in {took:.2} s; the log has {log} bytes");
 }
 
 fn read(from: &LmdbStore, at: &[u8]) -> Chunk {

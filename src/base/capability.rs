@@ -84,3 +84,7 @@ pub const CARDS: u16 = limits::VERSION_14;
 pub const SUSPENSION_LOCKS: u16 = limits::VERSION_15;
 /// Compaction removes a finished scheduled post, whatever its request ids are.
 pub const FINAL_CUTOFFS: u16 = limits::VERSION_15;
+/// An empty host may clone the store of another.
+pub const CLONING: u16 = limits::VERSION_15;
+/// A deferred activity names its signer and the hosts that it waits for.
+pub const DEFERRED_CONTEXT: u16 = limits::VERSION_15;

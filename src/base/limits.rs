@@ -224,6 +224,8 @@ pub const SNAPSHOT_BYTES_MAX: usize = 128 << 10;
 /// Parts of a snapshot (2 MiB) that are sent and not yet on the receiver's disk. A fast receiver merges all that have
 /// arrived in one commit, which takes 0.2 s at 17 us a row. Fewer would need more syncs.
 pub const SNAPSHOT_PARTS_IN_FLIGHT_MAX: usize = 16;
+/// An empty host clones a store with at least so many entries. A snapshot of fewer takes no longer than a restart.
+pub const CLONE_ENTRIES_MIN: u64 = 50_000;
 /// Bytes of the key at which a snapshot resumes. Our longest keys, a user and a request id, are shorter, so a peer that
 /// sends a longer one is rejected.
 pub const SNAPSHOT_KEY_BYTES_MAX: usize = 128;

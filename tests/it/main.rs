@@ -19,6 +19,7 @@ mod apps;
 mod backups;
 mod bench;
 mod browser;
+mod cloning;
 mod compaction;
 mod conditions;
 mod copies;

@@ -80,13 +80,16 @@ fn rollback_while_peers_are_down_keeps_guarantees_without_repair() {
 
 #[test]
 fn compaction_changes_no_result_and_survives_an_old_backup() {
-    let mut cutoffs = 0;
+    let (mut cutoffs, mut partial) = (0, 0);
     for seed in 0..24 {
         let outcome = run(Options { scenario: Scenario::Compaction, ..Options::new(seed) });
         assert_eq!(outcome.failure, None, "seed {seed}");
-        cutoffs += outcome.counts.cutoffs;
+        let counts = outcome.counts;
+        cutoffs += counts.cutoffs;
+        partial += usize::from(counts.cutoffs > 0 && counts.deletes > 0 && counts.partial_reads > 0);
     }
     assert!(cutoffs >= 10, "{cutoffs}");
+    assert!(partial >= 2, "only {partial} hosts got deletes and cutoffs in a partial snapshot");
 }
 
 #[test]

@@ -41,6 +41,10 @@ pub enum Upkeep {
     Salvaging,
     /// The steady clock continues from this time, which the host saved before.
     Measured(Wall),
+    /// This process is [cloning](super::cloning) another host's store, so replication into the present one pauses.
+    Cloning,
+    /// Replication resumes.
+    CloningFailed,
 }
 
 /// The stage of the replacement of a damaged store.
@@ -106,7 +110,7 @@ pub enum Obstacle {
     TooOften(usize),
 }
 
-fn entries(vector: &VersionVector) -> u64 {
+pub(super) fn entries(vector: &VersionVector) -> u64 {
     vector.iter().fold(0, |sum, (_, seq)| sum.saturating_add(seq.0))
 }
 

@@ -499,6 +499,17 @@ pub enum Output {
         /// What to pass to the index.
         step: LiveRead,
     },
+    /// `ReadSnapshot` for a host that has data; followed by `SnapshotRead`.
+    ReadMissed {
+        /// The read.
+        read: ReadId,
+        /// The key at which the chunk begins.
+        at: Vec<u8>,
+        /// The size after which the chunk ends.
+        bytes_max: usize,
+        /// The entries that the host holds, and that the chunk may leave out.
+        held: VersionVector,
+    },
 }
 
 /// The effects that a node asks for, in the order in which the shell must perform them.

@@ -18,6 +18,8 @@
 //! 5. `monitoring`, `clocks` and `damage` deal with bad disks, bad links and wrong clocks.
 
 mod clocks;
+#[doc(hidden)]
+pub mod cloning;
 mod cluster;
 #[doc(hidden)]
 pub mod damage;

@@ -192,7 +192,7 @@ impl Node {
         self.polled_at = now.mono;
         self.send_heartbeats(now, out);
         self.serving.watch_disk(now.mono, &self.monitor, &self.members, out);
-        self.serving.compare_with_others(&self.members);
+        self.serving.compare_with_others(now.mono, &self.members);
         self.serving.handle_timeout(now, &self.members, out);
         self.correct_dates(now, out);
         self.trim_posts(now, out);

@@ -25,6 +25,7 @@
 //! - Siblings learn that an incarnation is settled only after the store has committed it.
 //! - A primary that steps down rejects its open requests, so that their clients retry elsewhere.
 
+mod catch_up;
 mod origins;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,7 @@ use std::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
+use self::catch_up::CatchUp;
 use self::origins::Confirmation;
 use crate::core::cluster::blockers;
 use crate::core::cluster::membership::Membership;
@@ -65,6 +67,8 @@ pub(crate) struct Serving {
     /// Whether the host is known to have been running ever since a primary chose its incarnation.
     incarnation: Incarnation,
     pub(crate) replacement: Replacement,
+    /// Whether this process is cloning another host's store, which makes it useless to fill the present one.
+    pub(crate) is_cloning: bool,
 }
 
 #[derive(Debug)]
@@ -92,12 +96,7 @@ struct Leadership {
     /// Set from the host's start until its first entry, while it may still return to a retired origin.
     confirmation: Option<Confirmation>,
     disk: Disk,
-    /// The entries that this host must hold to count as caught up.
-    wanted: VersionVector,
-    /// When the host counts as caught up even without them.
-    ready_by: Instant,
-    /// Whether another serving host holds far more entries, or this store is being replaced.
-    is_nearly_empty: bool,
+    catch_up: CatchUp,
     /// A barrier write, and the hosts that report more of this host's log than the primary knows of. The result of a
     /// commit may merely be late. If they still hold more when the barrier returns, this machine was rolled back.
     rollback_check: Option<(WriteId, BTreeMap<HostId, VersionVector>)>,
@@ -130,17 +129,8 @@ struct Comparison {
 const ASK_AGAIN: Duration = Duration::from_millis(50);
 /// How long to wait for the lock before suspecting a stopped sibling of holding it.
 const LOCK_GRACE: Duration = Duration::from_millis(20);
-/// A host that has not caught up after this time accepts clients anyway, unless it is nearly empty. Session tokens keep
-/// them from seeing older data than before.
-const CATCH_UP_MAX: Duration = Duration::from_secs(30);
 
 impl Leadership {
-    /// Marks the host as catching up, until it has what the reachable hosts hold now.
-    fn catch_up(&mut self, now: Instant, members: &Membership) {
-        members.views().filter(|view| view.up).for_each(|view| self.wanted.merge(&view.record.vector));
-        self.ready_by = now + CATCH_UP_MAX;
-    }
-
     /// Whether the primary accepts client requests and replicated entries.
     fn is_open(&self) -> bool {
         self.comparison.is_none() && self.disk != Disk::FailedOver
@@ -153,14 +143,15 @@ impl Leadership {
     }
 
     /// Whether clients should be sent here.
-    fn fitness(&self, now: Instant) -> Fitness {
-        let state = self.primary.store_state();
-        let caught_up = state.snapshot.is_none() && state.vector.covers(&self.wanted);
+    fn fitness(&self, now: Instant, replacement: Replacement) -> Fitness {
         // Stricter than `is_open`: while its disk is full or hangs, a host attracts no clients.
         let is_sound = self.comparison.is_none() && self.disk == Disk::Works;
         if !self.primary.is_writable() {
             Fitness::DiskFull
-        } else if is_sound && !self.is_nearly_empty && (caught_up || now >= self.ready_by) {
+        } else if is_sound
+            && replacement == Replacement::Done
+            && self.catch_up.is_ready(now, self.primary.store_state())
+        {
             Fitness::Ready
         } else {
             Fitness::CatchingUp
@@ -180,6 +171,7 @@ impl Serving {
             state: State::Idle,
             incarnation: Incarnation::Unsettled,
             replacement: Replacement::Done,
+            is_cloning: false,
         }
     }
 
@@ -229,7 +221,7 @@ impl Serving {
 
     /// Whether clients should be sent to the primary, if it is this process.
     pub(crate) fn fitness(&self, now: Instant) -> Option<Fitness> {
-        self.leadership().map(|leadership| leadership.fitness(now))
+        self.leadership().map(|leadership| leadership.fitness(now, self.replacement))
     }
 
     /// The status that the primary sends to its siblings in heartbeats.
@@ -238,7 +230,7 @@ impl Serving {
         let state = leadership.primary.store_state();
         Some(PrimaryStatus {
             epoch: leadership.primary.epoch(),
-            fitness: leadership.fitness(now),
+            fitness: leadership.fitness(now, self.replacement),
             sessions,
             vector: state.vector.clone(),
             // The digest is not comparable while the tables have snapshot rows of entries beyond the vector.
@@ -274,17 +266,19 @@ impl Serving {
             primary: Primary::new(now, self.settings.clone(), store_state),
             comparison,
             disk: Disk::Works,
-            wanted: VersionVector::new(),
-            ready_by: now.mono + CATCH_UP_MAX,
-            is_nearly_empty: false,
+            catch_up: CatchUp::new(now.mono),
             rollback_check: None,
         };
         // The store is shared, so if the previous primary had to catch up, this one must too.
         if members.primary().is_some_and(|(_, last)| last.fitness != Fitness::Ready) {
-            leadership.catch_up(now.mono, members);
+            leadership.catch_up.begin(now.mono, members);
+        }
+        // In a failover, the previous primary has followed the hosts that are up.
+        for view in members.views().filter(|view| view.up && leadership.comparison.is_none()) {
+            leadership.catch_up.on_seen(now.mono, view.record.host);
         }
         self.state = State::Leading(Box::new(leadership));
-        self.compare_with_others(members);
+        self.compare_with_others(now.mono, members);
         self.request_vectors(members, out);
         self.settle_incarnation(now.mono, out);
     }
@@ -335,7 +329,7 @@ impl Serving {
         } else {
             if leadership.comparison.is_some() {
                 // Vectors from the relay count too, since the direct responses may not arrive in time.
-                leadership.wanted.merge(vector);
+                leadership.catch_up.wanted.merge(vector);
             }
             leadership.primary.on_held(host, vector, out);
             self.resume_retired_origin(out);
@@ -362,7 +356,7 @@ impl Serving {
             // It may have reused sequence numbers already.
             let hints = reported.keys().map(|host| PeerMessage::Repair(RepairMessage::Hint(*host)));
             out.extend(hints.map(|message| Output::Send { to: self.me, message }));
-            reported.values().for_each(|vector| leadership.wanted.merge(vector));
+            reported.values().for_each(|vector| leadership.catch_up.wanted.merge(vector));
         } else {
             reported.iter().for_each(|(host, vector)| leadership.primary.on_held(*host, vector, out));
         }
@@ -380,6 +374,7 @@ impl Serving {
         let Some(leadership) = self.leadership_mut() else { return };
         if let Some(comparison) = &mut leadership.comparison {
             comparison.answered.insert(host);
+            leadership.catch_up.on_seen(now, host);
             self.settle_incarnation(now, out);
         }
     }
@@ -404,7 +399,7 @@ impl Serving {
         let State::Leading(leadership) = &mut self.state else { return };
         let is_new = leadership.primary.store_state().origin.is_none();
         let is_unconfirmed = leadership.comparison.take().is_some_and(|asked| asked.answered.len() < self.others.len());
-        if is_new || is_unconfirmed || leadership.holds_more(&leadership.wanted) {
+        if is_new || is_unconfirmed || leadership.holds_more(&leadership.catch_up.wanted) {
             self.begin_incarnation(out);
         }
         self.note_incarnation();
@@ -462,7 +457,7 @@ impl Serving {
             Disk::Works => {
                 tracing::info!("the disk responds again");
                 // The host has missed other hosts' writes meanwhile.
-                leadership.catch_up(now, members);
+                leadership.catch_up.begin(now, members);
             }
             Disk::IsFull => {}
             Disk::Hangs => tracing::warn!("the disk does not respond, and no other host is ready"),
@@ -475,17 +470,22 @@ impl Serving {
         }
     }
 
-    /// Keeps clients away from a nearly empty host, however long it takes to fill. Accounts would be unknown there, and
-    /// their names would seem free.
-    pub(crate) fn compare_with_others(&mut self, members: &Membership) {
+    /// Compares this host's entries with those of the other hosts.
+    pub(crate) fn compare_with_others(&mut self, now: Instant, members: &Membership) {
         let State::Leading(leadership) = &mut self.state else { return };
-        let held = leadership.primary.store_state().entries;
-        // Leave a margin: under load, even a healthy host lags by about a second of writes.
-        let most = (held.max(limits::FEW_ENTRIES) * 2).min(held + held / 8 + limits::LAG_ALARM);
-        let has_most = |view: &HostView| view.serving().is_some() && view.record.entries > most;
-        let is_whole = self.replacement == Replacement::Done;
-        leadership.is_nearly_empty = !is_whole || members.views().any(has_most);
-        leadership.primary.on_hosts(is_whole.then(|| members.views()));
+        leadership.catch_up.compare(now, leadership.primary.store_state(), members);
+        leadership.primary.on_hosts((self.replacement == Replacement::Done).then(|| members.views()));
+    }
+
+    /// Whether this host lacks data that its clients can get at another.
+    pub(crate) fn has_better_host(&self, now: Instant, members: &Membership) -> bool {
+        let Some(Leadership { catch_up, primary, .. }) = self.leadership() else { return false };
+        // At the start, a host's vector arrives before the heartbeat that says whether it is ready.
+        let is_undescribed = |(host, processes): (&HostId, &Vec<ProcessId>)| {
+            members.view(*host).is_none() && processes.iter().any(|process| self.linked.contains(process))
+        };
+        members.views().any(|view| catch_up.yields_to(view, primary.store_state()))
+            || (catch_up.is_pending(now, primary.store_state()) && self.others.iter().any(is_undescribed))
     }
 
     /// Whether a newer epoch exists than this process serves under.

@@ -218,6 +218,12 @@ pub fn forget_origin(rows: &mut dyn RowsMut) {
     rows.delete(Table::Meta, ORIGIN);
 }
 
+/// Makes a clone of another host's store fit for this one, which has neither that host's origin nor its writer.
+pub fn adopt(rows: &mut dyn RowsMut) {
+    forget_origin(rows);
+    rows.delete(Table::Meta, WRITER);
+}
+
 impl Meta {
     pub fn load(rows: &dyn Rows) -> Self {
         Self {

@@ -7,6 +7,9 @@
 //! Chunks are read at different moments, so a finished snapshot guarantees only the entries that were held at all of
 //! them: the minimum of the chunks' vectors. The chunks may even come from different hosts, so an interrupted snapshot
 //! can resume at its [`Cursor`] from another one.
+//!
+//! A row names its entries, so a snapshot for a host that has data [leaves out](read_missed) what that host holds. Deletes
+//! and compaction need no special case: both are entries, which the host lacks like any other.
 
 use serde::{Deserialize, Serialize};
 
@@ -102,6 +105,17 @@ pub(super) struct KnownRequest<P: Payload> {
 pub fn read_chunk<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize) -> Chunk {
     let held = meta::has_unheld(rows).then(|| meta::held(rows));
     read_range::<P>(rows, (at, &[]), bytes_max, |key, value| read_request(rows, held.as_ref(), key, value))
+}
+
+/// [`read_chunk`] without the requests of which `receiver` holds every entry. It trusts that vector as the log does, so
+/// the other branch of a fork is left to a [repair](super::repair).
+pub fn read_missed<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize, receiver: &VersionVector) -> Chunk {
+    let held = meta::has_unheld(rows).then(|| meta::held(rows));
+    read_range::<P>(rows, (at, &[]), bytes_max, |key, value| {
+        // Before the payload is read, which is on another page.
+        let is_missed = rows::decode::<RequestRow<P>>(value)?.carriers().any(|entry| !receiver.holds(entry.id()));
+        if is_missed { read_request(rows, held.as_ref(), key, value) } else { None }
+    })
 }
 
 /// Reads the first chunk of a range of keys. `read` decodes a row, or leaves it out.

@@ -137,7 +137,7 @@ pub mod set {
 pub mod snapshot {
     pub use crate::replica::meta::Cursor;
     pub use crate::replica::snapshot::{Chunk, Part};
-    pub use crate::service::read::read_chunk;
+    pub use crate::service::read::{read_chunk, read_missed};
 }
 
 /// Tables in memory.

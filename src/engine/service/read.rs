@@ -32,6 +32,11 @@ pub fn read_chunk(rows: &dyn Rows, at: &[u8], bytes_max: usize) -> Chunk {
     snapshot::read_chunk::<Payload>(rows, at, bytes_max)
 }
 
+/// [`read_chunk`] with only the requests of which `receiver` lacks an entry.
+pub fn read_missed(rows: &dyn Rows, at: &[u8], bytes_max: usize, receiver: &VersionVector) -> Chunk {
+    snapshot::read_missed::<Payload>(rows, at, bytes_max, receiver)
+}
+
 impl RepairRequest {
     /// Performs this read.
     pub fn evaluate(&self, rows: &dyn Rows) -> Finding {

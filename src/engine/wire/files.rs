@@ -1,7 +1,8 @@
 //! The file protocol between hosts. It has connections of its own, so its transfers share no queue with the log.
 //!
 //! Each bidirectional stream carries one [`FileRequest`] and one [`FileResponse`]. A message is a four-byte big-endian
-//! length and tagged fields. A file's bytes follow [`FileRequest::Put`] and [`FileResponse::Found`] unframed.
+//! length and tagged fields. A file's bytes follow [`FileRequest::Put`] and [`FileResponse::Found`] unframed, and
+//! [`ClonePart`]s follow [`FileResponse::Clone`] as further messages.
 
 use minicbor::{Decode, Encode};
 
@@ -77,6 +78,35 @@ pub struct Replica {
     pub is_unfilled: Option<bool>,
 }
 
+/// The start of a clone of a store. Since version 15.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct CloneHead {
+    /// The space that the rows take at the donor.
+    #[n(0)]
+    pub bytes: u64,
+    /// The number of rows in all parts together.
+    #[n(1)]
+    pub rows: u64,
+    /// The rows that are newer than those, as one record of the store's journal.
+    #[cbor(n(2), with = "minicbor::bytes")]
+    pub journal: Vec<u8>,
+}
+
+/// Consecutive rows of one of the store's databases, as they are on disk. Since version 15.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct ClonePart {
+    /// The number of a table, or the next number for the database of packed rows.
+    #[n(0)]
+    pub database: u8,
+    #[n(1)]
+    pub rows: u64,
+    /// The key and the value of each row, as byte strings of postcard.
+    #[cbor(n(2), with = "minicbor::bytes")]
+    pub bytes: Vec<u8>,
+}
+
 /// What one process asks of another.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
@@ -111,6 +141,9 @@ pub enum FileRequest {
     /// Say until when the host's history knows each of these files. A process before version 15 responds with `Failed`.
     #[n(180)]
     Known(#[n(0)] Vec<FileHash>),
+    /// Send the whole store. Before cluster version 15, the response is `Failed`.
+    #[n(181)]
+    Clone,
 }
 
 /// The response to a [`FileRequest`].
@@ -150,6 +183,12 @@ pub enum FileResponse {
     /// For each file of the request, the latest time at which a copy can have been stored for this history.
     #[n(180)]
     Known(#[n(0)] Vec<Option<Wall>>),
+    /// The parts of the store follow.
+    #[n(181)]
+    Clone(#[n(0)] CloneHead),
+    /// The next part. `Failed` in its place ends the clone.
+    #[n(182)]
+    ClonePart(#[n(0)] ClonePart),
 }
 
 impl From<&FileRef> for Content {

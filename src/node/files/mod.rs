@@ -7,6 +7,7 @@
 //! | [`http_client`] | builds the HTTP client of the bucket, and those of the gateway and the CLI |
 //! | [`storage`] | keeps and opens a host's files in either |
 //! | [`transfer`], [`peers`], [`server`] | the protocol between hosts, on connections of its own |
+//! | [`clone`] | sends a whole store over such a connection |
 //! | [`handle`] | what a gateway uses: store with copies, open with fetch on a miss |
 //! | [`maintenance`], [`report`] | repair, collection, eviction and the scrub, and what `status` shows of them |
 //! | [`ledger`], [`evidence`] | which files belong to this store's history, and whether another store has used the bucket |
@@ -16,6 +17,7 @@
 //! The tables say which files are needed (`social::uploads`). Nothing here knows what a file contains.
 
 mod bucket;
+pub(crate) mod clone;
 pub mod disk;
 mod error;
 mod events;

@@ -37,7 +37,7 @@ pub(super) struct Peer {
     link: Link,
 }
 
-fn unexpected(response: FileResponse) -> io::Error {
+pub(super) fn unexpected(response: FileResponse) -> io::Error {
     io::Error::other(if let FileResponse::Failed(reason) = response {
         reason
     } else {
@@ -46,7 +46,7 @@ fn unexpected(response: FileResponse) -> io::Error {
 }
 
 impl Peer {
-    async fn request(&self, request: &FileRequest) -> io::Result<(SendStream, RecvStream)> {
+    pub(super) async fn request(&self, request: &FileRequest) -> io::Result<(SendStream, RecvStream)> {
         let (mut out, input) = self.link.open_bi().await.map_err(io::Error::other)?;
         transfer::send(&mut out, request).await?;
         Ok((out, input))

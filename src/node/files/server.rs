@@ -7,10 +7,10 @@ use tokio::task::JoinSet;
 
 use super::error::FileError;
 use super::handle::Files;
-use super::plan;
 use super::suspicion::{Sign, Suspicion};
 use super::transfer::{self, blocking};
-use crate::store::{DataFolder, Store};
+use super::{clone, plan};
+use crate::store::{DataFolder, LmdbStore, Store};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_engine::replica::rows::Rows;
@@ -25,6 +25,8 @@ use gaggle_protocol::model::media::files::FileHash;
 pub(crate) struct FileServer {
     pub(super) files: Files,
     pub(super) store: Arc<dyn Store>,
+    /// The same store, if it is on disk and can therefore be cloned.
+    on_disk: Option<Arc<LmdbStore>>,
     /// The status of its node. The thread for transfers may serve several.
     pub(super) status: &'static LocalStatus,
 }
@@ -38,7 +40,12 @@ pub(super) fn read<T>(store: &dyn Store, mut reader: impl FnMut(&dyn Rows) -> T)
 
 impl FileServer {
     pub(crate) fn new(files: Files, store: &Arc<dyn Store>) -> Self {
-        Self { files, store: Arc::clone(store), status: LocalStatus::get() }
+        Self { files, store: Arc::clone(store), on_disk: None, status: LocalStatus::get() }
+    }
+
+    /// A server that also lets other hosts clone the store.
+    pub(crate) fn of_disk(files: Files, store: &Arc<LmdbStore>) -> Self {
+        Self { on_disk: Some(Arc::clone(store)), ..Self::new(files, &(Arc::clone(store) as Arc<dyn Store>)) }
     }
 
     /// Serves a connection until it ends. The caller has checked that the other side has the key of a process.
@@ -69,6 +76,7 @@ impl FileServer {
         let storage = &self.files.0.storage;
         let response = match transfer::receive(input).await? {
             FileRequest::Get(content) => return self.send_file(out, content).await,
+            FileRequest::Clone => return clone::send(out, self.on_disk.clone().ok_or(ErrorKind::Unsupported)?).await,
             FileRequest::Put(content) => {
                 let received = transfer::receive_file(input, storage.temporary(content).await?, content).await?;
                 storage.keep(received.path(), content).await?;

@@ -15,7 +15,7 @@ use tempfile::NamedTempFile;
 use tokio::io::AsyncReadExt;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard, Semaphore, SemaphorePermit};
-use tokio::time::MissedTickBehavior;
+use tokio::time::{Interval, MissedTickBehavior};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::disk::Draft;
@@ -136,6 +136,27 @@ impl Chunks {
     }
 }
 
+/// Spaces the chunks of a long transfer.
+pub(super) struct Pace {
+    unpaced_bytes: u64,
+    interval: Interval,
+}
+
+impl Pace {
+    pub(super) fn after(unpaced_bytes: u64) -> Self {
+        let mut interval = tokio::time::interval(CHUNK_INTERVAL);
+        interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        Self { unpaced_bytes, interval }
+    }
+
+    /// Waits until the chunk that ends at this position may be sent.
+    pub(super) async fn wait(&mut self, position: u64) {
+        if position > self.unpaced_bytes {
+            self.interval.tick().await;
+        }
+    }
+}
+
 /// Writes one message.
 pub(super) async fn send<T: Encode<()> + Sync>(stream: &mut SendStream, message: &T) -> io::Result<()> {
     let body = tagged::encode(message);
@@ -162,12 +183,9 @@ pub(super) async fn receive_after<T: Encode<()> + for<'a> Decode<'a, ()>>(
 /// Writes a file's bytes. Fails with `InvalidData`, before the last chunk, if they do not match the hash.
 pub(super) async fn send_file(stream: &mut SendStream, file: &Arc<File>, content: Content) -> io::Result<()> {
     let mut chunks = Chunks::new(file, content, CHUNK_BYTES);
-    let mut pace = tokio::time::interval(CHUNK_INTERVAL);
-    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut pace = Pace::after(UNPACED_BYTES);
     while let Some(chunk) = chunks.next().await? {
-        if chunks.hasher.count() > UNPACED_BYTES {
-            pace.tick().await;
-        }
+        pace.wait(chunks.hasher.count()).await;
         step(stream.write_all(&chunk)).await?;
     }
     Ok(())

@@ -345,7 +345,8 @@ impl Driver {
             Output::ReadStoreState { asker } => {
                 self.read_for_peer(move |rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
             }
-            Output::ReadSnapshot { read, at, bytes_max } => self.read_snapshot(read, at, bytes_max),
+            Output::ReadSnapshot { read, at, bytes_max } => self.read_snapshot(read, at, bytes_max, None),
+            Output::ReadMissed { read, at, bytes_max, held } => self.read_snapshot(read, at, bytes_max, Some(held)),
             Output::ReadDigests { read, after } => {
                 self.read_for_peer(move |rows| Input::DigestsRead { read, digests: log_digest::digests(rows, &after) })
             }

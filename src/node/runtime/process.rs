@@ -21,8 +21,9 @@ use super::event::Event;
 use super::outcome::Outcome;
 use super::pids::{self, PidFile, ProcessHandle};
 use super::place::{HostPlace, check_no_host_is_renamed};
+use super::repair::cloning::{self, Cloner};
 use super::repair::crash::own_command;
-use super::repair::host::{RETRY, Repair};
+use super::repair::host::Repair;
 use super::repair::refill::Refiller;
 use super::repair::upkeep::Checks;
 use super::repair::watchdog;
@@ -268,7 +269,7 @@ async fn run(
     let setup = tasks::Setup {
         config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
-        files: Some(FileServer::new(repair.files.clone(), &store)),
+        files: Some(FileServer::of_disk(repair.files.clone(), &lmdb)),
         store,
         keyring,
         clock,
@@ -301,8 +302,8 @@ async fn run(
     }
     shut_down(&outcome, &endpoint, &tracker, &cancel).await;
     tracing::info!(id = %options.id, ?outcome, starts_again, "stopped");
-    if repair.needs_restart(&outcome) {
-        tokio::join!(is_closed(&store_in_use), tokio::time::sleep(RETRY));
+    if let Some(pause) = repair.restart_pause(&outcome) {
+        tokio::join!(is_closed(&store_in_use), tokio::time::sleep(pause));
         return Ok((!ends.have_come()).then_some(Successor::AfterDamage));
     }
     conclude(process, outcome, successor, &store_in_use, &mut ends).await
@@ -310,6 +311,7 @@ async fn run(
 
 async fn open_store(repair: &Repair, settings: &Settings) -> Result<LmdbStore, RunError> {
     let store = usable(repair.open().await)?.with_limit(settings.store_limit);
+    cloning::note_if_empty(repair, &store);
     notes::check_for_data(&repair.place, settings, &store).map(|()| store).map_err(start_error)
 }
 
@@ -371,6 +373,8 @@ fn start_upkeep(
     let checks = Checks::new(repair.clone(), Arc::clone(&store), history);
     let isolation = super::repair::isolation::watch(repair.clone(), Arc::<LmdbStore>::clone(&store), events.clone());
     tracker.spawn(cancel.clone().run_until_cancelled_owned(isolation));
+    let cloner = Cloner { repair: repair.clone(), store: Arc::clone(&store), node: events.clone() };
+    tracker.spawn(cancel.clone().run_until_cancelled_owned(cloner.run()));
     let refiller = Refiller { repair: repair.clone(), store: Arc::clone(&store), node: events.clone() };
     let all = futures_util::future::join3(checks.run(events.clone()), refiller.run(), repair.clone().watch(store));
     tracker.spawn(cancel.clone().run_until_cancelled_owned(all));

@@ -29,6 +29,10 @@ const SET_ASIDE: &str = "damaged-";
 const REFILL: &str = "refill";
 const SALVAGE: &str = "salvage";
 const NOTE: &str = "note-";
+/// The note of a store that began empty and may still be replaced by a clone. It names the donor of each attempt.
+pub(crate) const DONORS: &str = "donors";
+/// The note of a clone, with the id of the store that it has replaced.
+const REPLACED: &str = "replaced";
 
 /// Damage to a store, which a repair replaces. It holds the finding, and its message adds advice.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -106,6 +110,18 @@ impl DataFolder {
             }
         }
         Ok(())
+    }
+
+    /// Gives the notes to the clone that is about to replace the store.
+    pub(crate) fn pass_notes_to_clone(&self, clone: &Self) -> io::Result<()> {
+        self.copy_notes(clone)?;
+        // This fails if a sibling has found meanwhile that the store is filled.
+        fs::remove_file(clone.note(DONORS))?;
+        clone.write_note(REPLACED, &self.store().metadata()?.ino().to_be_bytes())
+    }
+
+    pub(crate) fn was_replaced_by_clone(&self, store: StoreId) -> bool {
+        self.store_id() != Some(store) && fs::read(self.note(REPLACED)).is_ok_and(|id| id == store.0.to_be_bytes())
     }
 
     pub(crate) fn store_id(&self) -> Option<StoreId> {

@@ -21,9 +21,9 @@ pub use backup::{
     BackupHead, BackupReader, CreateError, InvalidBackup, Progress, RestoreError, restore_rows, write_backup,
 };
 pub(crate) use backup::{Media, write_backup_with_files};
-pub(crate) use damage::{Damage, DataFolder, SUBFOLDER, SetAside, StoreId};
+pub(crate) use damage::{DONORS, Damage, DataFolder, SUBFOLDER, SetAside, StoreId};
 pub use interface::{OpenError, Store, StoreError, disk_bytes};
+pub(crate) use lmdb::{Draft, OpenFailure, Packing, carve, carve_requests, on_crash};
 pub use lmdb::{LmdbStore, StoreIdentity};
-pub(crate) use lmdb::{OpenFailure, Packing, carve, carve_requests, on_crash};
 pub use memory::MemoryStore;
 pub(crate) use scrub::Scrub;

@@ -2,6 +2,7 @@
 //! format, `early.rs` those of the migration, `cache.rs` those of the cache, `packed.rs` those of blocks.
 
 mod cache;
+mod cloning;
 mod damage;
 mod early;
 mod formats;

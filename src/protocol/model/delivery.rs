@@ -48,13 +48,27 @@ pub struct DeliveryRetry {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct DeferredPart {
-    /// The hash of the whole document.
+    /// The hash of all parts together.
     #[n(0)]
     pub activity: UserId,
     #[n(1)]
     pub index: u32,
     #[cbor(n(2), with = "minicbor::bytes")]
     pub bytes: Vec<u8>,
+}
+
+/// What the parts of a deferred activity hold together, since version 15. Before, they held only the document.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct DeferredActivity {
+    /// The URI of the account whose signature was verified. If that is not the actor, the document is not trusted.
+    #[n(0)]
+    pub signer: String,
+    /// The names of the hosts whose writes were unknown when it arrived.
+    #[n(1)]
+    pub hosts: Vec<String>,
+    #[cbor(n(2), with = "minicbor::bytes")]
+    pub document: Vec<u8>,
 }
 
 impl Activity {

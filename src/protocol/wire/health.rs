@@ -26,6 +26,12 @@ pub const SUSPECT_ALARM: &str = "store_suspect";
 /// The gauge that exists while a process serves nobody for lack of data, and the problem of a gateway that depends on it.
 #[doc(hidden)]
 pub const UNFILLED: &str = "no_data";
+/// The gauge of the received activities that wait for a host.
+#[doc(hidden)]
+pub const DEFERRED_WAITING: &str = "deferred_activities";
+/// The gauge of the activities for which a gateway has found no space in that queue, since it started.
+#[doc(hidden)]
+pub const DEFERRED_OVERFLOW: &str = "deferred_overflow";
 /// The gauge that exists from a process's start until its store has been compared with the media bucket.
 #[doc(hidden)]
 pub const BUCKET_UNCHECKED: &str = "bucket_unchecked";
@@ -207,6 +213,13 @@ impl ClusterHealth {
         let mut gauges = self.processes.iter().flat_map(|report| &report.gauges);
         let is_checking = |gauge: &Gauge| [BUCKET_UNCHECKED, BACKUPS_UNCHECKED].contains(&gauge.name.as_str());
         !self.is_suspect() && (self.steady.steady_for >= limits::DAY || !gauges.any(is_checking))
+    }
+
+    /// The values of a gauge, from the processes that have it.
+    #[doc(hidden)]
+    pub fn gauge(&self, name: &str) -> impl Iterator<Item = u64> {
+        let all = self.processes.iter().flat_map(|report| &report.gauges);
+        all.filter(move |gauge| gauge.name == name).map(|gauge| gauge.value)
     }
 
     /// Whether the cluster has just started, and is about to enable the features of the current version.

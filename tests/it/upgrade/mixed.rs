@@ -11,6 +11,7 @@ use tokio::task::block_in_place;
 use tokio::time::timeout;
 
 use super::{PROCESSES, check_restricted_posts_are_rejected};
+use crate::cloning;
 use crate::released::{self, columns, once_upgraded, read};
 use gaggle_testkit::processes::cli::{self, Ended, binary};
 use gaggle_testkit::processes::keeper::Up;
@@ -118,6 +119,17 @@ async fn the_release_works_as_one_host() {
     cluster.wait("healthy", Status::is_healthy).await;
     converse(&cluster).await;
     check_restricted_posts_are_rejected(&cluster, "bob").await;
+    stop_nodes(nodes);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the program of the release: run tests/release/mixed"]
+async fn an_empty_host_takes_a_snapshot_from_the_release() {
+    let cluster = Cluster::prepare(Ups::One);
+    cloning::fill_donor(&cluster, "lenss3", 2_000, 2);
+    let nodes = start_nodes(&cluster, &PROCESSES);
+    cloning::wait_until_filled(&cluster, &[]).await;
+    assert!(!cluster.gaggle(&["events"]).await.out.contains("cloned"));
     stop_nodes(nodes);
 }
 

@@ -1,5 +1,6 @@
-//! The scenario `compaction`: after a drawn run, nine days pass, and a host is then restored from a backup that still has
-//! the overwritten records. The checker's model knows nothing of compaction, and must still match every host.
+//! The scenario `compaction`: after a drawn run, a host is backed up, users go on, and nine days pass. The host then returns
+//! from that backup, which still has the deleted posts and the overwritten records. The checker's model knows nothing of
+//! compaction, and must still match every host.
 
 use gaggle_client::v2::{Collection, Payload, Record};
 use gaggle_engine::service::rows::Table;
@@ -12,6 +13,8 @@ use super::world::World;
 const JUMP: i64 = 9 * 86_400_000_000;
 /// The time for hosts to agree on their clocks and to finish a pass.
 const PASS: u64 = 8_000_000;
+/// How long users go on after the backup.
+const BUSY_FOR: u64 = 1_000_000;
 const CUTOFFS: [Collection; 2] = [Collection::Cutoff, Collection::DependentCutoff];
 
 impl World {
@@ -19,6 +22,11 @@ impl World {
     pub(crate) fn compact_and_restore(&mut self) {
         self.backup = None;
         self.back_up_or_restore();
+        (self.counts.deletes, self.counts.partial_reads) = (0, 0);
+        (self.calls_until, self.load.posts_max) = (self.clock + BUSY_FOR, self.history.posts.len() + 20);
+        self.set_pace((20_000, 60_000));
+        while self.step(self.calls_until) {}
+        settle(self);
         self.clocks.iter_mut().for_each(|clocks| clocks.jump(JUMP));
         self.await_pass();
         self.back_up_or_restore();

@@ -461,6 +461,9 @@ impl World {
                 Err(error) => self.fail(format!("host {host}: the log holds bytes that are {error}")),
             }
         }
+        let is_delete =
+            |entry: &&Entry| matches!(&entry.payload, Payload::Revision(revision) if revision.text.is_none());
+        self.counts.deletes += entries.iter().filter(is_delete).count() as u64;
         let verdict = self.history.on_entries(host, &entries, self.clock);
         self.judge(verdict);
         let verdict = self.history.privacy.on_entries(&all, holding);
@@ -479,7 +482,9 @@ impl World {
         }
         let host = self.procs[proc].host;
         self.note_holding(host, read);
+        self.counts.partial_reads += u64::from(matches!(read, Output::ReadMissed { .. }));
         let rows: &dyn Rows = &self.seen_rows(host);
+        let part = |read, chunk| Input::SnapshotRead { read, chunk, store_state: commit::store_state(rows) };
         let input = match read {
             Output::ReadLog { read, after, bytes_max } => {
                 Input::LogRead { read: *read, chunk: log::read_log(rows, after, *bytes_max) }
@@ -487,11 +492,10 @@ impl World {
             Output::ReadStoreState { asker } => {
                 Input::StoreStateRead { asker: *asker, store_state: commit::store_state(rows) }
             }
-            Output::ReadSnapshot { read, at, .. } => Input::SnapshotRead {
-                read: *read,
-                chunk: snapshot::read_chunk(rows, at, SNAPSHOT_BYTES),
-                store_state: commit::store_state(rows),
-            },
+            Output::ReadSnapshot { read, at, .. } => part(*read, snapshot::read_chunk(rows, at, SNAPSHOT_BYTES)),
+            Output::ReadMissed { read, at, held, .. } => {
+                part(*read, snapshot::read_missed(rows, at, SNAPSHOT_BYTES, held))
+            }
             Output::ReadDigests { read, after } => {
                 Input::DigestsRead { read: *read, digests: log_digest::digests(rows, after) }
             }

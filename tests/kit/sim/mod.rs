@@ -46,6 +46,7 @@ mod check;
 mod clock;
 mod clock_leaps;
 mod compaction;
+mod counts;
 mod damage;
 mod dice;
 mod disk;
@@ -75,13 +76,14 @@ mod week;
 mod world;
 
 pub use apps::AppBug;
+use counts::Counts;
 use history::Violation;
 pub use history::apps::AppTally;
 pub use history::privacy::Tally;
 pub use mutants::Mutant;
 pub use shape::Shape;
 use week::IncidentReport;
-use world::{Counts, World};
+use world::World;
 pub use world::{Failure, seconds};
 
 /// Which faults a run has.

@@ -308,7 +308,7 @@ impl World {
     }
 
     /// Gives each user a new pause between calls, within these bounds.
-    fn set_pace(&mut self, (low, high): (u64, u64)) {
+    pub(super) fn set_pace(&mut self, (low, high): (u64, u64)) {
         for person in 0..self.people.len() {
             let me = &mut self.people[person];
             me.think_micros = me.dice.between(low, high);

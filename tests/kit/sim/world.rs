@@ -5,6 +5,7 @@ use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::counts::Counts;
 use super::damage::Damage;
 use gaggle_base::id::{FeedId, ProcessId};
 use gaggle_base::time::{ClockBounds, Now, Wall};
@@ -172,30 +173,6 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "at {}: {}", seconds(self.at), self.breach)
     }
-}
-
-/// Statistics of one run.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Counts {
-    pub events: u64,
-    pub commits: u64,
-    pub acknowledged: u64,
-    pub answers: u64,
-    pub feed_posts: u64,
-    pub faults: u64,
-    pub missing: u64,
-    /// Writes that were rejected because their author had exceeded a quota.
-    pub over_budget: u64,
-    /// The longest time from a call to its response, in microseconds.
-    pub longest_wait: u64,
-    /// Snapshots that hosts received completely.
-    pub snapshots: u64,
-    /// Times that a host was trimmed.
-    pub trims: u64,
-    /// Requests that a repair brought to a host.
-    pub repaired: u64,
-    /// Cutoffs of compaction that hosts have logged.
-    pub cutoffs: u64,
 }
 
 /// The whole state of one simulation.
@@ -552,6 +529,7 @@ impl World {
             Output::ReadLog { .. }
             | Output::ReadStoreState { .. }
             | Output::ReadSnapshot { .. }
+            | Output::ReadMissed { .. }
             | Output::ReadDigests { .. }
             | Output::CompareDigests { .. }
             | Output::ReadRepair { .. }

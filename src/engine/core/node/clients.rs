@@ -80,7 +80,7 @@ impl Node {
         terms: Option<ActTerms>,
         out: &mut Outputs,
     ) -> Result<(), Refusal> {
-        self.check_refilled()?;
+        self.check_has_data(now.mono)?;
         self.check_length(&request.token.vector)?;
         if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
         | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = &mut request.body
@@ -253,8 +253,10 @@ impl Node {
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,
     ) {
-        let checked =
-            self.check_length(&token.vector).and_then(|()| self.check_length(&since)).and(self.check_refilled());
+        let checked = self
+            .check_length(&token.vector)
+            .and_then(|()| self.check_length(&since))
+            .and(self.check_has_data(now.mono));
         let caller = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
         let refusal = match (caller, self.serving.open_primary()) {
             (Ok((key, share)), Some(primary)) => {

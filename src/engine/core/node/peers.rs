@@ -142,7 +142,8 @@ impl Node {
         if let SenderMessage::Batch { hlc, .. } = &message {
             self.hlc = self.hlc.max(*hlc);
         }
-        match self.serving.open_primary().zip(self.config.topology.process(from)) {
+        let sender = self.config.topology.process(from).filter(|_| !self.serving.is_cloning);
+        match self.serving.open_primary().zip(sender) {
             Some((primary, process)) => {
                 primary.handle_sender(now.mono, (from, process.host), stream, message, out);
             }

@@ -222,7 +222,10 @@ impl ReplicationSender {
             stream.reading = Some(read);
             self.reads.insert(read, host);
             let bytes_max = stream.pace.bytes().min(limits::SNAPSHOT_BYTES_MAX);
-            out.push(Output::ReadSnapshot { read, at: at.clone(), bytes_max });
+            out.push(match stream.held.is_empty() {
+                true => Output::ReadSnapshot { read, at: at.clone(), bytes_max },
+                false => Output::ReadMissed { read, at: at.clone(), bytes_max, held: stream.held.clone() },
+            });
         }
         if stream.state != State::Streaming || stream.is_saturated() {
             return;

@@ -63,7 +63,7 @@ impl Confirmation {
 impl Serving {
     /// The lanes in which other hosts have written, with their names.
     fn taken_lanes(&self) -> impl Iterator<Item = (u32, HostId)> {
-        let vectors = self.leadership().map(|one| [&one.primary.store_state().vector, &one.wanted]);
+        let vectors = self.leadership().map(|one| [&one.primary.store_state().vector, &one.catch_up.wanted]);
         let known = vectors.into_iter().flatten().flat_map(VersionVector::iter).map(|(origin, _)| origin);
         known.filter(|origin| self.others.contains_key(&origin.host)).map(|origin| (origin.lane(), origin.host))
     }
@@ -129,9 +129,10 @@ impl Serving {
 
     /// This host's former origins in a lane, except those of which another host is known to hold more.
     fn retired_origins(&self, lane: u32) -> Vec<Origin> {
-        let Some(Leadership { primary, wanted, .. }) = self.leadership() else { return Vec::new() };
+        let Some(Leadership { primary, catch_up, .. }) = self.leadership() else { return Vec::new() };
         let own = primary.store_state();
-        let known = || self.others.keys().filter_map(|host| primary.held_by(*host)).chain([wanted, &own.unheld]);
+        let known =
+            || self.others.keys().filter_map(|host| primary.held_by(*host)).chain([&catch_up.wanted, &own.unheld]);
         let whole = own.vector.iter().filter(|(origin, seq)| known().all(|vector| vector.get(*origin) <= *seq));
         let former = whole.map(|(origin, _)| origin).filter(|origin| Some(*origin) != own.origin);
         former.filter(|origin| origin.host == self.settings.host && origin.lane() == lane).collect()
@@ -149,7 +150,7 @@ impl Serving {
                 // A machine that is reverted with its memory repeats its random numbers, so skip origins that are in
                 // use.
                 let origin = Origin::new(self.settings.host, lane, self.incarnations.next_u32());
-                if own.vector.get(origin).max(leadership.wanted.get(origin)) == Seq::ZERO {
+                if own.vector.get(origin).max(leadership.catch_up.wanted.get(origin)) == Seq::ZERO {
                     break origin;
                 }
             }

@@ -419,7 +419,7 @@ fn a_nearly_empty_host_is_not_ready_while_another_one_serves() {
     next_view(&mut rig);
     rig.leads(store_state(1, Some(origin())));
     let fitness = |rig: &mut Rig| {
-        rig.serving.compare_with_others(&rig.members);
+        rig.serving.compare_with_others(at(2).mono, &rig.members);
         [1, 90].map(|seconds| rig.serving.status(at(seconds * 1_000).mono, 0).unwrap().fitness)
     };
     assert_eq!(rig.serving.status(at(2).mono, 0).unwrap().fitness, Fitness::CatchingUp);
@@ -428,6 +428,45 @@ fn a_nearly_empty_host_is_not_ready_while_another_one_serves() {
     assert_eq!(fitness(&mut rig), [Fitness::Ready; 2], "no other host serves");
     next_view(&mut rig);
     assert_eq!(fitness(&mut rig), [Fitness::Ready; 2], "a new cluster");
+}
+
+impl Rig {
+    /// Host `b` reports that it holds so many entries. Returns whether this host then attracts and accepts clients.
+    fn serves_beside(&mut self, seconds: u64, (entries, fitness, up): (u64, Fitness, bool)) -> [bool; 2] {
+        let (now, vector) = (at(seconds * 1_000).mono, upto(entries));
+        let record =
+            HostRecord { version: Hlc(seconds), entries, vector, fitness, ..record(host("b"), Some(id("W2"))) };
+        self.members.on_view(HostView { record, up }, ViewSource::OwnRelay);
+        self.serving.compare_with_others(now, &self.members);
+        [self.serving.fitness(now) == Some(Fitness::Ready), !self.serving.has_better_host(now, &self.members)]
+    }
+}
+
+#[test]
+fn a_returning_host_serves_only_while_no_complete_one_is_reachable() {
+    let mut rig = Rig::new();
+    rig.leads(StoreState { entries: 3, ..store_state(1, Some(origin())) });
+    rig.serving.on_link_up(id("W2"), &mut Outputs::new());
+    rig.answered(10, 4);
+    assert!(rig.serving.has_better_host(at(10).mono, &rig.members), "before the first heartbeat");
+    assert_eq!(rig.serves_beside(1, (4, Fitness::Ready, false)), [false, true]);
+    for seconds in [29, 31, 86_400] {
+        assert_eq!(rig.serves_beside(seconds, (4, Fitness::Ready, true)), [false; 2]);
+    }
+    assert_eq!(rig.serves_beside(86_401, (4, Fitness::CatchingUp, true)), [true; 2]);
+    assert_eq!(rig.serves_beside(86_402, (4, Fitness::Ready, false)), [true; 2]);
+    assert_eq!(rig.serves_beside(86_403, (3, Fitness::Ready, true)), [true; 2], "the other host has lost the entry");
+}
+
+#[test]
+fn after_a_long_partition_the_host_with_fewer_entries_yields() {
+    for (own, apart, serves) in [(3, 29, true), (3, 31, false), (9, 31, true)] {
+        let mut rig = Rig::new();
+        rig.leads(StoreState { entries: own, ..store_state(1, Some(origin())) });
+        rig.answered(10, 3);
+        assert_eq!(rig.serves_beside(5, (4, Fitness::Ready, true)), [true; 2], "an ordinary lag");
+        assert_eq!(rig.serves_beside(5 + apart, (8, Fitness::Ready, true)), [serves; 2], "{own} {apart}");
+    }
 }
 
 #[test]

@@ -1,10 +1,12 @@
 //! Receiving a snapshot: resuming it, restarting it, rejecting invalid parts, and continuing with the log.
 
+use crate::service::admission::WriteOp;
 use crate::service::commit::{Write, WriteOutcome};
+use crate::service::post::PostId;
 use crate::service::snapshot;
 use crate::service::snapshot::{Cursor, Part};
 use crate::service::tables::Tables;
-use crate::service::testing::host::{Host, origin};
+use crate::service::testing::host::{Host, origin, say, user};
 use gaggle_base::id::{Seq, VersionVector};
 use gaggle_base::limits;
 
@@ -43,6 +45,24 @@ fn a_snapshot_resumed_from_another_host_covers_only_what_both_senders_held() {
     target.pull(&first);
     assert_eq!(target.store_state().digest, first.store_state().digest);
     assert_eq!(target.rows.merged(), first.rows.merged());
+}
+
+#[test]
+fn a_host_with_data_gets_only_what_it_has_missed_and_keeps_its_own_writes() {
+    let (mut source, mut target) = (Host::new("a", 1_000_000), Host::new("b", 1_000_000));
+    source.register(1, "ann");
+    source.post(1, "kept");
+    source.try_ask(1, "old", say("regretted")).unwrap();
+    target.pull(&source);
+    target.post(1, "written while away");
+    source.ask(1, WriteOp::delete(PostId { author: user(1), request: "old".parse().unwrap() }));
+    source.post(1, "new");
+    let chunk = snapshot::read_missed(&source.rows, &[], usize::MAX, &target.store_state().vector);
+    assert_eq!(chunk.rows, 2);
+    let part = Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector: source.store_state().vector };
+    assert_eq!(target.write(Write::Snapshot(part)), WriteOutcome::Done);
+    source.pull(&target);
+    assert_eq!((target.rows.merged(), target.store_state().entries), (source.rows.merged(), 6));
 }
 
 #[test]

@@ -145,7 +145,10 @@ fn audience(
     }
     let parent = request.reply_to.as_ref();
     for name in &request.to {
-        recipients.insert(namesakes::in_thread(cx.rows, parent, name).ok_or_else(|| names::unknown(name))?);
+        // A remote post may address an account that only an absent host knows, and recipients cannot be added later.
+        let by_id = || name.strip_prefix('~').filter(|_| cx.is_remote())?.parse().ok();
+        recipients
+            .insert(namesakes::in_thread(cx.rows, parent, name).or_else(by_id).ok_or_else(|| names::unknown(name))?);
     }
     // A mention in an imported text may name another account by now.
     if !cx.is_import() && !cx.is_remote() && request.created.is_none() {

@@ -2,10 +2,11 @@
 
 use super::{check, sample, user, vector};
 use crate::replica::cutoff;
-use crate::wire::files::{FileRequest, FileResponse, Replica};
+use crate::wire::files::{CloneHead, ClonePart, FileRequest, FileResponse, Replica};
 use gaggle_base::id::RequestId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::delivery::DeferredActivity;
 use gaggle_protocol::model::media::files::FileHash;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::query::Query;
@@ -31,4 +32,18 @@ fn the_guards_against_deletion_have_their_golden_bytes() {
         sample("FinalCutoff", RequestId::from(cutoff::final_id(Wall(6_000)))),
     ];
     check("wire-15-deletion.txt", samples);
+}
+
+#[test]
+fn clones_and_deferred_activities_have_their_golden_bytes() {
+    let (head, part) =
+        (CloneHead { bytes: 1, rows: 2, journal: vec![3] }, ClonePart { database: 9, rows: 1, bytes: vec![1, 4, 0] });
+    let deferred = DeferredActivity { signer: "https://b/1".into(), hosts: vec!["c".into()], document: b"{}".into() };
+    let samples = vec![
+        sample("FileRequest.Clone", Value::of(&FileRequest::Clone)),
+        sample("FileResponse.Clone", Value::of(&FileResponse::Clone(head))),
+        sample("FileResponse.ClonePart", Value::of(&FileResponse::ClonePart(part))),
+        sample("DeferredActivity", Value::of(&deferred)),
+    ];
+    check("wire-15-absence.txt", samples);
 }

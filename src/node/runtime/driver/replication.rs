@@ -5,7 +5,7 @@
 //! failed, so that the peer gets such a snapshot instead.
 
 use super::{Driver, Length};
-use gaggle_base::id::{Origin, Seq};
+use gaggle_base::id::{Origin, Seq, VersionVector};
 use gaggle_engine::core::io::{Input, ReadId};
 use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::{commit, log, snapshot};
@@ -28,15 +28,22 @@ impl Driver {
         self.read_for_peer(move |rows| Input::LogRead { read, chunk: log::read_log(rows, &after, bytes_max) });
     }
 
-    pub(super) fn read_snapshot(&mut self, read: ReadId, at: Vec<u8>, bytes_max: usize) {
-        let Some(last) = self.last_replica.clone().filter(|last| last.is_active()) else {
-            return self.read_for_peer(move |rows| Input::SnapshotRead {
-                read,
-                chunk: snapshot::read_chunk(rows, &at, bytes_max),
-                store_state: commit::store_state(rows),
-            });
+    /// `held` is what the receiver holds, if it has data.
+    pub(super) fn read_snapshot(&mut self, read: ReadId, at: Vec<u8>, bytes_max: usize, held: Option<VersionVector>) {
+        let done =
+            move |rows: &dyn Rows, chunk| Input::SnapshotRead { read, chunk, store_state: commit::store_state(rows) };
+        let readers = &mut self.channels.readers;
+        let is_queued = match (self.last_replica.clone().filter(|last| last.is_active()), held) {
+            (Some(last), _) => readers.of(Length::Long).try_push(move |rows, _| last.read(rows, read, &at, bytes_max)),
+            // Skipping thousands of rows takes too long for this thread.
+            (None, Some(held)) => readers
+                .replication
+                .try_push(move |rows, ()| done(rows, snapshot::read_missed(rows, &at, bytes_max, &held))),
+            (None, None) => {
+                return self.read_for_peer(move |rows| done(rows, snapshot::read_chunk(rows, &at, bytes_max)));
+            }
         };
-        if !self.channels.readers.of(Length::Long).try_push(move |rows, _| last.read(rows, read, &at, bytes_max)) {
+        if !is_queued {
             self.next.push_back(Input::ReadFailed { read });
         }
     }

@@ -31,7 +31,7 @@ use gaggle_net::LocalStatus;
 use gaggle_net::tasks::spawn_blocking;
 
 /// The pause between two attempts, which also paces a process that crashes again and again.
-pub(in crate::runtime) const RETRY: Duration = Duration::from_secs(1);
+const RETRY: Duration = Duration::from_secs(1);
 /// After an attempt that has read the damaged files in vain, the pause is this many times as long as the attempt.
 const SALVAGE_BACKOFF: u32 = 10;
 
@@ -158,12 +158,18 @@ impl Repair {
         Ok(store)
     }
 
-    /// Whether a process should start again in place, to repair or reopen its store.
-    pub(in crate::runtime) fn needs_restart(&self, outcome: &Outcome) -> bool {
+    /// Whether a clone has replaced the store that this process has open. Blocks.
+    pub(super) fn has_clone(&self) -> bool {
+        self.opened.get().is_some_and(|id| self.folder.was_replaced_by_clone(id))
+    }
+
+    /// The pause after which a process starts again in place, if it must repair or reopen its store.
+    pub(in crate::runtime) fn restart_pause(&self, outcome: &Outcome) -> Option<Duration> {
         match outcome {
-            Outcome::Damaged(_) => true,
-            Outcome::Failed(_) => self.opened.get().is_some_and(|id| self.folder.was_set_aside(id)),
-            Outcome::ShutDown | Outcome::Aborted => false,
+            Outcome::Failed(_) | Outcome::Aborted if self.has_clone() => Some(Duration::ZERO),
+            Outcome::Damaged(_) => Some(RETRY),
+            Outcome::Failed(_) => self.opened.get().filter(|id| self.folder.was_set_aside(*id)).map(|_| RETRY),
+            Outcome::ShutDown | Outcome::Aborted => None,
         }
     }
 

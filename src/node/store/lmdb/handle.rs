@@ -43,7 +43,7 @@ pub struct LmdbStore {
     history: History,
     recent: RecentPool,
     options: Options,
-    files: Files,
+    pub(super) files: Files,
     /// The first failure. After it, nothing is written.
     failed: OnceLock<String>,
     /// The first damage that this handle has found. [`StoreError`] carries only its message.
@@ -486,7 +486,7 @@ impl LmdbStore {
     }
 
     /// Begins a read transaction, with the rows that belong over it.
-    fn begin_read(&self) -> Result<(heed::RoTxn<'_, heed::WithoutTls>, Place), StoreError> {
+    pub(super) fn begin_read(&self) -> Result<(heed::RoTxn<'_, heed::WithoutTls>, Place), StoreError> {
         for _ in 0..READ_ATTEMPTS_MAX {
             let txn = self.read_txn()?;
             let place = self

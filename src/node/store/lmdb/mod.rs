@@ -7,6 +7,7 @@
 //! this handle writes nothing more: once a sync has failed, a later one that succeeds proves nothing.
 
 mod carve;
+mod copy;
 mod env;
 mod format2;
 mod handle;
@@ -27,6 +28,7 @@ mod testing;
 mod trap;
 
 pub(crate) use carve::{carve, carve_requests};
+pub(crate) use copy::Draft;
 pub(super) use env::FORMAT;
 pub(crate) use env::OpenFailure;
 pub use env::StoreIdentity;

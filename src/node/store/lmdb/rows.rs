@@ -105,6 +105,19 @@ impl Newer {
         each_row(record, |table, key, value| self.set(table, key, value))
     }
 
+    /// All rows as one record.
+    pub(super) fn record(&self) -> Vec<u8> {
+        let mut record = Vec::new();
+        for (table, rows) in (0..).zip(&self.0) {
+            for (key, value) in rows.iter() {
+                let row: RecordRow<'_> =
+                    (table, serde_bytes::Bytes::new(key), value.as_deref().map(serde_bytes::Bytes::new));
+                record.extend(convert::encode(&row));
+            }
+        }
+        record
+    }
+
     /// Writes the rows into the tables. See [`Dbs::write`].
     pub(super) fn write(&self, dbs: &Dbs, txn: &mut RwTxn<'_>, plain_rows: Option<u64>) -> heed::Result<()> {
         let changes =
