@@ -15,6 +15,7 @@ use crate::wrap::columns;
 use gaggle_base::id::{Digest, ProcessId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::{Alarm, ClusterHealth, ClusterStatus, GatewayStatus, HostStatus, Life, ProcessStatus};
+use gaggle_engine::wire::health::{DEFERRED_OVERFLOW, DEFERRED_WAITING};
 use gaggle_web::floating_holders;
 use gaggle_web::links::{Link, LinkState, Reach, links, reach};
 
@@ -159,6 +160,12 @@ pub(crate) fn health_text(output: Output, source: &str, status: &ClusterStatus, 
     if !holders.is_empty() {
         text += &format!("\n\nthe floating address is on {}", holders.join(" and "));
     }
+    if let Some(waiting @ 1..) = health.gauge(DEFERRED_WAITING).max() {
+        text += &format!("\n\nactivities of other servers that wait for a host: {waiting}");
+        if let overflow @ 1.. = health.gauge(DEFERRED_OVERFLOW).sum::<u64>() {
+            text += &format!(" ({overflow} more did not fit)");
+        }
+    }
     text
 }
 
@@ -174,7 +181,7 @@ fn media_row(host: &HostStatus, health: &ClusterHealth) -> Option<Value> {
         "missing": gauge("media_missing_files"),
     });
     // All rows of a table have the same columns.
-    if health.processes.iter().flat_map(|report| &report.gauges).any(|gauge| gauge.name == "media_cache_bytes") {
+    if health.gauge("media_cache_bytes").next().is_some() {
         row["cache_bytes"] = json!(gauge("media_cache_bytes"));
         row["bucket_bytes"] = json!(gauge("media_bucket_bytes"));
     }

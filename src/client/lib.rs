@@ -121,6 +121,7 @@ mod act;
 mod act_attempts;
 mod act_sending;
 mod backend;
+mod barrier;
 mod code;
 mod driver;
 mod error;
@@ -145,6 +146,8 @@ pub use act::{AppRequest, Sender};
 pub use act_attempts::{Attempts, Timing};
 #[doc(hidden)]
 pub use backend::{MemoryBackend, MemoryConnection};
+#[doc(hidden)]
+pub use barrier::{Barrier, Reached};
 pub use code::read_code;
 pub use error::ClientError;
 pub use feed::{Feed, Notices};

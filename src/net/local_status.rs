@@ -81,6 +81,12 @@ impl LocalStatus {
         self.parts.send_if_modified(|parts| parts.gauges.insert(name, value) != Some(value));
     }
 
+    /// Adds one to a measurement.
+    #[doc(hidden)]
+    pub fn count(&self, name: &'static str) {
+        self.parts.send_modify(|parts| *parts.gauges.entry(name).or_default() += 1);
+    }
+
     /// Withdraws a measurement.
     pub fn remove_gauge(&self, name: &str) {
         self.parts.send_if_modified(|parts| parts.gauges.remove(name).is_some());

@@ -50,7 +50,12 @@ pub const MISSING_POST_FETCHES: u32 = 14;
 pub const POST_FETCHERS_MAX: usize = 500;
 /// The ids that are undone when a toggle ends. It has several after a repeated follow, or after a partition.
 pub const UNDONE_IDS_MAX: usize = 8;
-/// Parts of the received activities that wait for a host. A gateway reads them all whenever it adds one.
-pub const DEFERRED_PARTS_MAX: usize = 1_000;
-/// How long such an activity waits, which is as long as Gaggle retries its own.
-pub const DEFERRED_WAIT: Duration = Duration::from_secs(7 * 86_400);
+/// Bytes of the received activities that wait for a host: of one account, of one server, and of all. Each activity counts
+/// at least a kilobyte. One gateway has them all in memory while it replays them.
+pub const DEFERRED_ACCOUNT_BYTES_MAX: usize = 1 << 20;
+/// See [`DEFERRED_ACCOUNT_BYTES_MAX`].
+pub const DEFERRED_SERVER_BYTES_MAX: usize = 4 << 20;
+/// See [`DEFERRED_ACCOUNT_BYTES_MAX`].
+pub const DEFERRED_BYTES_MAX: usize = 32 << 20;
+/// How long such an activity waits.
+pub const DEFERRED_WAIT: Duration = Duration::from_secs(35 * 86_400);

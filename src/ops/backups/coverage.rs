@@ -1,23 +1,12 @@
 //! Finds out whether a host has the writes of the other hosts, before it is backed up.
-//!
-//! Under load every host lags a little, and no fixed threshold distinguishes that from a host that is still empty. So
-//! the host must receive everything that the others had at the first status. Later writes belong to the next backup.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
-
-use tokio::time::{sleep, timeout};
 
 use crate::error::Error;
-use gaggle_base::id::{HostId, VersionVector};
+use gaggle_base::id::HostId;
 use gaggle_client::v2::Client;
-use gaggle_client::{ClusterStatus, HostStatus};
+use gaggle_client::{Barrier, ClusterStatus, Reached};
 use gaggle_node::runtime::HostPlace;
-
-/// How long a host has to receive what the others have.
-const CATCH_UP_WAIT: Duration = Duration::from_secs(5);
-/// The pause between two reads of the status.
-const POLL: Duration = Duration::from_millis(100);
 
 /// What is known about the writes in a host's store. The default is that of a stopped host, of which nothing is known.
 #[derive(Debug, Clone, Default)]
@@ -31,27 +20,13 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Waits briefly until `host` has the writes that `status` shows on the running hosts.
+    /// Waits briefly until `host` has the writes of the running hosts. Later writes belong to the next backup.
     pub async fn wait(client: &Client, status: &ClusterStatus, host: HostId) -> Self {
-        let Some(own) = status.hosts.iter().find(|one| one.name == host && one.up) else { return Self::default() };
-        // A host that has just started reports no entries until it has a primary.
-        let known = || status.hosts.iter().filter(|one| one.up && (one.serving.is_some() || one.entries > 0));
-        let is_ahead =
-            |other: &HostStatus, own: &HostStatus| !has_all((&own.vector, own.entries), (&other.vector, other.entries));
-        let mut ahead: Vec<&HostStatus> = known().filter(|other| is_ahead(other, own)).collect();
-        let catch_up = async {
-            while !ahead.is_empty() {
-                sleep(POLL).await;
-                let hosts = client.status().await.map(|status| status.hosts).unwrap_or_default();
-                if let Some(own) = hosts.iter().find(|one| one.name == host) {
-                    ahead.retain(|other| is_ahead(other, own));
-                }
-            }
-        };
-        // What is left in `ahead` is the result.
-        let _ = timeout(CATCH_UP_WAIT, catch_up).await;
-        let ahead: BTreeSet<HostId> = ahead.iter().map(|other| other.name).collect();
-        let reached = known().map(|one| one.name).filter(|name| !ahead.contains(name)).chain([host]).collect();
+        if !status.hosts.iter().any(|one| one.name == host && one.up) {
+            return Self::default();
+        }
+        let Reached { hosts: mut reached, ahead, .. } = client.wait_at(Barrier::at(host)).await.unwrap_or_default();
+        reached.insert(host);
         Self { is_running: true, reached, ahead }
     }
 
@@ -74,30 +49,4 @@ impl Coverage {
 /// The names of hosts, separated by commas.
 pub(super) fn list<T: ToString>(hosts: &BTreeSet<T>) -> String {
     hosts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
-}
-
-/// Whether one host has all entries of another, given each one's vector and count of entries. A heartbeat leaves origins
-/// out of a long vector, and then only the count covers those.
-fn has_all((own, own_count): (&VersionVector, u64), (other, other_count): (&VersionVector, u64)) -> bool {
-    let is_shortened = own.iter().fold(0_u64, |sum, (_, seq)| sum.saturating_add(seq.0)) < own_count;
-    own_count >= other_count
-        && other.iter().all(|(origin, seq)| own.get(origin) >= seq || (is_shortened && own.get(origin).0 == 0))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use gaggle_base::id::{Origin, Seq};
-
-    #[test]
-    fn one_missing_write_counts_however_many_others_a_host_has() {
-        let vector = |seqs: [u64; 2]| -> VersionVector {
-            let origin = |incarnation| Origin { host: "a".parse().unwrap(), incarnation };
-            (1..).zip(seqs).filter(|(_, seq)| *seq > 0).map(|(number, seq)| (origin(number), Seq(seq))).collect()
-        };
-        let covers = |own, count| has_all((&vector(own), count), (&vector([5, 3]), 8));
-        assert!(covers([5, 3], 8) && covers([6, 9], 15));
-        assert!(!covers([0, 0], 0) && !covers([4, 9], 13) && !covers([0, 9], 9));
-        assert!(covers([0, 3], 8) && !covers([0, 3], 7), "a shortened vector");
-    }
 }

@@ -14,40 +14,20 @@ use gaggle_client::v2::federation_model::{Object, Received, Toggle};
 use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, key_of};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, same_origin};
 
-/// The result of an activity.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Applied {
-    /// It is stored, or ignored for good.
-    Done,
-    /// It refers to a local account, post or follow that this host does not know.
-    Unknown,
-}
-
 /// How much this host has of the other hosts' writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Knowledge {
-    /// It has not compared them, or is cut off from most hosts. Only then does a reply wait for its local parent.
+    /// It has not compared them. Only then does a reply wait for its local parent.
     Unchecked,
-    /// A host is down or lags. Every post is stored, because a user of that host may follow its author.
+    /// A host is down or lags.
     Partial,
     Complete,
 }
 
-/// Applies an activity that its actor has signed.
-pub(super) async fn apply(
-    fetcher: &mut Fetcher<'_>,
-    sender: &Remote,
-    activity: &Activity,
-    knowledge: Knowledge,
-) -> ApiResult<Applied> {
-    match dispatch(fetcher, sender, activity, knowledge).await {
-        Err(error) if error.is_not_found() => Ok(Applied::Unknown),
-        result => unless_permanent(result).map(|_| Applied::Done),
-    }
-}
-
+/// Applies an activity that its actor has signed. Fails with 404 if further writes could change the result: it needs
+/// something that is unknown here, or nobody here wants it.
 #[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
-async fn dispatch(
+pub(super) async fn apply(
     fetcher: &mut Fetcher<'_>,
     sender: &Remote,
     activity: &Activity,
@@ -126,9 +106,7 @@ async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Ac
     let Some(object) = boosted(activity).filter(|_| is_for_followers && sender.has_full_federation()) else {
         return Ok(None);
     };
-    if !may_be_followed(fetcher.site, sender).await? {
-        return Ok(None);
-    }
+    check_followed(sender)?;
     Ok(Some(Received::PrivateBoost(id_of(fetcher.site, activity), posts::find(fetcher, object).await?)))
 }
 
@@ -149,22 +127,26 @@ pub(super) async fn post(
     (note, via): (&Note, Via),
     knowledge: Knowledge,
 ) -> ApiResult<()> {
-    let (site, known) = (fetcher.site, posts::references(fetcher.site, note).await?);
+    let (site, mut known) = (fetcher.site, posts::references(fetcher.site, note).await?);
     if let Some(option) = note.vote() {
         let poll = known.parent.filter(|_| note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri)));
         let vote = Received::Vote(note.id.to_string(), poll.ok_or_else(ApiError::not_found)?, option.to_owned());
         return Ok(author.client.receive(vote).await?);
     }
-    let mut named = note.recipients.iter().chain(note.mentions.iter().map(|mention| &mention.href));
+    let named = note.recipients.iter().chain(note.mentions.iter().map(|mention| &mention.href));
     let is_wanted = author.state.is_followed
-        || knowledge == Knowledge::Partial
         || known.parent.is_some()
         || known.quote.is_some()
-        || (!known.accounts.is_empty() && named.any(|uri| site.is_local(uri)))
+        || (!known.accounts.is_empty() && named.clone().any(|uri| site.is_local(uri)))
         || posts::stored(site, &note.id).await?.is_some();
     let lacks_parent = known.parent.is_none() && note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri));
     if !is_wanted || (lacks_parent && knowledge == Knowledge::Unchecked) {
         return Err(ApiError::not_found());
+    }
+    if knowledge == Knowledge::Partial {
+        // Only the absent host may know some of these, and a post cannot gain recipients later.
+        let local = named.filter_map(|uri| Object::of_local_uri(site.base(), uri.as_str())?.into_account());
+        known.add_accounts(local.take(limits::POST_RECIPIENTS_MAX));
     }
     posts::store(fetcher, author, (note, known), via).await
 }
@@ -210,19 +192,16 @@ async fn toggle_with_fetch(
     activity: &Activity,
 ) -> ApiResult<Option<Toggle>> {
     let known = toggle(fetcher.site, activity).await?;
-    if let Some(object) = boosted(activity).filter(|_| known.is_none())
-        && may_be_followed(fetcher.site, sender).await?
-    {
+    if let Some(object) = boosted(activity).filter(|_| known.is_none()) {
+        check_followed(sender)?;
         return Ok(unless_permanent(posts::find(fetcher, object).await)?.map(Toggle::Boost));
     }
     Ok(known)
 }
 
-/// Whether a local account follows the sender, or may do so at a host that is down or lags.
-async fn may_be_followed(site: &Site, sender: &Remote) -> ApiResult<bool> {
-    Ok(sender.state.is_followed
-        || !site.hosts_catch_up().await?
-        || site.client.account_state(sender.user).await?.is_some_and(|state| state.is_followed))
+/// Fails with 404 unless a local account follows the sender.
+fn check_followed(sender: &Remote) -> ApiResult<()> {
+    sender.state.is_followed.then_some(()).ok_or_else(ApiError::not_found)
 }
 
 /// The local account whose follow an `Accept` or a `Reject` names. The id of a follow starts with that account's URI.
@@ -237,7 +216,7 @@ fn follower(site: &Site, follow: &Reference) -> Option<UserId> {
 async fn accept(site: &Site, sender: &Remote, follow: &Reference, knowledge: Knowledge) -> ApiResult<()> {
     let Some(follower) = follower(site, follow) else { return Ok(()) };
     match follows::accept(site, sender, follower, follow).await {
-        Err(error) if error.is_not_found() && knowledge != Knowledge::Unchecked => {
+        Err(error) if error.is_not_found() && knowledge == Knowledge::Complete => {
             follows::disown(site, sender, follower, follow).await
         }
         result => result,

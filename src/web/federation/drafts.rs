@@ -20,6 +20,8 @@ use gaggle_protocol::model::posts::preview::first_link;
 
 /// A fetched post that is older than this is not news.
 const NEWS_AGE: Duration = Duration::from_secs(3_600);
+/// The same for an unknown post that arrives as an edit. That may have overtaken the retries of its `Create`.
+const EDITED_NEWS_AGE: Duration = Duration::from_hours(24);
 /// The shares of a content warning and of all hashtags in an entry. A longer warning is in the content too.
 const WARNING_CHARS_MAX: usize = 200;
 const HASHTAG_BYTES_MAX: usize = 300;
@@ -34,6 +36,14 @@ pub(super) struct References {
     pub(super) parent: Option<PostId>,
     pub(super) quote: Option<PostId>,
     pub(super) accounts: Vec<UserId>,
+}
+
+impl References {
+    pub(super) fn add_accounts(&mut self, accounts: impl IntoIterator<Item = UserId>) {
+        self.accounts.extend(accounts);
+        self.accounts.sort_unstable();
+        self.accounts.dedup();
+    }
 }
 
 /// How a post has reached the site.
@@ -65,7 +75,8 @@ pub(super) fn of(
         Audience::Direct => Visibility::Direct,
     };
     let warning = note.warning.as_deref().and_then(|text| cut(text, WARNING_CHARS_MAX, 3 * WARNING_CHARS_MAX));
-    let is_old = |date: &Wall| arrival == Arrival::Fetch && date.0.saturating_add(micros(NEWS_AGE)) < site.now().0;
+    let news_age = if arrival == Arrival::Update { EDITED_NEWS_AGE } else { NEWS_AGE };
+    let is_old = |date: &Wall| arrival != Arrival::Create && date.0.saturating_add(micros(news_age)) < site.now().0;
     let poll = poll(note, site.now());
     let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
     let missing_parent = note.in_reply_to.as_ref().filter(|_| known.parent.is_none() && author.has_recovery());

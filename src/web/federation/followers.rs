@@ -24,10 +24,10 @@ use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
-use gaggle_client::LocalStatus;
 use gaggle_client::v2::delivery_model::Follower;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Received, ServerId, Toggle};
 use gaggle_client::v2::{Client, key_of, reads};
+use gaggle_client::{Barrier, LocalStatus};
 use gaggle_federation::followers::{Digest, HEADER, Listing, Summary};
 use gaggle_federation::signature::Signature;
 use gaggle_federation::{MEDIA_TYPE, authority, outgoing, same_origin};
@@ -57,9 +57,9 @@ fn server_of(uri: &str) -> Option<ServerId> {
     Some(ServerId::of(&Url::parse(uri).ok()?.origin().ascii_serialization()))
 }
 
-/// [`stored`], once every host holds what any host held at the start. Otherwise a follow may be missing here.
+/// [`stored`], once this host holds what any host held at the start. Otherwise a follow may be missing here.
 async fn agreed(site: &Site, user: UserId) -> ApiResult<BTreeMap<String, Follower>> {
-    if LocalStatus::get().is_store_confirmed().await && site.hosts_catch_up().await? {
+    if LocalStatus::get().is_store_confirmed().await && site.passes(Barrier::HERE).await? {
         return stored(site, user).await?.ok_or_else(|| unavailable("This site is being upgraded"));
     }
     Err(unavailable("This site may have further followers. Try again later"))

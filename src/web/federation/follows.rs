@@ -9,7 +9,7 @@ use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{Activity, Outgoing, Received, Toggle, is_of_gaggle};
 use gaggle_client::v2::{Collection, RecordKey, Value, reads};
-use gaggle_client::{ClientError, ErrorCode, LocalStatus};
+use gaggle_client::{Barrier, ClientError, ErrorCode, LocalStatus};
 use gaggle_federation::Reference;
 
 /// Stores an activity. If a follow is refused, or ends without an undo of its own, its server gets a `Reject`.
@@ -41,7 +41,7 @@ pub(super) async fn receive(site: &Site, sender: &Remote, received: Received) ->
 async fn reject(site: &Site, sender: &Remote, follower: UserId) -> ApiResult<()> {
     let follow = site.client.account_record(follower, Collection::Follow, RecordKey::Account(sender.user)).await?;
     if follow != Value::On
-        && !site.hosts_catch_up().await?
+        && !site.passes(Barrier::HERE).await?
         && site.client.status().await?.hosts.iter().all(|host| host.up)
     {
         return Err(known_elsewhere("follow"));

@@ -15,7 +15,7 @@ use axum::response::IntoResponse;
 use super::accounts::Remote;
 use super::fetch::Fetcher;
 use super::site::{KNOWN_ELSEWHERE, Site, is_transient, unavailable, unless_permanent};
-use super::{accounts, followers, forwarded, relays, sanctions, signer, unknown};
+use super::{accounts, followers, relays, sanctions, signer, unknown};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::routing::post;
@@ -76,12 +76,6 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
         return Ok(());
     }
     followers::compare(site, &sender, parts, &signature);
-    if !is_own {
-        return unless_permanent(forwarded::apply(fetcher, &activity).await).map(drop);
-    }
-    if let Some(change) = forwarded::announced_change(&activity) {
-        return unless_permanent(Box::pin(forwarded::apply_announced(fetcher, change)).await).map(drop);
-    }
     unknown::apply(fetcher, sender, &activity, &body).await
 }
 

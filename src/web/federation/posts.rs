@@ -87,7 +87,8 @@ pub(super) async fn store(
     missing.retain(|other| other.id != note.id);
     write_fetched(fetcher, &missing).await?;
     if fetch_mentioned(fetcher, note, &known).await || !missing.is_empty() {
-        known = references(site, note).await?;
+        let before = std::mem::replace(&mut known, references(site, note).await?);
+        known.add_accounts(before.accounts);
     }
     write(fetcher, author, (note, known), via).await
 }

@@ -1,54 +1,138 @@
-//! Applies each [deferred] activity once its target has arrived, no host can have that, or it has waited too long.
+//! Applies each [deferred] activity once the writes of a host that it waits for have arrived.
+//!
+//! The queue is read only after something has changed, and otherwise hourly, for the activities that have waited too long.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::activities::{self, Knowledge};
+use tokio::time::{Instant, sleep};
+
+use super::activities::Knowledge;
+use super::deferred::{self, Deferred};
 use super::fetch::Fetcher;
-use super::site::{Site, known_elsewhere, unless_permanent};
-use super::{accounts, deferred, inbox, unknown};
-use crate::error::ApiResult;
+use super::site::{Site, unless_permanent};
+use super::unknown::{self, Applied};
+use super::{accounts, inbox};
+use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
+use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits;
-use gaggle_client::LocalStatus;
-use gaggle_federation::Document;
+use gaggle_base::steady::SteadyTime;
+use gaggle_client::{Barrier, LocalStatus, Reached};
+use gaggle_federation::{Activity, Document, Kind};
+use gaggle_protocol::wire::health::DEFERRED_WAITING;
 
-/// The pause before each pass.
-const PAUSE: Duration = Duration::from_secs(10);
+/// The pause between two checks for a change.
+const PAUSE: Duration = Duration::from_secs(2);
+/// The longest pause between two passes.
+const PAUSE_MAX: Duration = Duration::from_hours(1);
 
-/// One pause and one pass. An activity that fails delays no other.
-pub(super) async fn pass(gateway: &Arc<Gateway>) -> ApiResult<()> {
-    tokio::time::sleep(PAUSE).await;
-    let site = Site::required(gateway).await?;
-    let waiting = deferred::all(&site).await?;
-    let is_complete = waiting.is_empty() || site.hosts_catch_up().await?;
-    let cutoff = LocalStatus::get().expiry_time().await.cutoff(limits::DEFERRED_WAIT);
-    for one in waiting {
-        let is_overdue = one.arrived.wall() < cutoff;
-        let knowledge = if is_complete || is_overdue { Knowledge::Complete } else { Knowledge::Partial };
-        let is_done = match &one.body {
-            Some(body) => unless_permanent(Box::pin(apply(&site, body, knowledge)).await).is_ok(),
-            None => false,
-        };
-        if is_done || is_overdue {
-            one.remove(&site).await?;
-        }
-    }
-    Ok(())
+/// The hosts that were missing at the last attempt of each activity that still waits, by the keys of its parts.
+type Attempts = BTreeMap<Vec<UserId>, BTreeSet<HostId>>;
+
+/// The hosts that are up, and how many activities each gateway has added.
+async fn changes() -> (Vec<HostId>, Vec<u64>) {
+    let health = LocalStatus::get().cluster().await.unwrap_or_default();
+    (health.hosts_up.clone(), health.gauge(deferred::ADDED).collect())
 }
 
-/// Blocks and suspensions count as they are now.
-async fn apply(site: &Site, body: &[u8], knowledge: Knowledge) -> ApiResult<()> {
-    let Ok(Document::Activity(activity)) = gaggle_federation::parse(body) else { return Ok(()) };
-    let Some(sender) = accounts::stored(site, activity.actor.as_str()).await? else { return Ok(()) };
-    if !inbox::is_retraction(&activity) {
-        site.check(&activity.actor)?;
+/// Runs until it is dropped.
+pub(super) async fn run(gateway: &Arc<Gateway>) -> ApiResult<()> {
+    let (mut attempts, mut retry) = (Attempts::new(), PAUSE);
+    loop {
+        let (site, (hosts, added)) = (Site::required(gateway).await?, changes().await);
+        // The first barrier brings the additions. The second brings what any host wrote before they arrived.
+        let first = site.client.wait_at(Barrier::CURRENT).await?;
+        let waiting = deferred::all(&site).await?;
+        let (reached, lifetime) = (site.client.wait_at(Barrier::HERE).await?, deferred::usage(&waiting).lifetime());
+        let is_settled = first == reached && hosts.iter().all(|host| reached.hosts.contains(host));
+        let pass = Pass { site, reached, time: LocalStatus::get().expiry_time().await };
+        let is_done = Box::pin(pass.run(waiting, &mut attempts)).await? && is_settled;
+        retry = if is_done { PAUSE } else { PAUSE_MAX.min(retry * 2) };
+        let ended = Instant::now();
+        while ended.elapsed() < if is_done { PAUSE_MAX } else { retry } {
+            sleep(PAUSE).await;
+            let now = changes().await;
+            if now.0 != hosts {
+                retry = PAUSE;
+            }
+            if now.0 != hosts || (now.1 != added && ended.elapsed() >= lifetime) {
+                break;
+            }
+        }
     }
-    if inbox::is_ignored(site, &sender, &activity).await? {
-        return Ok(());
+}
+
+/// One pass over the queue.
+struct Pass {
+    site: Site,
+    reached: Reached,
+    time: SteadyTime,
+}
+
+impl Pass {
+    /// Returns whether no activity has failed. One that fails stays in the queue, and holds back no other.
+    async fn run(&self, waiting: Vec<Deferred>, attempts: &mut Attempts) -> ApiResult<bool> {
+        let (mut left, mut finished, mut is_done) = (waiting.len() as u64, Vec::new(), true);
+        for one in waiting {
+            match self.is_finished(&one, attempts).await {
+                Ok(true) => {
+                    attempts.remove(&one.keys);
+                    finished.extend(one.keys);
+                    left -= 1;
+                }
+                Ok(false) => {}
+                Err(error) => {
+                    tracing::debug!(error = error.message(), "a deferred activity has failed");
+                    is_done = false;
+                }
+            }
+            if finished.len() >= limits::COMMAND_ITEMS_MAX {
+                deferred::remove(&self.site, std::mem::take(&mut finished)).await?;
+                LocalStatus::get().set_gauge(DEFERRED_WAITING, left);
+            }
+        }
+        deferred::remove(&self.site, finished).await?;
+        LocalStatus::get().set_gauge(DEFERRED_WAITING, left);
+        Ok(is_done)
     }
-    if knowledge != Knowledge::Complete && unknown::lacks_target(site, &sender, &activity).await? {
-        return Err(known_elsewhere("post or account"));
+
+    /// Tries an activity if it is due, and returns whether it can leave the queue.
+    async fn is_finished(&self, one: &Deferred, attempts: &mut Attempts) -> ApiResult<bool> {
+        let is_older_than = |age| one.arrived.wall() < self.time.cutoff(age);
+        let Some(content) = &one.content else { return Ok(is_older_than(limits::DAY)) };
+        let is_awaited = |host: &HostId| content.hosts.is_empty() || content.hosts.contains(&host.to_string());
+        let missing = BTreeSet::from_iter(self.reached.missing().filter(is_awaited));
+        let has_news = match attempts.get(&one.keys) {
+            Some(before) => !before.is_subset(&missing),
+            None => content.hosts.is_empty() || missing.len() < content.hosts.len(),
+        };
+        if !has_news || is_older_than(limits::DEFERRED_WAIT) {
+            return Ok(is_older_than(limits::DEFERRED_WAIT));
+        }
+        let Ok(Document::Activity(activity)) = gaggle_federation::parse(&content.document) else { return Ok(true) };
+        // The record of its `Delete` may have expired, as the post itself would have.
+        let is_post = matches!(activity.kind, Kind::Create(_) | Kind::Update(_));
+        if is_post && is_older_than(self.site.federation.config.post_max_age) {
+            return Ok(true);
+        }
+        let knowledge = if missing.is_empty() { Knowledge::Complete } else { Knowledge::Partial };
+        let applied = unless_permanent(self.apply(&content.signer, &activity, knowledge).await)?;
+        attempts.insert(one.keys.clone(), missing);
+        Ok(applied != Some(Applied::Unknown) || knowledge == Knowledge::Complete)
     }
-    activities::apply(&mut Fetcher::new(site), &sender, &activity, knowledge).await.map(drop)
+
+    /// Blocks and suspensions count as they are now.
+    async fn apply(&self, signer: &str, activity: &Activity, knowledge: Knowledge) -> ApiResult<Applied> {
+        let site = &self.site;
+        if !inbox::is_retraction(activity) || signer != activity.actor.as_str() {
+            site.check(&signer.parse().map_err(ApiError::invalid)?)?;
+        }
+        let Some(signer) = accounts::stored(site, signer).await? else { return Ok(Applied::Done) };
+        if inbox::is_ignored(site, &signer, activity).await? {
+            return Ok(Applied::Done);
+        }
+        unknown::attempt(&mut Fetcher::new(site), &signer, activity, knowledge).await
+    }
 }

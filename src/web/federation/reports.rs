@@ -8,6 +8,7 @@ use super::accounts::{Remote, cut};
 use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::limits;
+use gaggle_client::Barrier;
 use gaggle_client::v2::admin_model::{Classification, Report};
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::reads;
@@ -29,7 +30,7 @@ pub(super) async fn of(site: &Site, sender: &Remote, objects: &[Url], comment: &
         .map(Url::to_string)
         .collect();
     let lookup = || site.client.read(reads::federation::lookup(uris.clone()));
-    let is_partial = lookup().await?.contains(&None) && !site.hosts_catch_up().await?;
+    let is_partial = lookup().await?.contains(&None) && !site.passes(Barrier::HERE).await?;
     let found = lookup().await?;
     let account = match found.iter().flatten().next().ok_or_else(ApiError::not_found)? {
         Object::Account(user) => *user,

@@ -6,6 +6,7 @@
 use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
+use gaggle_client::Barrier;
 use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{DOMAIN_SANCTION, ORIGIN_SANCTION, RemoteAccount, SanctionState, Severity};
 use gaggle_client::v2::remote::remote_id;
@@ -41,7 +42,9 @@ async fn confirm(site: &Site) -> ApiResult<()> {
         };
         let confirmations = Vec::from_iter(page.items.iter().filter_map(confirmation));
         // The second round brings what a host wrote before it knew, so that the confirmations get later timestamps.
-        if !(confirmations.is_empty() || (site.hosts_catch_up().await? && site.hosts_catch_up().await?)) {
+        if !(confirmations.is_empty()
+            || (site.passes(Barrier::EVERYWHERE).await? && site.passes(Barrier::EVERYWHERE).await?))
+        {
             return Ok(());
         }
         site.client.write_in_batches(confirmations).await?;

@@ -11,19 +11,16 @@ use crate::server::federation::{Federation, Identity, Loaded, Rules};
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
-use gaggle_client::LocalStatus;
 use gaggle_client::v2::federation_model::{AccountState, Registration, account_uri};
 use gaggle_client::v2::relay::Relay;
 use gaggle_client::v2::{Client, PostId};
+use gaggle_client::{Barrier, LocalStatus};
 use gaggle_engine::jobs::Reach;
 
 /// How long a request waits for a site that has just turned federation on.
 const READY_WAIT: Duration = Duration::from_secs(10);
 /// A new account is published once every host knows it, or after this time, because a host may stay down for days.
 const NAME_SETTLES: Duration = Duration::from_secs(3_600);
-/// How often, and at which interval, the hosts' vectors are compared before one counts as lagging.
-const AGREEMENT_CHECKS: usize = 12;
-const AGREEMENT_PAUSE: Duration = Duration::from_millis(250);
 
 /// The state that one request or one round of a background task uses.
 #[derive(Clone)]
@@ -182,18 +179,9 @@ impl Site {
         }
     }
 
-    /// Waits until every host holds what any host held at the start. Returns `false` if one is down or lags.
-    pub(super) async fn hosts_catch_up(&self) -> ApiResult<bool> {
-        let before = self.client.status().await?.hosts;
-        let checks = if before.iter().all(|host| host.up) { AGREEMENT_CHECKS } else { 0 };
-        for _ in 0..checks {
-            let now = self.client.status().await?.hosts;
-            if now.iter().all(|host| host.up && before.iter().all(|other| host.vector.covers(&other.vector))) {
-                return Ok(true);
-            }
-            tokio::time::sleep(AGREEMENT_PAUSE).await;
-        }
-        Ok(false)
+    /// Waits at a barrier. Returns `false` if a host is down or lags.
+    pub(super) async fn passes(&self, barrier: Barrier) -> ApiResult<bool> {
+        Ok(self.client.wait_at(barrier).await?.is_complete())
     }
 
     /// Rejects a new account whose name a merge may still change. Other servers keep a handle for days.

@@ -1,26 +1,21 @@
 //! Decides what becomes of an activity that refers to something which this host does not know (P14).
 //!
-//! Both sides of a partition deliver, and the other server may respond to either. So such an activity is ignored only if
-//! no other host can know more.
-//!
-//! | this host | a post that nobody here wants | an activity that needs an unknown local post or account |
-//! |---|---|---|
-//! | has caught up with all others | is ignored | is applied without that, or ignored |
-//! | reaches most hosts, but one is down or lags | is stored | is [deferred] |
-//! | is cut off from most hosts | gets 503 | gets 503; a post is deferred |
+//! Both sides of a partition deliver, and the other server may respond to either. So the host first catches up with the
+//! hosts that it reaches, and then handles the activity as if those were all. If that drops the activity while a host is
+//! missing, it is [deferred]: no user sees it, and nothing more is fetched for it, until that host returns.
 
 use std::time::Duration;
 
 use url::Url;
 
 use super::accounts::{self, Remote};
-use super::activities::{self, Applied, Knowledge};
+use super::activities::{self, Knowledge};
 use super::fetch::Fetcher;
-use super::site::Site;
-use super::{consent, deferred};
+use super::site::{Site, unavailable, unless_permanent};
+use super::{consent, deferred, forwarded};
 use crate::error::ApiResult;
-use crate::server::unknown_tokens::REPORT_WAIT;
 use gaggle_base::limits;
+use gaggle_client::Barrier;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::reads;
 use gaggle_federation::{Activity, Document, Kind};
@@ -28,41 +23,78 @@ use gaggle_federation::{Activity, Document, Kind};
 /// How long a write of another host may take to arrive, if an activity responds to it at once.
 const REPLICATION_WAIT: Duration = Duration::from_millis(500);
 
-/// Applies an activity that its actor has signed. If this host lacks something for that, it tries to catch up first.
+/// The result of an activity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Applied {
+    /// It is stored, or ignored for good.
+    Done,
+    /// It needs an account, a post or a follow that this host does not know.
+    Unknown,
+}
+
+/// Applies an activity that has just arrived.
 pub(super) async fn apply(
     fetcher: &mut Fetcher<'_>,
-    sender: Remote,
+    signer: Remote,
     activity: &Activity,
     body: &[u8],
 ) -> ApiResult<()> {
     let site = fetcher.site;
-    // A post could be stored without its quote or a recipient, but neither can be added later.
     let is_post = matches!(activity.kind, Kind::Create(_) | Kind::Update(_));
-    let must_wait = is_post && lacks_target(site, &sender, activity).await?;
-    if !must_wait && activities::apply(fetcher, &sender, activity, Knowledge::Unchecked).await? == Applied::Done {
+    let is_forwarded = signer.actor.uri != activity.actor.as_str() || forwarded::announced_change(activity).is_some();
+    let barrier = if is_forwarded {
+        // A first attempt would fetch its object in vain.
+        Barrier::HERE
+    } else if is_post && lacks_target(site, &signer, activity).await? {
+        // The post could be stored without its quote or a recipient, but neither can be added later.
+        Barrier::CURRENT
+    } else if attempt(fetcher, &signer, activity, Knowledge::Unchecked).await? == Applied::Done {
+        return Ok(());
+    } else if lacks_target(site, &signer, activity).await? {
+        Barrier::CURRENT
+    } else {
+        Barrier::HERE.after(REPLICATION_WAIT)
+    };
+    let reached = site.client.wait_at(barrier).await?;
+    let knowledge = if reached.is_complete() { Knowledge::Complete } else { Knowledge::Partial };
+    let signer = accounts::stored(site, &signer.actor.uri).await?.unwrap_or(signer);
+    if attempt(fetcher, &signer, activity, knowledge).await? == Applied::Done
+        || reached.is_complete()
+        || deferred::try_store(site, &signer, (activity, body), &reached).await?
+    {
         return Ok(());
     }
-    let is_lacking = must_wait || lacks_target(site, &sender, activity).await?;
-    // A host that has just been cut off still counts the others as up.
-    tokio::time::sleep(if is_lacking { REPORT_WAIT } else { REPLICATION_WAIT }).await;
-    let error = site.not_found().await;
-    let knowledge = match error.is_not_found() {
-        false => Knowledge::Unchecked,
-        true if site.hosts_catch_up().await? => Knowledge::Complete,
-        true => Knowledge::Partial,
-    };
-    if knowledge != Knowledge::Complete && lacks_target(site, &sender, activity).await? {
-        return if is_post || knowledge == Knowledge::Partial { deferred::store(site, body).await } else { Err(error) };
+    // An error makes the server hold back all its activities. That is worth it only if a retry may reach most hosts.
+    match reached.missing().count() > reached.hosts.len() {
+        true => Err(unavailable("This host cannot reach most other hosts. Try again later")),
+        false => Ok(()),
     }
-    let sender = accounts::stored(site, &sender.actor.uri).await?.unwrap_or(sender);
-    let applied = activities::apply(fetcher, &sender, activity, knowledge).await?;
-    if applied == Applied::Unknown && knowledge == Knowledge::Unchecked { Err(error) } else { Ok(()) }
+}
+
+/// Applies an activity with what this host knows now.
+pub(super) async fn attempt(
+    fetcher: &mut Fetcher<'_>,
+    signer: &Remote,
+    activity: &Activity,
+    knowledge: Knowledge,
+) -> ApiResult<Applied> {
+    let result = if signer.actor.uri != activity.actor.as_str() {
+        Box::pin(forwarded::apply(fetcher, activity, knowledge)).await
+    } else if let Some(change) = forwarded::announced_change(activity) {
+        Box::pin(forwarded::apply_announced(fetcher, change, knowledge)).await
+    } else {
+        Box::pin(activities::apply(fetcher, signer, activity, knowledge)).await
+    };
+    match result {
+        Err(error) if error.is_not_found() => Ok(Applied::Unknown),
+        result => unless_permanent(result).map(|_| Applied::Done),
+    }
 }
 
 /// Whether an activity needs a local post or account that only another host can have. A post that the sender may not know
 /// of counts too, so that the response does not reveal it (P12).
-pub(super) async fn lacks_target(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
-    // An older cluster cannot defer it.
+async fn lacks_target(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
+    // An older cluster does not know the query.
     if !sender.has_recovery() {
         return Ok(false);
     }
@@ -75,7 +107,7 @@ pub(super) async fn lacks_target(site: &Site, sender: &Remote, activity: &Activi
     if let Some(Object::Post(post)) = post.and_then(local) {
         is_lacking |= !site.client.read(reads::federation::knows_post(sender.user, post)).await?;
     }
-    Ok(is_lacking && site.client.status().await?.hosts.len() > 1)
+    Ok(is_lacking)
 }
 
 /// The URIs of what an activity needs. A reply does not need its parent, which it joins later, nor a report its posts.

@@ -19,6 +19,7 @@ use gaggle_client::{Alarm, LocalStatus};
 use gaggle_engine::jobs::Reach;
 use gaggle_federation::signature::SigningKey;
 use gaggle_net::tasks::spawn_blocking;
+use gaggle_protocol::wire::health::DEFERRED_WAITING;
 
 /// The pause between two checks of who leads, and after an error.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -41,12 +42,13 @@ pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
     };
     let lead = async {
         loop {
+            LocalStatus::get().remove_gauge(DEFERRED_WAITING);
             until_leader_is(me, Leader::This).await;
             tokio::select! {
                 () = until_leader_is(me, Leader::Another) => {}
                 () = repeat("cannot deliver to other servers", async || delivery::run(&gateway).await) => {}
                 () = repeat("cannot subscribe to relays", async || relays::maintain(&gateway).await) => {}
-                () = repeat("cannot apply deferred activities", async || replay::pass(&gateway).await) => {}
+                () = repeat("cannot apply deferred activities", async || replay::run(&gateway).await) => {}
                 () = repeat("cannot fetch missing posts", async || missing::run(&gateway).await) => {}
                 () = repeat("cannot maintain remote accounts and posts", async || maintain(&gateway).await) => {}
             }

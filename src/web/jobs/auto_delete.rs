@@ -6,13 +6,12 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::retry::Retry;
-use crate::server::unknown_tokens::held_by_any;
 use gaggle_base::id::UserId;
 use gaggle_base::steady::advance;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::auto_delete::Expired;
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, reads};
-use gaggle_client::{ClientError, LocalStatus};
+use gaggle_client::{Barrier, ClientError, LocalStatus};
 use gaggle_engine::jobs::{RUN_MAX, Task};
 
 /// How often clocks advance. A restart or a new policy loses at most this, which the clock then catches up.
@@ -46,18 +45,15 @@ pub(super) async fn run(client: &Client, user: UserId, cause: Hlc, mut from: Hlc
 
 /// Selects a batch once this host holds what all others do. At another, the user may have pinned a post or ended the policy.
 /// While one is away the batch is empty, and the next day's job continues.
-async fn next_batch(client: &Client, user: UserId, from: Hlc) -> Result<Expired, ClientError> {
-    let hosts = client.status().await?.hosts;
-    let Some(all) = held_by_any(&hosts) else { return Ok(Expired::default()) };
-    loop {
-        // A read waits until its host shows what the session has seen.
-        let is_complete = hosts.len() == 1 || client.token().vector.covers(&all);
-        let batch = client.read(reads::auto_delete::expired(user, from, client.cluster_time())).await?;
-        if is_complete {
-            return Ok(batch);
-        }
-        sleep(PAUSE).await;
+async fn next_batch(client: &Client, user: UserId, from: Hlc) -> Result<Expired, Retry> {
+    let reached = client.wait_at(Barrier::HERE).await?;
+    if !reached.absent.is_empty() {
+        return Ok(Expired::default());
     }
+    if !reached.is_complete() {
+        return Err(Retry::of("this host has not received the writes of all others"));
+    }
+    Ok(client.read(reads::auto_delete::expired(user, from, client.cluster_time())).await?)
 }
 
 /// Advances the clocks until it is dropped. A gateway skips those that another has advanced since its last reading, so no

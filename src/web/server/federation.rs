@@ -8,6 +8,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 use url::Url;
 
+use super::deferred_quota::Usage;
 use gaggle_base::budget::Budget;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::FederationConfig;
@@ -92,6 +93,8 @@ pub struct Federation {
     pub(crate) follow_ups: Arc<Semaphore>,
     /// The next page of each remote account's outbox that was read lately; `None` after its last.
     pub(crate) outbox_cursors: Mutex<BTreeMap<UserId, Option<Url>>>,
+    /// The queue of deferred activities as it was read at some time, with this gateway's additions since.
+    pub(crate) deferred: tokio::sync::Mutex<Option<(Instant, Usage)>>,
     /// `None` until the cluster has an identity. The error is the pinned URL, if that is not this site's.
     loaded: watch::Sender<Option<Result<Loaded, String>>>,
     started: Instant,
@@ -107,6 +110,7 @@ impl Federation {
             fetches: Semaphore::new(FETCHES_MAX),
             background_fetches: Semaphore::new(BACKGROUND_FETCHES_MAX),
             backfills: Arc::new(Semaphore::new(BACKFILLS_MAX)),
+            deferred: tokio::sync::Mutex::default(),
             follow_ups: Arc::new(Semaphore::new(FOLLOW_UPS_MAX)),
             outbox_cursors: Mutex::default(),
             loaded: watch::Sender::new(None),

@@ -9,6 +9,7 @@ pub(crate) mod bearer;
 pub mod browser;
 pub mod caller;
 pub(crate) mod connection;
+pub(crate) mod deferred_quota;
 pub mod exchange;
 pub(crate) mod federation;
 pub(crate) mod file_cache;

@@ -5,23 +5,15 @@
 //! host holds everything that any host had when the request arrived. Otherwise the response is 503.
 
 use std::net::IpAddr;
-use std::time::Duration;
 
 use axum::http::StatusCode;
-use tokio::time::sleep;
 
 use super::state::Gateway;
 use crate::error::{ApiError, ApiResult};
-use gaggle_base::id::{PublicKey, UserId, VersionVector};
-use gaggle_client::HostStatus;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_client::Barrier;
 use gaggle_client::v2::entrance::Decision;
 use gaggle_client::v2::{Client, reads};
-
-/// A host that still counts as up after this has reported what it held before.
-pub(crate) const REPORT_WAIT: Duration = Duration::from_secs(2);
-/// How often, and how far apart, the lookup is repeated until this host holds that too.
-const LOOKUPS: usize = 10;
-const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
 
 /// What an applicant is told.
 pub(crate) const PENDING: &str = "Your sign-up is awaiting approval. You can log in once it is approved";
@@ -39,7 +31,7 @@ pub(super) async fn is_revoked(client: &Client, key: PublicKey) -> bool {
 }
 
 impl Gateway {
-    /// Repeats a lookup that has not found a token, until it does or the token is certainly invalid. `key` is that of a
+    /// Repeats a lookup that has not found a token, once this host has caught up with the others. `key` is that of a
     /// user's token: the key of a pending sign-up gets 403. Each guess counts against the rate limit of its address.
     pub(super) async fn await_token<T, F: Future<Output = ApiResult<Option<T>>>>(
         &self,
@@ -62,29 +54,7 @@ impl Gateway {
                 return Err(invalid);
             }
         }
-        let mut hosts = client.status().await?.hosts;
-        if hosts.len() > 1 && held_by_any(&hosts).is_some() {
-            sleep(REPORT_WAIT).await;
-            hosts = client.status().await?.hosts;
-        }
-        let all = held_by_any(&hosts).ok_or_else(undecided)?;
-        for attempt in 0..LOOKUPS {
-            // A lookup waits until its host shows what the session has seen.
-            let is_complete = hosts.len() == 1 || client.token().vector.covers(&all);
-            match lookup().await? {
-                Some(found) => return Ok(found),
-                None if is_complete => return Err(invalid),
-                None if attempt > 0 => sleep(LOOKUP_PAUSE).await,
-                None => {}
-            }
-        }
-        Err(undecided())
+        let reached = client.wait_at(Barrier::CURRENT).await?;
+        lookup().await?.ok_or_else(|| if reached.is_complete() { invalid } else { undecided() })
     }
-}
-
-/// The entries that any of the hosts holds; `None` unless all of them serve.
-pub(crate) fn held_by_any(hosts: &[HostStatus]) -> Option<VersionVector> {
-    let mut all = VersionVector::new();
-    hosts.iter().for_each(|host| all.merge(&host.vector));
-    hosts.iter().all(|host| host.up && host.serving.is_some()).then_some(all)
 }

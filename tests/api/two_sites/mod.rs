@@ -4,6 +4,7 @@
 //! It [replays](replay) exactly, and a failure prints its whole trace.
 //! `docs/design/testing.md` lists the environment variables.
 
+mod absence;
 mod checks;
 mod cut_off;
 mod host;
@@ -69,6 +70,11 @@ fn most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off() {
 #[test]
 fn forwarded_activities_reports_and_votes_survive_a_partition() {
     run_script("forwarded_activities_reports_and_votes_survive_a_partition", other_programs::run);
+}
+
+#[test]
+fn nobody_notices_a_host_that_is_away_for_a_month() {
+    run_script("nobody_notices_a_host_that_is_away_for_a_month", absence::run);
 }
 
 #[test]

@@ -46,6 +46,8 @@ pub(super) struct Network {
     pub(super) drops_deliveries: bool,
     /// The URIs that give 410. A Gaggle responds with 404 for a deleted post.
     pub(super) gone: Vec<String>,
+    /// The number of documents that were requested.
+    pub(super) fetches: usize,
     dice: Dice,
     /// The requests of each host.
     sources: Vec<mpsc::Receiver<(Request<Vec<u8>>, Responder)>>,
@@ -68,6 +70,7 @@ impl Network {
             delay_ms: 0,
             drops_deliveries: false,
             gone: Vec::new(),
+            fetches: 0,
             dice,
             sources: Vec::new(),
             flights: Vec::new(),
@@ -124,6 +127,7 @@ impl Network {
     ) {
         assert_eq!(request.uri().host(), Some(DOMAINS[1 - from.site]));
         let (is_delivery, now) = (request.method() == Method::POST, trace.now_ms);
+        self.fetches += usize::from(!is_delivery);
         if (is_delivery && self.drops_deliveries) || self.gone.contains(&request.uri().to_string()) {
             let status = if is_delivery { 202 } else { 410 };
             return drop(responder.send(Response::builder().status(status).body(Body::empty()).unwrap()));

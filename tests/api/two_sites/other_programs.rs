@@ -13,25 +13,24 @@ use super::cut_off::{ANN, BEN, BOB, CUT_OFF, PAUSE_MS};
 use super::host::DOMAINS;
 use super::users::{Community, User};
 use super::world::World;
-use gaggle_base::{build, limits};
+use gaggle_base::build;
 use gaggle_client::v2::delivery_model::DeferredPart;
-use gaggle_client::v2::federation_model::{Object, account_uri};
-use gaggle_client::v2::{Collection, Operation, RecordKey, TimeRange, key_of, reads};
+use gaggle_client::v2::federation_model::Object;
+use gaggle_client::v2::{Collection, Operation, TimeRange, key_of, reads};
 use gaggle_federation::signature::{SigningKey, sign};
 use gaggle_protocol::model::users::admin::ReportFilter;
 use gaggle_testkit::processes::app::text;
 
 /// Long enough for a pass over the deferred activities.
-const REPLAY_MS: usize = 11_000;
-const HOUR: Duration = Duration::from_secs(3_600);
+pub(super) const REPLAY_MS: usize = 11_000;
+pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Returns the problems that remain.
 pub(super) fn run(world: &mut World) -> Vec<String> {
     let mut community = Community::register(world);
     community.introduce(world);
     world.network.drops_deliveries = true;
-    let cases =
-        [forwarded_posts, forwarded_changes, unconfirmed_delete, report, deferred, short_partition, absent_host];
+    let cases = [forwarded_posts, forwarded_changes, report, deferred, short_partition];
     cases.iter().flat_map(|case| case(world, &mut community)).collect()
 }
 
@@ -45,6 +44,7 @@ fn forwarded_posts(world: &mut World, community: &mut Community) -> Vec<String> 
     let reply = community.publish(world, BEN, "public", Some(community.posts.len() - 1)).unwrap()["uri"].clone();
     assert_eq!(deliver(world, &community.users[BOB], &activity("Create", &community.users[BEN], &reply)), 202);
     heal(world);
+    world.pass(REPLAY_MS);
     Vec::from_iter(shown(world, &reply).is_none().then(|| "a forwarded reply is lost".to_owned()))
 }
 
@@ -60,7 +60,7 @@ fn forwarded_changes(world: &mut World, community: &mut Community) -> Vec<String
             let [bob, ben] = [BOB, BEN].map(|user| &community.users[user]);
             let line = format!("{method} v1/statuses/{}", text(&status["id"]));
             ben.call(world, &line, &line, &json!({"status": "new"})).unwrap();
-            world.network.gone.extend((method == "DELETE").then(|| text(&status["uri"])));
+            world.network.gone.extend((method == "DELETE" && is_announced).then(|| text(&status["uri"])));
             let change = activity(kind, ben, &status["uri"]);
             let change = if is_announced { activity("Announce", bob, &change) } else { change };
             assert_eq!(deliver(world, bob, &change), 202);
@@ -68,25 +68,13 @@ fn forwarded_changes(world: &mut World, community: &mut Community) -> Vec<String
         }
     }
     heal(world);
+    world.pass(REPLAY_MS);
     let problem = |(uri, wanted, case): (Value, Option<&str>, String)| {
         let found = shown(world, &uri);
         let found = found.as_deref().map(|text| text.trim_end_matches(char::is_numeric));
         (found != wanted).then(|| format!("{case}: {found:?} is shown"))
     };
     expected.into_iter().filter_map(problem).collect()
-}
-
-/// With 404, a host that lacks a post cannot tell a deleted one from a private one.
-fn unconfirmed_delete(world: &mut World, community: &mut Community) -> Vec<String> {
-    cut_off(world);
-    let status = fetched_post(world, community);
-    let [ann, bob, ben] = [ANN, BOB, BEN].map(|user| &community.users[user]);
-    ben.call(world, "delete", &format!("DELETE v1/statuses/{}", text(&status["id"])), &Value::Null).unwrap();
-    assert_eq!(deliver(world, bob, &activity("Delete", ben, &status["uri"])), 202);
-    heal(world);
-    assert!(shown(world, &status["uri"]).is_some(), "a 404 has removed an unknown post");
-    ann.open(world, community.posts.last().unwrap());
-    Vec::from_iter(shown(world, &status["uri"]).map(|_| "a deleted post stays after it was opened".to_owned()))
 }
 
 /// A report does not wait for the host, and a link never shortens its comment.
@@ -156,46 +144,25 @@ fn short_partition(world: &mut World, community: &mut Community) -> Vec<String> 
     [(500, 0), (2_500, 1)].into_iter().filter_map(problem).collect()
 }
 
-/// A host stays away, so messages with an unknown recipient reach both limits.
-fn absent_host(world: &mut World, Community { users, .. }: &mut Community) -> Vec<String> {
-    cut_off(world);
-    let part = |index| {
-        let part = DeferredPart { activity: key_of("interrupted"), index, bytes: Vec::new() };
-        let key = RecordKey::Id(key_of(index.to_string()));
-        Operation::set(Collection::Deferred, key, gaggle_client::v2::Value::of(&part))
-    };
-    let parts = (0..).map(part).take(limits::DEFERRED_PARTS_MAX - 1).collect();
-    world.at(0, async move |client| client.write_in_batches(parts).await);
-    let to = [users[ANN].uri.clone(), account_uri(&format!("https://{}", DOMAINS[0]), key_of("stranger"))];
-    let messages = ["fits", "too many"].map(|content| create(&users[BOB], json!({"content": content, "to": to})));
-    assert_eq!(messages.each_ref().map(|message| deliver(world, &users[BOB], message)), [202, 500]);
-    for (span, expected) in [(limits::DEFERRED_WAIT.saturating_sub(HOUR), limits::DEFERRED_PARTS_MAX), (HOUR, 0)] {
-        world.skip(span);
-        world.pass(REPLAY_MS + PAUSE_MS);
-        assert_eq!(waiting(world), expected);
-    }
-    Vec::from_iter(shown(world, &messages[0]["object"]["id"]).is_none().then(|| "a message is lost".to_owned()))
-}
-
 /// The number of parts of deferred activities.
-fn waiting(world: &mut World) -> usize {
+pub(super) fn waiting(world: &mut World) -> usize {
     world.at(0, async |client| client.records::<DeferredPart>().await).len()
 }
 
-fn create(author: &User, mut note: Value) -> Value {
+pub(super) fn create(author: &User, mut note: Value) -> Value {
     note["id"] = format!("{}/{}", author.uri, key_of(note.to_string())).into();
     note["type"] = "Note".into();
     note["attributedTo"] = author.uri.as_str().into();
     activity("Create", author, &note)
 }
 
-fn cut_off(world: &mut World) {
+pub(super) fn cut_off(world: &mut World) {
     world.isolate(0, Some(CUT_OFF));
     world.pinned = Some(CUT_OFF);
     world.pass(PAUSE_MS);
 }
 
-fn heal(world: &mut World) {
+pub(super) fn heal(world: &mut World) {
     world.isolate(0, None);
     world.pinned = Some(0);
     world.pass(PAUSE_MS);
@@ -209,7 +176,7 @@ fn fetched_post(world: &mut World, community: &mut Community) -> Value {
 }
 
 /// The text of a post at the first host, without a fetch.
-fn shown(world: &mut World, uri: &Value) -> Option<String> {
+pub(super) fn shown(world: &mut World, uri: &Value) -> Option<String> {
     let uri = text(uri);
     world.at(0, async move |client| {
         let Some(Object::Post(id)) = client.lookup_uri(&uri).await? else { return Ok(None) };
@@ -217,13 +184,13 @@ fn shown(world: &mut World, uri: &Value) -> Option<String> {
     })
 }
 
-fn activity(kind: &str, actor: &User, object: &Value) -> Value {
+pub(super) fn activity(kind: &str, actor: &User, object: &Value) -> Value {
     let id = format!("{}/{kind}/{}", actor.uri, key_of(object.to_string()));
     json!({"id": id, "type": kind, "actor": actor.uri, "object": object})
 }
 
 /// Starts a delivery to the first host.
-fn start(world: &mut World, signer: &User, activity: &Value) -> oneshot::Receiver<Response<Bytes>> {
+pub(super) fn start(world: &mut World, signer: &User, activity: &Value) -> oneshot::Receiver<Response<Bytes>> {
     let (inbox, body) = (format!("https://{}/inbox", DOMAINS[0]), activity.to_string().into_bytes());
     let (key, id) = (SigningKey::from_pkcs8(&super::replay::site_key()).unwrap(), format!("{}#main-key", signer.uri));
     let now = world.at(0, async |client| Ok(client.cluster_time())).0 / 1_000_000;
@@ -233,7 +200,7 @@ fn start(world: &mut World, signer: &User, activity: &Value) -> oneshot::Receive
     world.hosts[0].request(request.body(body).unwrap())
 }
 
-fn deliver(world: &mut World, signer: &User, activity: &Value) -> u16 {
+pub(super) fn deliver(world: &mut World, signer: &User, activity: &Value) -> u16 {
     let response = start(world, signer, activity);
     world.wait(response).status().as_u16()
 }

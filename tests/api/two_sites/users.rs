@@ -39,8 +39,8 @@ pub(super) struct User {
 }
 
 impl User {
-    fn register(world: &mut World, number: usize) -> Self {
-        let (name, site, token) = (NAMES[number], number % 2, Token::new(Scopes::of("read write"), "").unwrap());
+    pub(super) fn register(world: &mut World, site: usize, name: &'static str) -> Self {
+        let token = Token::new(Scopes::of("read write"), "").unwrap();
         let (key, host) = (token.key(), world.any_host(site));
         // The token is the account's first key, which saves hashing a password.
         world.at(host, async move |client| client.on_behalf_of(key).login(name).await.map(drop));
@@ -132,7 +132,7 @@ pub(super) struct Community {
 
 impl Community {
     pub(super) fn register(world: &mut World) -> Self {
-        let users = Vec::from_iter((0..NAMES.len()).map(|number| User::register(world, number)));
+        let users = Vec::from_iter((0..NAMES.len()).map(|number| User::register(world, number % 2, NAMES[number])));
         Self {
             users,
             posts: Vec::new(),
