@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::FileExt;
+use std::process::Command;
 use std::time::Duration;
 
 use gaggle_base::id::{Origin, Seq};
@@ -11,7 +12,7 @@ use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
 use gaggle_engine::service::snapshot::{Part, read_chunk};
 use gaggle_engine::service::tables::Tables;
 use gaggle_engine::wire::VERSION;
-use gaggle_node::store::Store;
+use gaggle_node::store::{LmdbStore, Store, StoreIdentity};
 use gaggle_testkit::processes::site::eventually;
 use gaggle_testkit::processes::slow_disk::SlowDisk;
 use gaggle_testkit::processes::store::{fill, open, origin};
@@ -19,8 +20,8 @@ use gaggle_testkit::processes::{Cluster, Status, Ups, skip};
 
 const DONORS: [&str; 2] = ["lenss1", "lenss3"];
 const EMPTY: &str = "lenss4";
-/// Their log alone is longer than all buffers between the two stores.
-const MANY_POSTS: u64 = 7_000;
+/// They take more space than all buffers between the two stores.
+const MANY_POSTS: u64 = 3_000;
 /// Enough that a snapshot does not finish before a clone has begun, if each sync takes this long.
 const POSTS: u64 = 2_000;
 const SYNC: Duration = Duration::from_millis(100);
@@ -42,10 +43,12 @@ pub(crate) fn fill_donor(cluster: &Cluster, host: &str, posts: u64, version: u16
 
 async fn start_donors(posts: u64) -> Cluster {
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
-    for host in DONORS {
-        fill_donor(&cluster, host, posts, VERSION);
-        cluster.start_host(host);
-    }
+    fill_donor(&cluster, "lenss1", posts, VERSION);
+    let [first, second] = DONORS.map(|host| cluster.path(&format!("data/{host}")));
+    assert!(Command::new("cp").arg("-a").args([&first, &second]).status().unwrap().success());
+    let identity = StoreIdentity { cluster: "lenss".to_owned(), host: "lenss1".parse().unwrap() };
+    LmdbStore::open(&second, &identity).unwrap().reassign("lenss3".parse().unwrap()).unwrap();
+    DONORS.iter().for_each(|host| cluster.start_host(host));
     cluster.wait("two hosts", |status| status.hosts.iter().filter(|host| host.serving.is_some()).count() == 2).await;
     cluster
 }
@@ -94,7 +97,8 @@ async fn an_empty_host_clones_another_and_then_serves_alone() {
     cluster.gaggle(&["post", "alone", "--json"]).await.json();
     assert!(cluster.gaggle(&["timeline"]).await.out.contains("alone"));
     DONORS.iter().for_each(|host| cluster.start_host(host));
-    cluster.wait_converged(&[(origin(), Seq(POSTS))].into_iter().collect()).await;
+    let agrees = |status: &Status| status.hosts.iter().all(|host| host.up && host.digest == status.hosts[2].digest);
+    cluster.wait("its post everywhere", agrees).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -15,7 +15,7 @@ use gaggle_engine::wire::files::{CloneHead, ClonePart, FileRequest, FileResponse
 use gaggle_net::{RecvStream, SendStream};
 
 /// The parts that wait between the network and the disk.
-pub(crate) const QUEUED_PARTS: usize = 32;
+pub(crate) const QUEUED_PARTS: usize = 12;
 /// So much is sent at full speed, which is over before users notice it.
 const UNPACED_BYTES: u64 = 64 << 20;
 

@@ -301,8 +301,9 @@ async fn run(
         process.note_shutdown();
     }
     shut_down(&outcome, &endpoint, &tracker, &cancel).await;
-    tracing::info!(id = %options.id, ?outcome, starts_again, "stopped");
-    if let Some(pause) = repair.restart_pause(&outcome) {
+    let pause = repair.restart_pause(&outcome);
+    tracing::info!(id = %options.id, ?outcome, starts_again = starts_again || pause.is_some(), "stopped");
+    if let Some(pause) = pause {
         tokio::join!(is_closed(&store_in_use), tokio::time::sleep(pause));
         return Ok((!ends.have_come()).then_some(Successor::AfterDamage));
     }

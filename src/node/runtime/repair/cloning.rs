@@ -99,26 +99,29 @@ impl Cloner {
         });
         let (_lock, name, begun) = (begin.await?, donor.host(), Instant::now());
         self.send(Event::Input(Input::Upkeep(Upkeep::Cloning))).await;
-        let result = self.copy(donor).await;
-        LocalStatus::get().set_alarms(FOLDER, Vec::new());
-        let done = match &result {
-            Ok(()) => format!("cloned and verified the store of {name} in {:.1} s", begun.elapsed().as_secs_f64()),
-            Err(error) => {
-                self.send(Event::Input(Input::Upkeep(Upkeep::CloningFailed))).await;
-                format!("could not clone the store of {name} ({error}), so it tries again or takes a snapshot")
-            }
-        };
-        let found = format!("{} was empty", self.repair.place.host);
-        tracing::info!("{found}: {done}");
-        // Write the event directly, because this process restarts before its queue is flushed.
-        self.blocking(move |Self { repair, .. }| {
+        let draft = self.download(donor).await;
+        // One blocking step, because the process may begin to restart as soon as the clone is installed.
+        let install = self.blocking(move |Self { repair, store, .. }| {
+            let result = draft.and_then(|draft| draft.install_clone(store).map_err(io::Error::other));
+            let done = match &result {
+                Ok(()) => format!("cloned and verified the store of {name} in {:.1} s", begun.elapsed().as_secs_f64()),
+                Err(error) => {
+                    format!("could not clone the store of {name} ({error}), so it tries again or takes a snapshot")
+                }
+            };
+            let found = format!("{} was empty", repair.place.host);
+            tracing::info!("{found}: {done}");
             repair.files.events().record(&events::Event::new(EventKind::Repair, found, done), Some(repair.me));
-            Ok(())
-        })
-        .await
+            result
+        });
+        if install.await.is_err() {
+            LocalStatus::get().set_alarms(FOLDER, Vec::new());
+            self.send(Event::Input(Input::Upkeep(Upkeep::CloningFailed))).await;
+        }
+        Ok(())
     }
 
-    async fn copy(&self, donor: Candidate) -> io::Result<()> {
+    async fn download(&self, donor: Candidate) -> io::Result<Draft> {
         let (name, download) = (donor.host(), donor.download().await?);
         let (head, (queue, mut parts)) = (download.head.clone(), mpsc::channel(QUEUED_PARTS));
         let (megabytes, mut shown) = (head.bytes.div_ceil(1_000_000), None);
@@ -137,10 +140,10 @@ impl Cloner {
             }
         });
         let (draft, received) = tokio::join!(write, receive);
-        if draft.is_ok() && received.is_ok() {
-            self.show(name, &format!("verifying {megabytes} MB"));
-        }
-        self.blocking(move |this| received.and(draft)?.install_clone(&this.store).map_err(io::Error::other)).await
+        // Dropping an incomplete draft deletes it, which blocks.
+        let draft = self.blocking(|_| received.and(draft)).await?;
+        self.show(name, &format!("verifying {megabytes} MB"));
+        Ok(draft)
     }
 
     fn show(&self, donor: HostId, progress: &str) {
