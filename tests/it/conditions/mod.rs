@@ -1,6 +1,7 @@
-//! One [workload] of ordinary apps under each of a list of lasting conditions. No request may fail, and in the
-//! end every host must show what the users did.
+//! One [workload] of ordinary apps, and the traffic of the [fediverse], under each of a list of lasting conditions. No
+//! request may fail, and in the end every host must show what the users did.
 
+mod fediverse;
 mod network;
 mod workload;
 
@@ -11,6 +12,8 @@ use std::time::Duration;
 use rustix::process::Signal;
 use serde_json::Value;
 
+use crate::federation::FEDERATING;
+use fediverse::{Fediverse, UNWANTED};
 use gaggle_testkit::http::forms::wait_for_current_version;
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::site::{Site, eventually};
@@ -60,7 +63,7 @@ struct Condition {
 }
 
 async fn run(condition: Condition) {
-    let settings = format!("behind_proxy = {}\n[people]\nregistration = 'open'", condition.has_proxy);
+    let settings = format!("behind_proxy = {}\n[people]\nregistration = 'open'\n{FEDERATING}", condition.has_proxy);
     let mut site = Site::new(&HOSTS.map(|id| (id, Some(Ipv4Addr::LOCALHOST))), &settings);
     let links = (condition.round_trip_ms > 0).then(|| Links::insert(&site, &HOSTS));
     let (disk, gateways) = (SlowDisk::build(), HOSTS.map(|id| site.gateway(id).to_string()));
@@ -73,6 +76,8 @@ async fn run(condition: Condition) {
     let (up, down) = HOSTS.split_at(HOSTS.len() - condition.hosts_down);
     let addresses = proxy.as_ref().map_or(&gateways[..], |proxy| &proxy.addresses);
     let workload = Workload::prepare(&addresses[..up.len()], &condition).await;
+    let fediverse = Fediverse::prepare(&gateways[0]).await;
+    wait_until_converged(&site).await;
 
     down.iter().for_each(|id| site.kill(id));
     wait_until_converged(&site).await;
@@ -81,21 +86,39 @@ async fn run(condition: Condition) {
         links.iter().for_each(|links| links.set_round_trip(Duration::from_millis(*round_trip_ms)));
     };
     set_delays(&condition);
-    let rounds = workload.run_during(|| {
+    let pause_hosts = || {
         for (pause, id) in condition.pauses_ms.iter().zip(up.iter().cycle()) {
             thread::sleep(UNPAUSED);
             site.running[id].signal(Signal::STOP);
             thread::sleep(Duration::from_millis(*pause));
             site.running[id].signal(Signal::CONT);
         }
+    };
+    let rounds = thread::scope(|scope| {
+        scope.spawn(|| fediverse.send());
+        workload.run_during(pause_hosts)
     });
 
     set_delays(&Condition::default());
+    fediverse.check(&gateways[0]);
+    wait_for_deferred(&site, (!down.is_empty()).then_some(UNWANTED)).await;
     site.start(down).await;
     wait_until_converged(&site).await;
+    wait_for_deferred(&site, None).await;
     for gateway in &gateways {
+        fediverse.check(gateway);
         eventually("the final state", async || workload.check(gateway, rounds)).await;
     }
+}
+
+/// Waits until `gaggle status` shows so many activities that wait for a host.
+async fn wait_for_deferred(site: &Site, count: Option<u64>) {
+    eventually("the deferred activities", async || {
+        let status = site.gaggle(HOSTS[0], &["status"]).await.out;
+        let shown = status.lines().find_map(|line| line.split_once("wait for a host: ")?.1.parse().ok());
+        if shown == count { Ok(()) } else { Err(status) }
+    })
+    .await;
 }
 
 /// Waits until exactly the running hosts are up, and hold the same data.

@@ -43,6 +43,8 @@ pub(crate) struct Peer {
     pub(super) domain: String,
     /// An anonymous client of the site under test.
     site: App,
+    /// The name of that site, which deliveries are signed for.
+    pub(crate) site_name: String,
     state: Arc<Mutex<State>>,
     ids: AtomicU32,
     _server: JoinSet<std::io::Result<()>>,
@@ -111,7 +113,14 @@ impl Peer {
         let routes =
             axum::Router::new().fallback(move |method, uri, headers, body| respond(shared, method, uri, headers, body));
         server.spawn(axum::serve(listener, routes).into_future());
-        Self { domain, site: App::at(vec![gateway], ""), state, ids: AtomicU32::new(0), _server: server }
+        Self {
+            domain,
+            site_name: gateway.clone(),
+            site: App::at(vec![gateway], ""),
+            state,
+            ids: AtomicU32::new(0),
+            _server: server,
+        }
     }
 
     pub(crate) fn url(&self, path: &str) -> String {
@@ -190,7 +199,7 @@ impl Peer {
     }
 
     /// Completes, signs and delivers an activity.
-    pub(super) fn deliver(&self, name: &str, activity: Value) -> Value {
+    pub(crate) fn deliver(&self, name: &str, activity: Value) -> Value {
         self.deliver_with(name, activity, None)
     }
 
@@ -203,7 +212,7 @@ impl Peer {
             &KEY,
             &self.url(&format!("{name}#key")),
             "POST",
-            &inbox.parse().unwrap(),
+            &format!("http://{}/inbox", self.site_name).parse().unwrap(),
             Some(body.as_bytes()),
             now,
             further,
