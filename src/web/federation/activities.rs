@@ -81,10 +81,17 @@ pub(super) async fn apply(
         }
         Kind::Move { .. } | Kind::Unsupported(_) => None,
     };
-    match received {
-        Some(received) => Box::pin(follows::receive(site, sender, received)).await,
-        None => Ok(()),
-    }
+    let Some(received) = received else { return Ok(()) };
+    let needs_follower = undoes_boost_for_followers(activity, &received);
+    Box::pin(follows::receive(site, sender, received)).await?;
+    if needs_follower { check_followed(sender) } else { Ok(()) }
+}
+
+/// Whether an activity undoes a boost that only followers want. If that was deferred, the `Undo` must wait behind it,
+/// because an early `Undo` counts for only eight days.
+fn undoes_boost_for_followers(activity: &Activity, received: &Received) -> bool {
+    let (Kind::Undo(object), Received::Undo(_, toggle)) = (&activity.kind, received) else { return false };
+    matches!(object.embedded(), Some(Document::Activity(undone)) if boosted(undone).is_some() && (toggle.is_none() || !undone.is_public))
 }
 
 async fn undo(site: &Site, activity: &Activity, object: &Reference) -> ApiResult<Option<Received>> {

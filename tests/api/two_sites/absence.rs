@@ -50,14 +50,19 @@ fn unwanted(world: &mut World, community: &mut Community) {
         (activity("Announce", ben, &unknown), activity("Delete", ben, &unknown), world.network.fetches);
     boost["to"] = PUBLIC.into();
     let post = create(ben, json!({"content": "buy now", "to": [PUBLIC]}));
-    for (signer, activity) in [(ben, &post), (ben, &boost), (bob, &delete), (bob, &activity("Announce", bob, &delete))]
-    {
+    for (signer, activity) in [
+        (ben, &post),
+        (ben, &boost),
+        (ben, &activity("Undo", ben, &boost)),
+        (bob, &delete),
+        (bob, &activity("Announce", bob, &delete)),
+    ] {
         let sent = world.trace.now_ms;
         assert_eq!(deliver(world, signer, activity), 202);
         assert!(world.trace.now_ms < sent + 1_000, "{activity} has waited");
     }
     world.pass(REPLAY_MS);
-    assert_eq!((waiting(world), timeline(world, ann, "public")), (4, Vec::new()));
+    assert_eq!((waiting(world), timeline(world, ann, "public")), (5, Vec::new()));
     come_back(world);
     assert_eq!((world.network.fetches, timeline(world, ann, "public")), (fetches, Vec::new()));
 }
