@@ -58,6 +58,8 @@ async fn stalled_clone() -> (Cluster, SlowDisk, &'static str) {
     let (mut cluster, disk) = (start_donors(MANY_POSTS).await, SlowDisk::build());
     disk.set_delay(Duration::from_millis(400));
     cluster.wrap(EMPTY, disk.wrapper());
+    // A killed restore makes the host serve nobody until it is filled, as `gaggle init` does.
+    fs::create_dir_all(cluster.path("data/lenss4/.restore-killed")).unwrap();
     cluster.start_host(EMPTY);
     eventually("a draft", async || cluster.path("data/lenss4/cloning/draft").metadata()).await;
     disk.stall();
@@ -112,12 +114,18 @@ async fn a_clone_survives_a_killed_donor() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: fills large stores"]
-async fn a_clone_survives_a_killed_receiver() {
+async fn a_clone_survives_a_killed_receiver_and_serves_without_its_donors() {
     let (mut cluster, disk, _) = stalled_clone().await;
     cluster.kill_host(EMPTY).await;
-    disk.set_delay(SYNC);
+    disk.set_delay(4 * SYNC);
     cluster.start_host(EMPTY);
-    wait_until_filled(&cluster, &[CLONED]).await;
+    eventually("the clone", async || cluster.path("data/lenss4/store/note-replaced").metadata()).await;
+    cluster.kill_all();
+    disk.resume();
+    cluster.start_host(EMPTY);
+    cluster.wait("its primary", |status| status.hosts[2].serving.is_some()).await;
+    cluster.gaggle(&["login", "bob", "--json"]).await.json();
+    cluster.gaggle(&["join", "ann", "--json"]).await.json();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

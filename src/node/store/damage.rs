@@ -120,6 +120,11 @@ impl DataFolder {
         clone.write_note(REPLACED, &self.store().metadata()?.ino().to_be_bytes())
     }
 
+    /// Whether the current store began as a clone.
+    pub(crate) fn is_clone(&self) -> bool {
+        self.note(REPLACED).exists()
+    }
+
     pub(crate) fn was_replaced_by_clone(&self, store: StoreId) -> bool {
         self.store_id() != Some(store) && fs::read(self.note(REPLACED)).is_ok_and(|id| id == store.0.to_be_bytes())
     }

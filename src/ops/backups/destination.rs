@@ -222,6 +222,7 @@ impl Draft {
         let (folder, name) = key.rsplit_once('/').unwrap_or(("", key));
         let folder = root.join(folder);
         DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
+        check_space(&folder, 0)?;
         Ok(Self {
             file: Streamed::new(NamedTempFile::with_prefix_in(format!("{name}."), &folder)?),
             folder,

@@ -91,7 +91,8 @@ pub(super) async fn apply(
 /// because an early `Undo` counts for only eight days.
 fn undoes_boost_for_followers(activity: &Activity, received: &Received) -> bool {
     let (Kind::Undo(object), Received::Undo(_, toggle)) = (&activity.kind, received) else { return false };
-    matches!(object.embedded(), Some(Document::Activity(undone)) if boosted(undone).is_some() && (toggle.is_none() || !undone.is_public))
+    let Some(Document::Activity(undone)) = object.embedded() else { return false };
+    boosted(undone).is_some() && (toggle.is_none() || !undone.is_public)
 }
 
 async fn undo(site: &Site, activity: &Activity, object: &Reference) -> ApiResult<Option<Received>> {

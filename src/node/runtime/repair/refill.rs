@@ -71,15 +71,18 @@ impl Refiller {
         let (suspicion, mut target) = (self.repair.place.suspicion(), None);
         let set_alarm = |alarm| LocalStatus::get().set_alarms("no data", Vec::from_iter(alarm));
         loop {
-            let reader = suspicion.clone();
-            let Some(finding) = spawn_blocking(move || reader.open(Sign::NoData)).await? else { break };
+            let (reader, folder) = (suspicion.clone(), self.repair.folder.clone());
+            // A clone has all that a filled peer had.
+            let finding = spawn_blocking(move || reader.open(Sign::NoData).filter(|_| !folder.is_clone()));
+            let Some(finding) = finding.await? else { break };
             let Some(held) = self.next_step().await? else { continue };
             let peers = self.repair.files.peer_replicas().await;
             let source = damage::first_source(&peers);
             let found = || format!("{}, and it serves nobody while no other host supplies the data", finding.text);
             set_alarm(source.is_none().then(|| suspicion.alarm(&found())));
-            // The first vector is the target, because a busy peer is always a little ahead.
-            target = source.map(|source| target.filter(|first| source.covers(first)).unwrap_or_else(|| source.clone()));
+            // The first vector is the target, because a busy peer is always a little ahead. It outlasts that peer.
+            target =
+                source.filter(|source| target.as_ref().is_none_or(|first| !source.covers(first))).cloned().or(target);
             if target.as_ref().is_some_and(|target| held.covers(target)) {
                 break;
             }
