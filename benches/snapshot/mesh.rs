@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use gaggle::client::{Client, ClientOptions, HostId, HostStatus};
+use gaggle::client::{Client, ClientOptions, HostId, HostStatus, Identity};
 use gaggle::id::{Seq, VersionVector};
 use tokio::task::JoinSet;
 
@@ -34,8 +34,9 @@ pub(crate) async fn measure(arguments: &Arguments, folder: &Path) {
     let topology = lay_topology(folder, arguments.port, &format!("[log]\nkept = {kept}\nmax = {max}\n"));
     let mut full = Up::start(&topology, &["lenss1", "lenss3"]);
     full.wait_ready();
-    let options = ClientOptions::from_topology(&topology).unwrap();
+    let options = ClientOptions::from_topology(&topology).unwrap().identity(Identity::generate().unwrap());
     let watcher = Client::connect(options.clone()).await.unwrap();
+    watcher.login("watcher").await.unwrap();
     let pause = Duration::from_millis(arguments.pause_ms);
     let crowd = Crowd::start(&options, "lenss3", arguments.clients, pause).await;
     tokio::time::sleep(Duration::from_secs(arguments.before)).await;
@@ -84,7 +85,7 @@ pub(crate) async fn measure(arguments: &Arguments, folder: &Path) {
 /// Whether a new client that prefers the empty host does not find an old account.
 async fn is_read_wrong(options: ClientOptions) -> bool {
     let client = Client::connect(options.via(EMPTY.parse::<HostId>().unwrap())).await.unwrap();
-    client.profile(Some("p0".to_owned())).await.is_err()
+    client.profile(Some("p0".to_owned())).await.inspect_err(|error| eprintln!("{error}")).is_err()
 }
 
 /// The size of a store's file, and the median time to copy and sync it.
