@@ -245,8 +245,7 @@ async fn run(
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
     // Install this handler first. After a restart the pid is already known, and SIGUSR1 would kill the process.
-    let asked = restart::asked().map_err(start_error)?;
-    let clock = Clock::start();
+    let (asked, clock) = (restart::asked().map_err(start_error)?, Clock::start());
     process.check_not_running()?;
     check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
     // Bind before creating a key, so that a process started on the wrong machine leaves no key there.
