@@ -288,7 +288,7 @@ const CHECKS = {
     assert.equal(attempts()[0].id, attempts()[1].id);
   },
 
-  async "a host that is cut off responds with 503 to what it does not know"({ ann, pat, site }) {
+  async "a host that is cut off defers activities, and gives 503 for unknown documents"({ ann, pat, site }) {
     const own = await ann.post("known");
     const unknown = own.uri.replace(/.$/, (last) => (last === "1" ? "2" : "1"));
     const fetchStatus = async (url) => (await fetch(url, { headers: { accept: "application/activity+json" } })).status;
@@ -301,7 +301,7 @@ const CHECKS = {
       ]);
     await until(statuses, [200, 404, 404, 202]);
     await site.kill("b");
-    await until(statuses, [200, 503, 503, 503]);
+    await until(statuses, [200, 503, 503, 202]);
   },
 };
 
