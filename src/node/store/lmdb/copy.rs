@@ -1,6 +1,6 @@
 //! Copies a store in key order, without decoding its rows, and puts the copy in the place of a host's store.
 //!
-//! [Shrinking](super::shrink) copies the host's own store, and [cloning](gaggle_engine::core::cloning) another host's.
+//! [Shrinking](super::shrink) copies the host's own store, and [cloning] another host's.
 
 use std::cmp::Ordering;
 use std::error::Error;
